@@ -16,7 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -189,8 +189,8 @@ func (d drainArgs) begun(r httpapi.ClusterReport, limit time.Duration) string {
 	} else if d.move {
 		text += " No call can move yet: " + whyNoTarget(r) + "."
 	}
-	if limit == 0 || limit > server.IdleGrace {
-		text += fmt.Sprintf(" Idle rooms get %s after the last call or component.", server.IdleGrace)
+	if limit == 0 || limit > drain.IdleGrace {
+		text += fmt.Sprintf(" Idle rooms get %s after the last call or component.", drain.IdleGrace)
 	}
 	switch {
 	case limit > 0 && linked:

@@ -2,51 +2,37 @@ package server
 
 import (
 	"errors"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
+	"github.com/fjord-media/fjord/internal/server/drain"
 )
 
 // clusterView adds to the reports of GET /cluster the requests that change this node.
 type clusterView struct {
 	*diagnostics.Reporter
-	s *server
-}
-
-// Drain begins to drain this node.
-func (v clusterView) Drain(wait time.Duration) error {
-	v.s.drainer.begin(wait, false)
-	return nil
+	*drain.Service
+	cluster *cluster.Cluster
 }
 
 // CanMoveCalls implements httpapi.Mover.
 func (v clusterView) CanMoveCalls() bool {
-	_, spans := v.s.cluster.Spanning()
+	_, spans := v.cluster.Spanning()
 	return spans
 }
 
 // MoveCalls implements httpapi.Mover.
-func (v clusterView) MoveCalls() { v.s.cluster.BeginMoves() }
+func (v clusterView) MoveCalls() { v.cluster.BeginMoves() }
 
 // Forget dismisses a lost node.
 func (v clusterView) Forget(name string) error {
-	err := v.s.cluster.Forget(name)
+	err := v.cluster.Forget(name)
 	switch {
 	case errors.Is(err, cluster.ErrUnknownNode):
 		return httpapi.ErrUnknownNode
 	case errors.Is(err, cluster.ErrLinkedNode):
 		return httpapi.ErrLinkedNode
-	}
-	return err
-}
-
-// Undrain takes that back.
-func (v clusterView) Undrain() error {
-	err := v.s.drainer.undo()
-	if err == nil {
-		v.s.remover.cancel()
 	}
 	return err
 }

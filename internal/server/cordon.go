@@ -14,17 +14,17 @@ const cordonFile = "cordons.json"
 
 // Cordon implements httpapi.Cordoner.
 func (v clusterView) Cordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
-	return v.cordonResponse(v.s.cluster.Cordon(ctx, node))
+	return v.cordonResponse(v.cluster.Cordon(ctx, node))
 }
 
 // Uncordon implements httpapi.Cordoner.
 func (v clusterView) Uncordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
-	return v.cordonResponse(v.s.cluster.Uncordon(ctx, node))
+	return v.cordonResponse(v.cluster.Uncordon(ctx, node))
 }
 
 // CordonStatus implements httpapi.Cordoner.
 func (v clusterView) CordonStatus(ctx context.Context, node string) (httpapi.CordonStatus, error) {
-	return v.cordonResponse(v.s.cluster.CordonStatus(ctx, node))
+	return v.cordonResponse(v.cluster.CordonStatus(ctx, node))
 }
 
 func (v clusterView) cordonResponse(s cluster.CordonStatus, err error) (httpapi.CordonStatus, error) {
@@ -49,7 +49,7 @@ func (v clusterView) cordonResponse(s cluster.CordonStatus, err error) (httpapi.
 	for _, name := range s.Unconfirmed {
 		r.Warnings = append(r.Warnings, name+" did not respond. If it is a Fjord node, it gets the decision when it is reachable again.")
 	}
-	if err := v.s.cluster.CordonFileError(); err != nil {
+	if err := v.cluster.CordonFileError(); err != nil {
 		r.Warnings = append(r.Warnings, "Cordons survive a restart only if another Fjord node is running: "+err.Error()+".")
 	}
 	return r, nil

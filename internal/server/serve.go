@@ -18,11 +18,11 @@ import (
 	"github.com/fjord-media/fjord/internal/base/hugepage"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/rules/devmode"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
+	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
@@ -36,17 +36,6 @@ import (
 // APIVersion is the version of Fishjam whose interface this is; /health tells
 // it, because clients look at it.
 const APIVersion = "0.6.3"
-
-// stopTime bounds the end of a server, but for its webhooks: `docker stop` and
-// Ctrl-C wait for it.
-const stopTime = 2 * time.Second
-
-// componentTime is added to the time for rooms to end, in which a recording finishes its files.
-const componentTime = component.Grace + time.Second
-
-// stopShare bounds each step of that: a client that hangs must not cost the
-// others their last notifications.
-const stopShare = stopTime / 2
 
 // server is a running Fjord: what serve starts and stop ends, in reverse order.
 type server struct {
@@ -64,8 +53,7 @@ type server struct {
 	node       *node.Node // nil: not distributed
 	bus        *cluster.Bus
 	cluster    *cluster.Cluster
-	drainer    *drainer
-	remover    *remover
+	drain      *drain.Service
 	keys       *keyring.Service
 	nodes      otherNodes
 	waitedFor  atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
@@ -97,8 +85,9 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		if s.cluster != nil {
 			s.cluster.AwaitCopies(signals.Force)
 		}
-		if err = errors.Join(err, s.stop(ctx)); s.remover != nil {
-			s.remover.announceEnd(signals.Exits)
+		err = errors.Join(err, s.stop(ctx))
+		if s.drain != nil {
+			s.drain.AnnounceEnd(signals.Exits)
 		}
 	}()
 	if err := s.start(ctx); err != nil {
@@ -130,12 +119,12 @@ func (s *server) wait(signals Shutdown) error {
 				s.cluster.MoveCalls(signals.Force)
 				return nil
 			}
-			s.drainAfterSignal()
+			s.drain.DrainAfterSignal()
 			s.cluster.BeginMoves()
 			stop = nil
 		case <-signals.Force.Done():
 			return nil
-		case <-s.drainer.done:
+		case <-s.drain.Done():
 			return nil
 		case err := <-s.listeners.Failed():
 			return err
@@ -205,10 +194,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	rooms.Events, rooms.Reports = s.bus.Publish, s.delivery.Calls.Ended
 	s.keepRooms(&rooms)
 	s.rooms = room.NewLocal(rooms)
-	s.drainer = newDrainer(ctx, drainedRooms{s.rooms, s}, s.recordings.Uploads, s.main)
-	if s.cfg.RoomRouting == config.RoutingSpanning {
-		s.drainer.handOver = cluster.HandOverLimit
-	}
+	s.drain = s.newDrain(ctx)
 	if s.node, err = startNode(ctx, s.cfg, nodeName, s.log); err != nil {
 		return err
 	}
@@ -216,7 +202,6 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.delivery.SetRun()
 	s.recordings.Resume()
 	s.reporter = s.newReporter()
-	s.remover = &remover{s: s}
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
@@ -226,7 +211,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.startCatchUp()
 	s.startAgents()
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
-	view := clusterView{s.reporter, s}
+	view := clusterView{s.reporter, s.drain, s.cluster}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
 		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
@@ -265,7 +250,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// stop ends whatever start has begun, within stopTime plus the time for rooms, uploads and events. Rooms end
+// stop ends whatever start has begun, within drain.StopTime plus the time for rooms, uploads and events. Rooms end
 // first, so that their notifications are sent before the connections close. The node leaves the cluster
 // after its last webhook, or another node would send those again.
 func (s *server) stop(ctx context.Context) error {
@@ -274,38 +259,38 @@ func (s *server) stop(ctx context.Context) error {
 		if s.spans() && s.state != nil {
 			s.delivery.Hooks.AwaitBacklog()
 		}
-		s.cluster.HandOver(true, !s.drainer.drained())
+		s.cluster.HandOver(true, !s.drain.Drained())
 		if s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
 			s.listeners.RefuseConnections() // uploads may take longer than a client has to resume
 		}
 	}
-	left := stopTime
+	left := drain.StopTime
 	var errs []error
 	try := func(started bool, stop func(context.Context) error) {
 		if started {
 			began := time.Now()
-			ctx, cancel := context.WithTimeout(ctx, min(stopShare, left))
+			ctx, cancel := context.WithTimeout(ctx, min(drain.StopShare, left))
 			defer cancel()
 			errs = append(errs, stop(ctx))
 			left -= time.Since(began)
 		}
 	}
 	if s.cluster != nil {
-		rooms, cancel := context.WithTimeout(ctx, stopShare+componentTime)
-		errs = append(errs, s.rooms.StopAll(rooms, !s.drainer.drained()))
+		rooms, cancel := context.WithTimeout(ctx, drain.StopShare+drain.ComponentTime)
+		errs = append(errs, s.rooms.StopAll(rooms, !s.drain.Drained()))
 		cancel()
-		s.recordings.FlushUploads(ctx, s.drainer.drained)
+		s.recordings.FlushUploads(ctx, s.drain.Drained)
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })
 	if s.frontend != nil {
-		errs = append(errs, s.delivery.EndEvents(ctx, stopShare))
+		errs = append(errs, s.delivery.EndEvents(ctx, drain.StopShare))
 	}
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })
-	try(s.drainer != nil, func(ctx context.Context) error { return s.drainer.stop(ctx) })
+	try(s.drain != nil, func(ctx context.Context) error { return s.drain.Stop(ctx) })
 	try(s.node != nil, func(ctx context.Context) error { return s.node.Stop(ctx) })
 	try(s.system != nil, func(ctx context.Context) error { return s.system.Stop(ctx) })
-	left = stopShare // whatever the other steps have taken
+	left = drain.StopShare // whatever the other steps have taken
 	try(s.delivery != nil, func(ctx context.Context) error { return s.delivery.Close(ctx) })
 	try(s.state != nil, s.closeState)
 	return errors.Join(errs...)

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -46,48 +45,6 @@ func maxRTO(cfg config.Config) time.Duration {
 		return max(time.Second, cfg.Dist.NetTickTime/12)
 	}
 	return 0
-}
-
-// drainedRooms are the rooms as a drain sees them: those that span go on elsewhere.
-type drainedRooms struct {
-	*room.Local
-	s *server
-}
-
-// Usage also counts the rooms that have only websockets on this node.
-func (d drainedRooms) Usage() room.Usage {
-	usage := d.Local.Usage()
-	usage.Rooms = max(usage.Rooms, min(1, d.s.frontend.participants.Count()))
-	if d.s.cfg.RoomRouting == config.RoutingSpanning {
-		rooms, _ := d.s.cluster.Remaining(context.Background())
-		usage.Rooms = max(usage.Rooms, rooms)
-	}
-	return usage
-}
-
-// Running also sees the peers of other nodes' rooms that have media or a websocket on this node.
-func (d drainedRooms) Running(ctx context.Context) bool {
-	if d.s.frontend.participants.Count() > 0 {
-		return true
-	}
-	if d.s.cfg.RoomRouting == config.RoutingSpanning {
-		if _, peers := d.s.cluster.Remaining(ctx); peers > 0 {
-			return true
-		}
-	}
-	rooms, err := d.s.cluster.Hosted().List(ctx)
-	return err != nil || slices.ContainsFunc(rooms, runsAnything)
-}
-
-func runsAnything(r room.Room) bool {
-	return len(r.Components) > 0 || slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.Status == room.Connected })
-}
-
-func (d drainedRooms) WaitsFor(ctx context.Context) []string { return d.s.cluster.WaitsFor(ctx) }
-
-func (d drainedRooms) StopAll(ctx context.Context, crashed bool) error {
-	d.s.cluster.HandOver(false, crashed)
-	return d.Local.StopAll(ctx, crashed)
 }
 
 // spanningMetrics is a prometheus.Collector that has nothing while rooms don't span.

@@ -192,7 +192,7 @@ func TestReportedMediaPort(t *testing.T) {
 // A peer that was only added does not hold up a drain, but a component does.
 func TestWhatIsRunning(t *testing.T) {
 	r := startServer(t, map[string]string{"FJ_WEBRTC_USED": "true", "FJ_COMPONENTS_USED": "hls"})
-	rooms := drainedRooms{r.rooms, r.server}
+	rooms := r.drain
 	r.send(t, http.MethodPost, "/room", `{"roomId":"mine","videoCodec":"h264"}`, http.StatusCreated)
 	r.send(t, http.MethodPost, "/room/mine/peer", `{"type":"webrtc","options":{}}`, http.StatusCreated)
 	if rooms.Running(t.Context()) {

@@ -7,6 +7,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/server/revocation"
@@ -54,4 +55,11 @@ func (s *server) openRevocations() (err error) {
 		Nodes: &s.nodes, Margin: s.nodes.margin, CatchUp: &s.catchUp, Group: s.group,
 	})
 	return err
+}
+
+func (s *server) newDrain(ctx context.Context) *drain.Service {
+	return drain.New(ctx, drain.Options{
+		Config: s.cfg, Spans: s.spans(), Logger: s.main, Store: s.state, Rooms: s.rooms, Participants: &s.frontend.participants,
+		Recordings: s.recordings, Holders: []drain.Holder{s.keys, s.delivery}, EventsBehind: s.delivery.Behind, Cluster: s.nodes.cluster.Load,
+	})
 }

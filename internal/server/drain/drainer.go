@@ -1,4 +1,4 @@
-package server
+package drain
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func (d *drainer) beginFor(what awaited, wait time.Duration, final bool) {
 	text := "Draining: no new rooms are taken"
 	if final && wait > 0 {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
-			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+stopTime+delivery.HookTime+recordings.DrainedUploadTime)
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+StopTime+delivery.HookTime+recordings.DrainedUploadTime)
 	}
 	d.start(text, what, wait, d.finish)
 }
@@ -217,7 +217,7 @@ func (d *drainer) rest(ctx context.Context) {
 
 func (d *drainer) endRooms(ctx context.Context) error {
 	// StopAll keeps other calls of it waiting, that at the program's end too.
-	limited, cancel := context.WithTimeout(ctx, stopTime+componentTime)
+	limited, cancel := context.WithTimeout(ctx, StopTime+ComponentTime)
 	defer cancel()
 	err := d.rooms.StopAll(limited, false)
 	d.mu.Lock()
@@ -261,8 +261,5 @@ func (d *drainer) drained() bool {
 	defer d.mu.Unlock()
 	return d.cancel != nil
 }
-
-// DrainAndStay begins to drain this node, which stays up. It implements httpapi.Stayer.
-func (v clusterView) DrainAndStay(wait time.Duration) error { return v.s.drainer.beginStaying(wait) }
 
 func (d *drainer) stop(ctx context.Context) error { return d.group.StopAndWait(ctx) }

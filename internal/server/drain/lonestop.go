@@ -1,4 +1,4 @@
-package server
+package drain
 
 import (
 	"context"
@@ -25,38 +25,21 @@ type loneStop struct {
 	looked time.Time
 }
 
-// drainAfterSignal begins the drain that FJ_DRAIN_TIMEOUT asks for.
-func (s *server) drainAfterSignal() {
-	stop := &loneStop{drainedRooms: drainedRooms{s.rooms, s}, Uploads: s.recordings.Uploads}
-	if n := len(s.persistentRooms()); n > 0 && stop.applies() {
-		s.main.Info("Not waiting for calls that reconnect after a restart", "persistent rooms", n)
-	}
-	s.drainer.beginFor(awaited{stop, stop}, s.cfg.DrainTimeout, true)
-}
-
-// persistentRooms are those that only this node's state file has.
-func (s *server) persistentRooms() []room.ID {
-	if s.spans() {
-		return s.cluster.UnsharedRooms()
-	}
-	return s.rooms.PersistentRooms()
-}
-
 // applies is checked at each look, because other nodes may come or go during the drain. A writable
 // state file does not prove that the next process gets it, so the operator must say so.
 func (l *loneStop) applies() bool {
 	mayServe := func(m cluster.MemberStatus) bool { return !m.NoServer }
-	return l.s.cfg.RestartInPlace && l.s.state != nil && l.s.state.Unwritable() == nil && !slices.ContainsFunc(l.s.cluster.Members(), mayServe)
+	return l.opts.Config.RestartInPlace && l.opts.Store != nil && l.opts.Store.Unwritable() == nil && !slices.ContainsFunc(l.opts.Cluster().Members(), mayServe)
 }
 
 // look finds the rooms that a restart would end or interrupt, and whether anything runs in them.
 func (l *loneStop) look(ctx context.Context) (lost []room.ID, running bool) {
-	rooms, err := l.s.cluster.Hosted().List(ctx)
+	rooms, err := l.opts.Cluster().Hosted().List(ctx)
 	if err != nil {
 		return make([]room.ID, max(1, l.drainedRooms.Usage().Rooms)), true
 	}
 	persistent, interrupted := map[room.ID]bool{}, l.RoomsThatCannotResume()
-	for _, id := range l.s.persistentRooms() {
+	for _, id := range l.persistentRooms() {
 		persistent[id] = true
 	}
 	inCall := func(c room.Component) bool { return c.Type == room.ComponentSIP && c.Properties["call"] != nil }
@@ -82,7 +65,7 @@ func (l *loneStop) recent() []room.ID {
 func (l *loneStop) Usage() room.Usage {
 	usage := l.drainedRooms.Usage()
 	if usage.Rooms > 0 && l.applies() {
-		usage.Rooms = max(len(l.recent()), min(1, l.s.frontend.participants.Expected()))
+		usage.Rooms = max(len(l.recent()), min(1, l.opts.Participants.Expected()))
 	}
 	return usage
 }
@@ -92,17 +75,17 @@ func (l *loneStop) Running(ctx context.Context) bool {
 		return l.drainedRooms.Running(ctx)
 	}
 	_, running := l.look(ctx)
-	return running || l.s.frontend.participants.Expected() > 0
+	return running || l.opts.Participants.Expected() > 0
 }
 
 func (l *loneStop) WaitsFor(ctx context.Context) []string {
 	all := l.drainedRooms.WaitsFor(ctx)
-	if !l.applies() || len(l.s.persistentRooms()) == 0 {
+	if !l.applies() || len(l.persistentRooms()) == 0 {
 		return all
 	}
 	lost := l.recent()
 	hosted := map[string]bool{}
-	l.s.frontend.participants.Each(func(activity string, id room.ID) { hosted[activity] = id == "" || len(lost) > 0 })
+	l.opts.Participants.Each(func(activity string, id room.ID) { hosted[activity] = id == "" || len(lost) > 0 })
 	all = slices.DeleteFunc(all, func(phrase string) bool {
 		kind, _, _ := strings.Cut(phrase, " (")
 		return !hosted[kind]

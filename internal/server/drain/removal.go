@@ -1,4 +1,4 @@
-package server
+package drain
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/server/recordings"
@@ -28,15 +27,6 @@ const (
 	maxListed = 10_000
 )
 
-// remover takes this node out of the cluster for good. A removal is a drain with further steps, so
-// whatever cancels or replaces a drain does the same to it. Nothing of it is stored: after a restart,
-// the next removal finds the finished copies on the other nodes.
-type remover struct {
-	s       *server
-	current atomic.Pointer[removal]
-	ends    endWatchers
-}
-
 // removal is one attempt.
 type removal struct {
 	*remover
@@ -46,59 +36,9 @@ type removal struct {
 	status overview.Removal
 }
 
-// Remove implements POST /drain with the field remove.
-func (v clusterView) Remove(ctx context.Context, wait time.Duration, o overview.RemovalOptions) error {
-	r := &removal{remover: v.s.remover, RemovalOptions: o, status: overview.Removal{State: overview.RemovalDraining}}
-	inv, err := r.takeInventory(ctx, false)
-	if err == nil {
-		err = r.objection(inv)
-	}
-	if err == nil && o.Copy && (o.CopyTo != "" || inv.copyable() != nil) {
-		_, err = inv.Targets(o.CopyTo, inv.bytesToCopy())
-	}
-	if err != nil {
-		return err
-	}
-	previous := r.current.Swap(r) // first, because a node without rooms may end at once
-	if err := v.s.drainer.beginRemoval(wait, r.run); err != nil {
-		r.current.Store(previous)
-		return err
-	}
-	v.s.cluster.BeginMoves()
-	return nil
-}
-
-// Removal implements GET /drain.
-func (v clusterView) Removal(ctx context.Context) (overview.Removal, error) {
-	status := v.s.remover.progress()
-	if status.State != overview.RemovalNone && status.State != overview.RemovalRefused {
-		return status, nil
-	}
-	inv, err := v.s.remover.takeInventory(ctx, status.State == overview.RemovalRefused)
-	return withUnshared(status, inv.list), err
-}
-
 func withUnshared(status overview.Removal, list []overview.Unshared) overview.Removal {
 	status.Unshared, status.Omitted = append([]overview.Unshared{}, list[:min(len(list), maxListed)]...), max(0, len(list)-maxListed)
 	return status
-}
-
-func (r *remover) progress() overview.Removal {
-	status := overview.Removal{State: overview.RemovalNone}
-	if attempt := r.current.Load(); attempt != nil {
-		attempt.update(func(s *overview.Removal) { status = *s })
-	}
-	if n := r.s.recordings.Uploads.Waiting(); n > 0 && status.State == overview.RemovalDraining && status.Detail == "" {
-		status.Detail = "waiting for " + overview.Count(n, "upload")
-	}
-	status.Unshared, status.Copies = append([]overview.Unshared{}, status.Unshared...), append([]string{}, status.Copies...)
-	return status
-}
-
-// cancel follows the end of a drain by DELETE /drain.
-func (r *remover) cancel() {
-	r.current.Store(nil)
-	r.s.cluster.SetRemoved(context.Background(), false)
 }
 
 func (r *removal) update(change func(*overview.Removal)) {
@@ -141,31 +81,12 @@ func remedyFor(kind string) string {
 	return "Rooms, events and keys stay with a connected node that has spanning rooms and the same FJ_CLUSTER_SECRET, or in a file from fjord backup."
 }
 
-func (inv inventory) copyable() (items []diskcopy.Item) {
-	for _, i := range inv.Unshared {
-		if i.Kind != overview.UnsharedSource {
-			items = append(items, i)
-		}
-	}
-	return items
-}
-
-func (inv inventory) bytesToCopy() (bytes int64) {
-	for _, u := range inv.list {
-		if u.Copyable && !u.Pending {
-			bytes += u.Bytes
-		}
-	}
-	return bytes
-}
-
 // run follows the wait for calls and uploads. ctx is done if the drain was cancelled or replaced.
 func (r *removal) run(ctx context.Context) {
-	s := r.s
 	lost, err := r.secure(ctx)
 	detail := ""
 	if err == nil {
-		if unconfirmed := s.cluster.SetRemoved(ctx, true); unconfirmed != nil {
+		if unconfirmed := r.opts.Cluster().SetRemoved(ctx, true); unconfirmed != nil {
 			detail = "These nodes have not confirmed the removal, and may report this one as missing: " + strings.Join(unconfirmed, ", ")
 		}
 	}
@@ -173,22 +94,22 @@ func (r *removal) run(ctx context.Context) {
 	case ctx.Err() != nil:
 		r.report(overview.RemovalNone, "")
 		if err == nil {
-			s.cluster.SetRemoved(context.WithoutCancel(ctx), false)
+			r.opts.Cluster().SetRemoved(context.WithoutCancel(ctx), false)
 		}
 	case err != nil:
-		s.main.Warn("The node is not removed, and stays drained", "reason", err)
+		r.opts.Logger.Warn("The node is not removed, and stays drained", "reason", err)
 		r.report(overview.RemovalRefused, err.Error())
 	default:
 		for _, u := range lost {
-			s.main.Warn("Giving up what only this node has", "item", u.Text)
+			r.opts.Logger.Warn("Giving up what only this node has", "item", u.Text)
 		}
-		s.main.Info("The node is removed from the cluster")
+		r.opts.Logger.Info("The node is removed from the cluster")
 		r.update(func(s *overview.Removal) {
 			s.State, s.Detail = overview.RemovalDone, detail
 			*s = withUnshared(*s, lost)
 		})
 		if !r.Stay {
-			s.drainer.finish(ctx)
+			r.drainer.finish(ctx)
 		}
 	}
 }
@@ -220,32 +141,31 @@ func (r *removal) secure(ctx context.Context) ([]overview.Unshared, error) {
 		if err := r.objection(inv); err != nil {
 			return nil, err
 		}
-		r.s.recordings.Relocate(ctx, inv.Survey)
+		r.opts.Recordings.Relocate(ctx, inv.Survey)
 		return inv.list, nil
 	}
 }
 
 // closeFiles ends the rooms that are left, and waits until nothing writes or takes a recording.
 func (r *removal) closeFiles(ctx context.Context) error {
-	s := r.s
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if s.drainer.rooms.Usage().Rooms > 0 {
-		if err := s.drainer.endRooms(ctx); err != nil {
+	if r.drainer.rooms.Usage().Rooms > 0 {
+		if err := r.drainer.endRooms(ctx); err != nil {
 			return err
 		}
 	}
-	if moved := s.recordings.Streams.Leftovers.Rooms(); len(moved) > 0 {
+	if moved := r.opts.Recordings.Streams.Leftovers.Rooms(); len(moved) > 0 {
 		r.report(overview.RemovalDraining, "waiting for other nodes to collect the streams that have moved")
-		s.recordings.AwaitCollection(ctx)
+		r.opts.Recordings.AwaitCollection(ctx)
 		r.report(overview.RemovalDraining, "")
 	}
 	r.flushUploads(ctx)
-	if ledger := &s.recordings.Ledger; len(ledger.Owed()) > 0 {
+	if ledger := &r.opts.Recordings.Ledger; len(ledger.Owed()) > 0 {
 		r.report(overview.RemovalDraining, "waiting for the meeting files and notifications of recordings")
 		for idle := time.Now(); len(ledger.Owed()) > 0 && time.Since(idle) < owedLimit && ctx.Err() == nil; time.Sleep(drainLook) {
-			if ledger.Joining() > 0 || s.recordings.Uploads.Waiting() > s.recordings.Uploads.Failing() {
+			if ledger.Joining() > 0 || r.opts.Recordings.Uploads.Waiting() > r.opts.Recordings.Uploads.Failing() {
 				idle = time.Now()
 			}
 		}
@@ -256,12 +176,12 @@ func (r *removal) closeFiles(ctx context.Context) error {
 func (r *removal) flushUploads(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, recordings.DrainedUploadTime)
 	defer cancel()
-	r.s.recordings.Uploads.Flush(ctx)
+	r.opts.Recordings.Uploads.Flush(ctx)
 }
 
 // awaitEvents reports whether other nodes still lack events after eventsLimit.
 func (r *removal) awaitEvents(ctx context.Context) (behind bool) {
-	for began := time.Now(); r.s.delivery.Behind(); time.Sleep(drainLook / 4) {
+	for began := time.Now(); r.opts.EventsBehind(); time.Sleep(drainLook / 4) {
 		if time.Since(began) > eventsLimit || ctx.Err() != nil {
 			return true
 		} else if time.Since(began) > time.Second {
@@ -281,13 +201,13 @@ func (r *removal) copyAll(ctx context.Context, inv inventory) error {
 			r.report(overview.RemovalCopying, fmt.Sprintf("copying to %s: %s of %s", target, overview.Size(done+bytes), overview.Size(total)))
 		}
 		progress(0)
-		id, failure := r.s.recordings.Disk.Send(ctx, item, target, progress)
+		id, failure := r.opts.Recordings.Disk.Send(ctx, item, target, progress)
 		switch {
 		case failure == nil:
 			r.noteCopy(item, target, id)
 		case !errors.Is(failure, fs.ErrNotExist):
 			err, targets = fmt.Errorf("cannot copy the %s to %s: %w", item, target, failure), targets[1:]
-			r.s.main.Warn("A copy has failed", "error", err)
+			r.opts.Logger.Warn("A copy has failed", "error", err)
 			continue
 		}
 		items, done = items[1:], done+item.Bytes
@@ -303,7 +223,7 @@ func (r *removal) noteCopy(item diskcopy.Item, node, id string) {
 	if id != item.Room {
 		text += fmt.Sprintf(", as %s, because that node has another stream of the room", id)
 	}
-	r.s.main.Info("Copied and verified the " + text)
+	r.opts.Logger.Info("Copied and verified the " + text)
 	r.update(func(s *overview.Removal) {
 		if len(s.Copies) < maxListed || id != item.Room {
 			s.Copies = append(s.Copies, text)
