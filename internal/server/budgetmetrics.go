@@ -3,22 +3,27 @@ package server
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 var clientsSlowed = prometheus.NewDesc("fjord_clients_slowed_total", "Times that a client was slowed because it exceeded a budget", []string{"budget"}, nil)
 
 // budgetMetrics sums the ledgers of the websockets and of the media plane.
-type budgetMetrics struct{ f *frontend }
+type budgetMetrics struct {
+	sockets *httpapi.Sockets
+	media   *sfu.Engine // may be nil
+}
 
 func (budgetMetrics) Describe(ch chan<- *prometheus.Desc) { ch <- clientsSlowed }
 
 func (m budgetMetrics) Collect(ch chan<- prometheus.Metric) {
 	counts := map[string]int64{}
-	unexported.Of[*budget.Ledger](m.f.sockets).AddCounts(counts)
-	if m.f.media != nil {
-		unexported.Of[*budget.Ledger](m.f.media).AddCounts(counts)
+	unexported.Of[*budget.Ledger](m.sockets).AddCounts(counts)
+	if m.media != nil {
+		unexported.Of[*budget.Ledger](m.media).AddCounts(counts)
 	}
 	for name, n := range counts {
 		ch <- prometheus.MustNewConstMetric(clientsSlowed, prometheus.CounterValue, float64(n), name)

@@ -4,20 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/server/recordings"
@@ -31,61 +37,56 @@ import (
 // frontend is what clients meet beside REST: both websockets, peer tokens,
 // and the media that peers connect to.
 type frontend struct {
-	server       *server
-	tokens       *token.Signer
-	admission    *httpapi.Admission
-	revocations  *revocation.Service
+	cfg            config.Config
+	log            *logx.Logger
+	main           *slog.Logger
+	group          *run.Group
+	disk           diskspace.Disk
+	listeners      *listener.Listeners
+	domain         publicName
+	mediaAddresses *domain.Media // nil without WebRTC
+	keys           *keyring.Service
+	tokens         *token.Signer
+	admission      *httpapi.Admission
+	revocations    *revocation.Service
+	delivery       *delivery.Service
+	recordings     *recordings.Service
+	// The rooms and the cluster start later. cluster returns nil until then.
+	cluster  func() *cluster.Cluster
+	draining func() bool
+
 	pages        httpapi.Origins
 	sockets      *httpapi.Sockets
-	delivery     *delivery.Service
 	meter        *httpapi.Meter
 	traffic      *httpapi.Traffic
 	media        *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
 	tlsName      string      // host that is advertised for media over TLS; "": the address
 	monitor      *sfu.Monitor
-	recordings   *recordings.Service
 	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
 	phones       *sip.Agent             // nil: no SIP
 	telephony    *telephony.Service     // likewise
 	participants participant.Host
-	keys         *keyring.Service
 	encoders     encoders
 	counts       componentMetrics
 	reports      *httpapi.Reporter
-	group        *run.Group
 }
 
-// openFrontend comes before the rooms: their events need somewhere to go.
-func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
-	f := &frontend{
-		server: s, pages: origins(s.cfg).Told(s.log.Slog("http")), group: s.group, delivery: s.delivery, recordings: s.recordings,
-		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
-	}
-	f.keys, f.tokens = s.keys, s.keys.Signer()
-	f.admission, f.revocations = s.admission, s.revocations
-	var restartedAt int64 // see httpapi.SocketOptions
-	if s.keys.Generated {
-		restartedAt = s.began.UnixMilli()
-	}
-	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
-		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
-		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
-		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt,
-	})
+// open follows the creation of the sockets.
+func (f *frontend) open(ctx context.Context) error {
 	if err := errors.Join(f.openEgress(), f.openIngress(), f.openTelephony()); err != nil {
-		return nil, errors.Join(err, f.sockets.Close(ctx))
+		return err
 	}
-	if s.cfg.WebRTC.Used || len(s.cfg.ComponentsUsed) > 0 {
+	if f.cfg.WebRTC.Used || len(f.cfg.ComponentsUsed) > 0 {
 		if err := f.openMedia(machine.From(ctx)); err != nil {
-			return nil, errors.Join(listener.AdviseMedia(fmt.Errorf("start media: %w", err)), f.sockets.Close(ctx))
+			return listener.AdviseMedia(fmt.Errorf("start media: %w", err))
 		}
 	}
-	return f, nil
+	return nil
 }
 
 // openMedia starts the media plane.
 func (f *frontend) openMedia(on machine.Machine) error {
-	w, log := f.server.cfg.WebRTC, f.server.log.Slog("sfu")
+	w, log := f.cfg.WebRTC, f.log.Slog("sfu")
 	if !w.Used { // components need rooms with media, and no port
 		w = config.WebRTC{TurnIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnListenIP: netip.AddrFrom4([4]byte{127, 0, 0, 1}), TurnPortMin: w.TurnPortMin, TurnPortMax: w.TurnPortMax}
 	}
@@ -95,8 +96,8 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
 		RawMetadata: true, Logger: log, Machine: on,
 	}
-	if d := f.server.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
-		f.tlsName = f.server.cfg.Domain
+	if d := f.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
+		f.tlsName = f.cfg.Domain
 		options.TLS, options.TLSName = d.certificate.Config(), f.tlsName
 		options.TLS.NextProtos = nil // the CA does not validate on this port
 	} else if w.TurnTLSPort != 0 {
@@ -104,7 +105,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		if err != nil {
 			return fmt.Errorf("TURN over TLS: %w", err)
 		}
-		f.tlsName = pair.HostName(f.server.cfg.Host)
+		f.tlsName = pair.HostName(f.cfg.Host)
 		options.TLS, options.TLSName = pair.Config(), f.tlsName
 	}
 	var err error
@@ -112,11 +113,11 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		return err
 	}
 	if w.Used {
-		f.server.listeners.ShareWithTURN(f.media.ServeTURN)
+		f.listeners.ShareWithTURN(f.media.ServeTURN)
 		f.advertiseMedia()
 	}
-	f.participants.Engine, f.participants.Logger = f.media, f.server.log.Slog("room")
-	f.participants.Rooms = func() room.PeerService { return f.server.cluster.Anywhere() }
+	f.participants.Engine, f.participants.Logger = f.media, f.log.Slog("room")
+	f.participants.Rooms = func() room.PeerService { return f.cluster().Anywhere() }
 	f.monitor = sfu.NewMonitor(f.media)
 	f.reports = httpapi.NewReporter(f.monitor.Read)
 	f.traffic.Media = func() (ingress, egress int64) {
@@ -126,20 +127,26 @@ func (f *frontend) openMedia(on machine.Machine) error {
 	return nil
 }
 
+// advertiseMedia gives the engine its addresses before the first client or node can ask for them.
+func (f *frontend) advertiseMedia() {
+	addresses := f.mediaAddresses
+	addresses.Attach(f.group.Context(), f.media)
+	f.group.Go("media addresses", addresses.Run)
+}
+
 // join is asked by sockets only, which are served after the rooms began.
 func (f *frontend) join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	return f.server.cluster.Service().Join(ctx, id, peer, sink)
+	return f.cluster().Service().Join(ctx, id, peer, sink)
 }
 
 // roomOptions are those of this node's rooms.
-func (f *frontend) roomOptions() room.LocalOptions {
-	s := f.server
+func (f *frontend) roomOptions(system *actor.System) room.LocalOptions {
 	opts := room.LocalOptions{
-		Address: s.cfg.Host, System: s.system, Logger: s.log.Slog("room"),
-		Events: f.event, PeersDisabled: !s.cfg.WebRTC.Used,
+		Address: f.cfg.Host, System: system, Logger: f.log.Slog("room"),
+		Events: f.event, PeersDisabled: !f.cfg.WebRTC.Used,
 	}
 	if f.media != nil {
-		opts.Media = room.AdaptSFU(f.media, s.log.Slog("sfu"))
+		opts.Media = room.AdaptSFU(f.media, f.log.Slog("sfu"))
 		opts.Components = f.components()
 	}
 	return opts
@@ -160,17 +167,11 @@ func (f *frontend) count(e room.Event) {
 
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
-	list := []prometheus.Collector{f.meter, f.traffic, spanningMetrics{f.server}, budgetMetrics{f}}
-	list = append(list, f.delivery.Collectors()...)
-	list = append(list, stateMetrics(f.server.state)...)
-	list = append(list, f.server.domain.certificate.Collectors()...)
-	if f.server.agents != nil {
-		list = append(list, f.server.agents)
-	}
+	list := []prometheus.Collector{f.meter, f.traffic, budgetMetrics{f.sockets, f.media}}
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
 	}
-	return slices.Concat(list, f.recordings.Collectors(), f.counts.collectors())
+	return append(list, f.counts.collectors()...)
 }
 
 // report is this node's metrics report; the cluster asks for it each second.
@@ -178,7 +179,7 @@ func (f *frontend) report() map[string]any { return f.reports.Report() }
 
 // extend adds to the API what the frontend serves.
 func (f *frontend) extend(o httpapi.Options) httpapi.Options {
-	cfg := f.server.cfg
+	cfg := f.cfg
 	o.PeerAddress = f.peerAddress
 	o.PeersDisabled, o.ComponentsUsed = !cfg.WebRTC.Used, cfg.ComponentsUsed
 	if cfg.RESTChecksOrigin() {
@@ -186,14 +187,14 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	}
 	o.Streams, o.PastStreams = f.recordings.ServeStreams()
 	o.Host, o.Resources = cfg.Host, cfg.ResourcesBasePath
-	o.Admission, o.NodeOfRoom = f.admission, f.server.cluster.NodeOf
+	o.Admission, o.NodeOfRoom = f.admission, f.cluster().NodeOf
 	if cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingOff && !cfg.FeatureRequestRouting {
-		unexported.Set[room.Service](&o, f.server.cluster.Anywhere())
+		unexported.Set[room.Service](&o, f.cluster().Anywhere())
 	}
 	o.Recorder = f.recorder()
-	o.LiveKit, o.Telephony = f.server.liveKit(), f.telephony
+	o.Telephony = f.telephony
 	o.RetryWebhooks = f.delivery.RetryWebhooks
-	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.server.log
+	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.log
 	return o
 }
 

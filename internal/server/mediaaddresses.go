@@ -22,13 +22,6 @@ func (s *server) resolveMedia(ctx context.Context) {
 	}
 }
 
-// advertiseMedia gives the engine its addresses before the first client or node can ask for them.
-func (f *frontend) advertiseMedia() {
-	addresses := f.server.mediaAddresses
-	addresses.Attach(f.group.Context(), f.media)
-	f.group.Go("media addresses", addresses.Run)
-}
-
 // forwardTURN serves clients whose turns: URL leads to another node than their media node. own are
 // the addresses of the node name.
 func (s *server) forwardTURN(own []netip.Addr) {

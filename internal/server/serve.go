@@ -190,7 +190,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err := s.delivery.ReadEventLog(); err != nil {
 		return err
 	}
-	rooms := s.frontend.roomOptions()
+	rooms := s.frontend.roomOptions(s.system)
 	rooms.Events, rooms.Reports = s.bus.Publish, s.delivery.Calls.Ended
 	s.keepRooms(&rooms)
 	s.rooms = room.NewLocal(rooms)
@@ -215,11 +215,11 @@ func (s *server) start(ctx context.Context) (err error) {
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
 		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
-		Cluster: view, Nodes: nodeRooms{s},
+		Cluster: view, Nodes: nodeRooms{s.name(), s.cfg.Host, s.cluster, s.keys.Signer()},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
 		Archive: s.recordings.Archive, RequireSignedURLs: s.cfg.RequireSignedURLs,
 		BindsInvitations: s.cluster.BindsInvitations, CallReports: s.delivery.Calls, OpenBackup: s.backup(),
-		Events: s.delivery.Replay(), PeerTypes: s.cfg.PeerTypes,
+		Events: s.delivery.Replay(), PeerTypes: s.cfg.PeerTypes, LiveKit: s.liveKit(),
 	})))
 	if err := s.serveOperations(api); err != nil {
 		return err
@@ -235,12 +235,11 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.group.Go("huge pages", func(ctx context.Context) error {
 		return hugepage.Run(ctx, func() bool { return s.rooms.Usage().ForwardedTracks > 0 })
 	})
-	s.group.Go("call reports", s.delivery.Calls.Run)
-	s.group.Go("open connections", s.delivery.Calls.RunStoring)
+	s.delivery.StartReports()
 	if s.cfg.Development {
 		api = devmode.Guard(api, diagnostics.PublicKey(s.cfg), s.log.Slog("http"))
 	}
-	s.serve(s.delivery.NoteRequests(api), httpapi.NewMetrics(stats{s}, append(s.frontend.collectors(), httpapi.NewClusterMetrics(view))...))
+	s.serve(s.delivery.NoteRequests(api), httpapi.NewMetrics(stats{s.cfg, s.node, s.cluster}, append(s.collectors(), httpapi.NewClusterMetrics(view))...))
 	s.main.Info(diagnostics.PortsLine(view.Ports(ctx).Ports))
 	if text := s.cfg.DevelopmentLine(); text != "" { // last, where it is seen, and once the page is served
 		s.main.Info(text)
@@ -294,6 +293,27 @@ func (s *server) stop(ctx context.Context) error {
 	try(s.delivery != nil, func(ctx context.Context) error { return s.delivery.Close(ctx) })
 	try(s.state != nil, s.closeState)
 	return errors.Join(errs...)
+}
+
+// ready is why the node takes no work, or nil.
+func (s *server) ready() error {
+	if s.rooms.Draining() {
+		return room.ErrDraining
+	}
+	if err := s.domain.ready(); err != nil {
+		return err
+	}
+	if s.cluster.CatchingUp() {
+		return room.ErrCatchingUp
+	}
+	if n := s.cfg.Dist.WaitFor; n > 0 && !s.waitedFor.Load() {
+		have := len(s.cluster.Nodes())
+		if have < n {
+			return fmt.Errorf("waiting for other nodes: %d of %d are linked", have, n)
+		}
+		s.waitedFor.Store(true)
+	}
+	return nil
 }
 
 // name is that of the node; "" when it is not distributed.

@@ -2,11 +2,17 @@ package server
 
 import (
 	"context"
+	"errors"
+	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/recordings"
@@ -62,4 +68,47 @@ func (s *server) newDrain(ctx context.Context) *drain.Service {
 		Config: s.cfg, Spans: s.spans(), Logger: s.main, Store: s.state, Rooms: s.rooms, Participants: &s.frontend.participants,
 		Recordings: s.recordings, Holders: []drain.Holder{s.keys, s.delivery}, EventsBehind: s.delivery.Behind, Cluster: s.nodes.cluster.Load,
 	})
+}
+
+// openFrontend comes before the rooms: their events need somewhere to go.
+func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
+	f := &frontend{
+		cfg: s.cfg, log: s.log, main: s.main, group: s.group, disk: s.disk, listeners: s.listeners, domain: s.domain, mediaAddresses: s.mediaAddresses,
+		keys: s.keys, tokens: s.keys.Signer(), admission: s.admission, revocations: s.revocations, delivery: s.delivery, recordings: s.recordings,
+		cluster: s.nodes.cluster.Load, draining: func() bool { return s.rooms.Draining() }, pages: origins(s.cfg).Told(s.log.Slog("http")),
+		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
+	}
+	var restartedAt int64 // see httpapi.SocketOptions
+	if s.keys.Generated {
+		restartedAt = s.began.UnixMilli()
+	}
+	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
+		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
+		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
+		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt,
+	})
+	if err := f.open(ctx); err != nil {
+		return nil, errors.Join(err, f.sockets.Close(ctx))
+	}
+	return f, nil
+}
+
+func (s *server) newReporter() *diagnostics.Reporter {
+	f := s.frontend
+	return diagnostics.New(diagnostics.Inputs{
+		Logger: s.log.Slog("sfu"), Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
+		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
+		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.recordings.Uploads, Webhooks: f.delivery.Hooks,
+		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,
+		CookieSigns: s.keys.CookieSigns,
+	})
+}
+
+// collectors are the metrics of all parts.
+func (s *server) collectors() []prometheus.Collector {
+	list := slices.Concat(s.frontend.collectors(), s.delivery.Collectors(), s.recordings.Collectors(), stateMetrics(s.state), s.domain.certificate.Collectors())
+	if s.agents != nil {
+		list = append(list, s.agents)
+	}
+	return append(list, spanningMetrics{s.cluster})
 }

@@ -49,7 +49,7 @@ type previousRun struct {
 	pending    atomic.Bool     // the closing events are not all in the log yet
 }
 
-// readEventLog restores the call reports and the pending webhooks. It precedes the first event.
+// readEventLog implements Service.ReadEventLog.
 func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *callreport.Service, resumeWebhooks func()) (*previousRun, error) {
 	connections, err := calls.ReadInterrupted()
 	if err != nil {

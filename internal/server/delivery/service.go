@@ -63,8 +63,8 @@ type Options struct {
 // distributed is false until the Erlang node has started.
 func (o *Options) distributed() bool { return o.Nodes.Self().Node != "" }
 
-// Service is the delivery of one node. A start calls Open, ReadEventLog and Start, and a stop
-// RefuseLostRooms, EndEvents and Close.
+// Service is the delivery of one node. A start calls Open, ReadEventLog, SetRun, Start and StartReports,
+// and a stop calls RefuseLostRooms, EndEvents and Close.
 type Service struct {
 	Hooks *httpapi.Webhooks
 	Calls *callreport.Service

@@ -16,6 +16,12 @@ func (s *Service) newCallReports() *callreport.Service {
 	})
 }
 
+// StartReports begins the periodic work of the call reports.
+func (s *Service) StartReports() {
+	s.opts.Group.Go("call reports", s.Calls.Run)
+	s.opts.Group.Go("open connections", s.Calls.RunStoring)
+}
+
 func reportMetrics(r *callreport.Service) []prometheus.Collector {
 	return []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_report_bytes", Help: "Memory that the reports of ended connections take."},

@@ -36,14 +36,3 @@ func (v clusterView) Forget(name string) error {
 	}
 	return err
 }
-
-func (s *server) newReporter() *diagnostics.Reporter {
-	f := s.frontend
-	return diagnostics.New(diagnostics.Inputs{
-		Logger: s.log.Slog("sfu"), Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
-		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
-		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.recordings.Uploads, Webhooks: f.delivery.Hooks,
-		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,
-		CookieSigns: s.keys.CookieSigns,
-	})
-}

@@ -24,9 +24,9 @@ import (
 
 // components are the types of components that rooms of this node may have.
 func (f *frontend) components() map[string]component.Kind {
-	cfg := f.server.cfg
+	cfg := f.cfg
 	kinds := map[string]component.Kind{}
-	disk := f.server.disk
+	disk := f.disk
 	hasSpace := func(string) bool { return !disk.Space().Below(diskspace.Low) }
 	program := sync.OnceValue(f.ffmpeg)
 	transcoders := sync.OnceValue(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
@@ -58,9 +58,9 @@ func (f *frontend) components() map[string]component.Kind {
 
 // ffmpeg is the path of the program; "": there is none.
 func (f *frontend) ffmpeg() string {
-	path, err := findFFmpeg(f.server.cfg.FFmpeg)
+	path, err := findFFmpeg(f.cfg.FFmpeg)
 	if err != nil {
-		f.server.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time, recordings are not composed, and cameras, files and RTMP encoders are not transcoded. Install it, or set FJ_FFMPEG to its path or to `off`")
+		f.main.Warn("ffmpeg isn't installed: HLS streams show one video track at a time, recordings are not composed, and cameras, files and RTMP encoders are not transcoded. Install it, or set FJ_FFMPEG to its path or to `off`")
 		return ""
 	}
 	return path
@@ -75,6 +75,6 @@ func findFFmpeg(setting string) (string, error) {
 }
 
 func (f *frontend) recorder() hostrec.Recorder {
-	program, _ := findFFmpeg(f.server.cfg.FFmpeg) // components has logged the error
+	program, _ := findFFmpeg(f.cfg.FFmpeg) // components has logged the error
 	return hostrec.Recorder{Bucket: f.recordings.Uploads, NoFFmpeg: program == ""}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -39,32 +38,10 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 
 // peerAddress is where the peers of a room connect.
 func (f *frontend) peerAddress(id room.ID) string {
-	s := f.server
 	ctx, cancel := context.WithTimeout(context.Background(), addressWait)
 	defer cancel()
-	if address, err := s.cluster.Address(ctx, id); err == nil && address != "" {
+	if address, err := f.cluster().Address(ctx, id); err == nil && address != "" {
 		return address
 	}
-	return s.cfg.Host
-}
-
-// ready is why the node takes no work, or nil.
-func (s *server) ready() error {
-	if s.rooms.Draining() {
-		return room.ErrDraining
-	}
-	if err := s.domain.ready(); err != nil {
-		return err
-	}
-	if s.cluster.CatchingUp() {
-		return room.ErrCatchingUp
-	}
-	if n := s.cfg.Dist.WaitFor; n > 0 && !s.waitedFor.Load() {
-		have := len(s.cluster.Nodes())
-		if have < n {
-			return fmt.Errorf("waiting for other nodes: %d of %d are linked", have, n)
-		}
-		s.waitedFor.Store(true)
-	}
-	return nil
+	return f.cfg.Host
 }

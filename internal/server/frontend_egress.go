@@ -10,11 +10,10 @@ import (
 
 // openEgress comes before the first component and the first upload, which report to it.
 func (f *frontend) openEgress() (err error) {
-	s := f.server
-	if len(s.cfg.LiveKit.Keys) > 0 {
+	if len(f.cfg.LiveKit.Keys) > 0 {
 		f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
-			Records: f.keys.RecordOptions(f.recordings.Uploads, s.log.Slog("http")),
-			URL:     string(s.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(s.cfg.WebhookAllow), Append: f.delivery.Hooks.Append,
+			Records: f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
+			URL:     string(f.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(f.cfg.WebhookAllow), Append: f.delivery.Hooks.Append,
 		})
 	}
 	return err
@@ -22,7 +21,7 @@ func (f *frontend) openEgress() (err error) {
 
 func (f *frontend) startEgress() {
 	if f.egress != nil {
-		f.group.Go("egress", func(ctx context.Context) error { return f.egress.Run(ctx, f.server.cluster.Anywhere()) })
+		f.group.Go("egress", func(ctx context.Context) error { return f.egress.Run(ctx, f.cluster().Anywhere()) })
 	}
 }
 
@@ -35,7 +34,7 @@ func (f *frontend) flushEgress(ctx context.Context) {
 // reportProgress is a component.Reporter.
 func (f *frontend) reportProgress(p component.Progress) {
 	if f.egress == nil {
-		f.server.main.Warn("An egress gets no status and no webhooks from this node, because it lacks FJ_LIVEKIT_KEYS", "component_id", p.Component)
+		f.main.Warn("An egress gets no status and no webhooks from this node, because it lacks FJ_LIVEKIT_KEYS", "component_id", p.Component)
 		return
 	}
 	f.egress.Report(p)

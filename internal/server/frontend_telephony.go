@@ -10,16 +10,15 @@ import (
 
 // openTelephony comes before the cluster, whose nodes send their records at once.
 func (f *frontend) openTelephony() (err error) {
-	s := f.server
-	if !slices.Contains(s.cfg.ComponentsUsed, room.ComponentSIP) {
+	if !slices.Contains(f.cfg.ComponentsUsed, room.ComponentSIP) {
 		return nil
 	}
-	log := s.log.Slog("room")
-	f.phones = &sip.Agent{IP: s.cfg.SIPIP, Port: s.cfg.SIPPort, FirstPort: s.cfg.SIP.FirstPort, LastPort: s.cfg.SIP.LastPort, Machine: s.disk.Machine, Logger: log}
+	log := f.log.Slog("room")
+	f.phones = &sip.Agent{IP: f.cfg.SIPIP, Port: f.cfg.SIPPort, FirstPort: f.cfg.SIP.FirstPort, LastPort: f.cfg.SIP.LastPort, Machine: f.disk.Machine, Logger: log}
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
 		Records:  f.keys.RecordOptions(f.recordings.Uploads, log),
-		Draining: func() bool { return s.rooms.Draining() },
+		Draining: f.draining,
 	})
 	return err
 }
@@ -28,5 +27,5 @@ func (f *frontend) startTelephony() error {
 	if f.telephony == nil {
 		return nil
 	}
-	return f.telephony.Start(f.server.cfg.SIP.DialIn)
+	return f.telephony.Start(f.cfg.SIP.DialIn)
 }

@@ -35,25 +35,23 @@ type encoders struct {
 }
 
 func (f *frontend) openIngress() (err error) {
-	s := f.server
-	if len(s.cfg.LiveKit.Keys) > 0 {
+	if len(f.cfg.LiveKit.Keys) > 0 {
 		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
-			Records:      f.keys.RecordOptions(f.recordings.Uploads, s.log.Slog("http")),
-			Participants: &f.participants, AutoCreate: !s.cfg.LiveKit.NoAutoCreate,
-			RTMPURL: diagnostics.RTMPURL(s.cfg), WHIPURL: diagnostics.PublicURL(s.cfg, cmp.Or(s.cfg.PeerHost, s.cfg.Host)) + "/whip",
-			WebhookURL: string(s.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,
+			Records:      f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
+			Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate,
+			RTMPURL: diagnostics.RTMPURL(f.cfg), WHIPURL: diagnostics.PublicURL(f.cfg, cmp.Or(f.cfg.PeerHost, f.cfg.Host)) + "/whip",
+			WebhookURL: string(f.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,
 		})
 	}
 	return err
 }
 
 func (f *frontend) serveEncoders() {
-	s := f.server
 	if f.encoders.ingress != nil {
-		f.encoders.ingress.Start(f.group, s.cluster.Anywhere())
+		f.encoders.ingress.Start(f.group, f.cluster().Anywhere())
 	}
-	if l := s.listeners.RTMP(); l != nil {
-		server := &rtmpin.Server{Authenticate: f.authenticateEncoder, Transcoders: f.encoders.transcoders(), Logger: s.log.Slog("room")}
+	if l := f.listeners.RTMP(); l != nil {
+		server := &rtmpin.Server{Authenticate: f.authenticateEncoder, Transcoders: f.encoders.transcoders(), Logger: f.log.Slog("room")}
 		f.group.Go("rtmp", func(ctx context.Context) error { return server.Serve(ctx, l) })
 	}
 }
@@ -78,7 +76,7 @@ func (f *frontend) authenticateEncoder(ctx context.Context, key string) (rtmpin.
 
 // publishAsPeer replaces an earlier stream, which may be dead without the server knowing, but no other client.
 func (f *frontend) publishAsPeer(ctx context.Context, claims token.Claims, s *rtmpin.Stream) error {
-	r, err := f.server.cluster.Anywhere().Get(ctx, room.ID(claims.Room))
+	r, err := f.cluster().Anywhere().Get(ctx, room.ID(claims.Room))
 	if err = cmp.Or(err, participant.CheckH264(r)); err != nil {
 		return err
 	}
