@@ -15,8 +15,9 @@ import (
 // anywhere finds the rooms of all Fjord nodes, whatever the routing mode.
 type anywhere struct {
 	*forwarder
-	router  *Router
-	tunnels *tunnel.Service
+	router   *Router
+	tunnels  *tunnel.Service
+	spanning *spanning // nil: rooms do not span nodes
 }
 
 // searching forwards to the rooms of all Fjord nodes, or of all media servers.
@@ -27,7 +28,7 @@ func (r *Router) searching(toFishjam bool) *forwarder {
 }
 
 func newAnywhere(r *Router) *anywhere {
-	return &anywhere{r.searching(false), r, tunnel.New(tunnel.Options{
+	return &anywhere{forwarder: r.searching(false), router: r, tunnels: tunnel.New(tunnel.Options{
 		Self: r.self, Join: r.local.Join, Group: r.group,
 		Ask: func(ctx context.Context, name string, request []byte) ([]byte, error) {
 			return r.askNode(ctx, name, tunnel.Request, request)
@@ -79,6 +80,13 @@ func (a *anywhere) Join(ctx context.Context, id room.ID, peer string, sink room.
 		return err
 	})
 	return session, err
+}
+
+// AwaitOlderNodes implements roomtype.AwaitOlderNodes.
+func (a *anywhere) AwaitOlderNodes() {
+	if a.spanning != nil {
+		a.spanning.Rooms.AwaitOlderNodes()
+	}
 }
 
 func (a *anywhere) joinAt(ctx context.Context, name string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {

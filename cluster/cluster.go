@@ -250,6 +250,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		return err
 	}
 	c.anywhere = newAnywhere(c.router)
+	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
 		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,

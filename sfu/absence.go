@@ -189,6 +189,11 @@ func (r *Relay) Expect(id string, peers map[string]bool) {
 	if room := r.localRoom(id); room != nil {
 		room.expect(peers)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if shared := r.rooms[id]; shared != nil {
+		shared.forgetLastMetadata(peers)
+	}
 }
 
 func (r *Room) expect(peers map[string]bool) {

@@ -1,6 +1,9 @@
 package sfu
 
-import "cmp"
+import (
+	"cmp"
+	"encoding/json"
+)
 
 // The reasons that the SFU determines itself, spelled as in room.Disconnect.
 const (
@@ -38,6 +41,16 @@ func (r *Relay) SetLeaveReason(roomID, peer, reason string) {
 		m.reason = reason
 	} else if a := room.absent[peer]; a != nil {
 		a.reason = reason
+	}
+}
+
+// SetLastMetadata gives a peer of another node the metadata with which it has left, for the case that
+// Share drops that node before its last updates have arrived. A dialect may have its reason in them.
+func (r *Relay) SetLastMetadata(roomID, peer string, metadata json.RawMessage) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if shared := r.rooms[roomID]; shared != nil {
+		shared.setLastMetadata(peer, metadata)
 	}
 }
 

@@ -233,6 +233,7 @@ func (r *Relay) Share(id string, nodes []string) {
 	room := r.localRoom(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.sendChanges() // a node that leaves the room has reported its peers' last updates
 	defer r.shareMessages(id)
 	r.engine.packets.share(id, nodes)
 	shared := r.rooms[id]
@@ -245,7 +246,7 @@ func (r *Relay) Share(id string, nodes []string) {
 		return
 	}
 	if r.rooms[id] == nil {
-		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}, held: map[string][]heldMessage{}}
+		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}, held: map[string][]heldMessage{}, lastMetadata: map[string]json.RawMessage{}}
 		room.relay.Store(r)
 	}
 	r.rooms[id].shareWith(nodes)

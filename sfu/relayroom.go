@@ -19,6 +19,8 @@ type sharedRoom struct {
 	nodes []string
 	links map[string]*roomLink     // with those that agree
 	held  map[string][]heldMessage // for the other nodes
+	// lastMetadata has the peers that have left, until their shadows have too. See Relay.SetLastMetadata.
+	lastMetadata map[string]json.RawMessage
 }
 
 // roomLink is what a room sends to one node, and gets from it.
@@ -157,12 +159,24 @@ func (l *roomLink) updateShadow(e remoteEndpoint) error {
 func (s *sharedRoom) removeShadow(l *roomLink, serial uint32, mayReturn bool) {
 	if shadow := l.shadows[serial]; shadow != nil {
 		delete(l.shadows, serial)
-		if mayReturn && shadow.member != nil {
-			shadow.member.Retire()
+		if mayReturn {
+			shadow.retire(s.lastMetadata[shadow.state.ID])
 		}
+		delete(s.lastMetadata, shadow.state.ID)
 		shadow.leave()
 		s.fill(shadow.state.ID)
 	}
+}
+
+func (s *sharedRoom) setLastMetadata(peer string, metadata json.RawMessage) {
+	if s.shadowOf(peer) != nil {
+		s.lastMetadata[peer] = metadata
+	}
+}
+
+// forgetLastMetadata is for peers that are connected again.
+func (s *sharedRoom) forgetLastMetadata(peers map[string]bool) {
+	maps.DeleteFunc(s.lastMetadata, func(peer string, _ json.RawMessage) bool { return peers[peer] })
 }
 
 func (s *sharedRoom) memberChanged(state memberState) {
@@ -178,14 +192,20 @@ func (s *sharedRoom) fill(id string) {
 	if s.room.has(id) {
 		return
 	}
+	if shadow := s.shadowOf(id); shadow != nil {
+		shadow.enter()
+	}
+}
+
+func (s *sharedRoom) shadowOf(id string) *shadow {
 	for _, l := range s.links {
 		for _, shadow := range l.shadows {
 			if shadow.state.ID == id {
-				shadow.enter()
-				return
+				return shadow
 			}
 		}
 	}
+	return nil
 }
 
 func (r *Room) has(id string) bool {

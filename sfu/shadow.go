@@ -39,6 +39,17 @@ func (s *shadow) enter() {
 	s.follow()
 }
 
+// retire is for an endpoint that may return. last is its entry in sharedRoom.lastMetadata.
+func (s *shadow) retire(last json.RawMessage) {
+	if s.member == nil {
+		return
+	}
+	if last != nil && !forward.SameJSON(last, s.state.Metadata) {
+		s.member.UpdateMetadata(s.metadata(last))
+	}
+	s.member.Retire()
+}
+
 func (s *shadow) leave() {
 	if s.member != nil {
 		s.member.Leave()

@@ -155,7 +155,11 @@ func TestMediaCodeIsAParticipantOnEveryNode(t *testing.T) {
 			if _, err := nodes[1].talk(t, id, "eve"); !errors.Is(err, admit.ErrLocked) {
 				t.Errorf("in a locked room: %v", err)
 			}
+			began := time.Now()
 			talkers[0].Leave(lkpb.DisconnectReason_USER_REJECTED)
+			if took := time.Since(began); took > 10*time.Millisecond {
+				t.Errorf("the leave has taken %v", took)
+			}
 			wait.For(t, "it has left with its reason", func() bool {
 				_, p := describe(talkers[0])
 				profile, _ := livekit.Endpoint{ID: p.ID, Identity: p.Identity, Metadata: p.Metadata}.Profile()

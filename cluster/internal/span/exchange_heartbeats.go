@@ -62,7 +62,7 @@ func (s *exchange) ownBeat() *beat {
 			Unwritable: s.unwritable(), InMemory: s.opts.Store == nil,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
-		Subscriptions: true, Markers: true, Relays: true, Pending: s.members.pending,
+		Subscriptions: true, Markers: true, Relays: true, Leaves: true, Pending: s.members.pending,
 	}
 	b.Dialects = s.opts.Dialects
 	if s.mover != nil {

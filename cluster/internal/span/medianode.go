@@ -121,8 +121,15 @@ func (s *mediaNode) expect(p *part, connected map[string]bool) {
 		if connected[peer] {
 			continue
 		}
-		if reason := locked(s.shared, func() room.Disconnect { return s.replica.LeaveReason(p.id, peer) }); reason != "" {
+		s.mu.Lock()
+		reason := s.replica.LeaveReason(p.id, peer)
+		record, _ := s.replica.Peer(p.id, peer) // a peer that has been removed has no metadata
+		s.mu.Unlock()
+		if reason != "" {
 			s.mover.SetLeaveReason(string(p.id), peer, string(reason))
+		}
+		if last := record.Presence.Metadata; reason == room.Left && !last.IsZero() {
+			s.mover.SetLastMetadata(string(p.id), peer, last.Text)
 		}
 	}
 	p.connected = connected

@@ -3,6 +3,7 @@ package span
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"iter"
 	"time"
 
@@ -34,6 +35,8 @@ type mover interface {
 	Expect(room string, peers map[string]bool)
 	// SetLeaveReason precedes the Expect that no longer names a peer.
 	SetLeaveReason(room, peer, reason string)
+	// SetLastMetadata follows SetLeaveReason for a peer that has left by its own choice.
+	SetLastMetadata(room, peer string, metadata json.RawMessage)
 	// Speakers names the endpoints of a room that have spoken recently, or share a screen.
 	Speakers(room string) []string
 	// TurnServers describes those of this node, without credentials.

@@ -122,14 +122,14 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 		tell(room.PeerAdded{ID: id, Peer: after.ID, Identity: identity, Metadata: before.Presence.Metadata.shown()})
 	}
 	was, is, owner := before.Presence, after.Presence, room.Endpoint{Peer: after.ID}
-	switch {
-	case is.Connected && !was.Connected:
+	if is.Connected && !was.Connected {
 		tell(room.PeerConnected{ID: id, Peer: after.ID, Identity: identity})
-	case was.Connected && !is.Connected:
-		tell(room.PeerDisconnected{ID: id, Peer: after.ID, Identity: identity, Reason: cmp.Or(is.Reason, room.UnknownReason)})
 	}
 	if !is.Metadata.IsZero() && !was.Metadata.equal(is.Metadata) || before.identity() != identity {
 		tell(room.PeerMetadataUpdated{ID: id, Peer: after.ID, Metadata: is.Metadata.shown(), Identity: identity})
+	}
+	if was.Connected && !is.Connected { // after its last metadata, which may have the reason for the leave
+		tell(room.PeerDisconnected{ID: id, Peer: after.ID, Identity: identity, Reason: cmp.Or(is.Reason, room.UnknownReason)})
 	}
 	tellTracks(tell, id, owner, was.Tracks, is.Tracks)
 	if permissions := after.Permissions.Value; permissions.Effective() != before.Permissions.Value.Effective() {

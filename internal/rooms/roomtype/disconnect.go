@@ -31,3 +31,11 @@ func ReasonOf(e Event) Disconnect {
 	}
 	return ""
 }
+
+// AwaitOlderNodes comes between a peer's last update, such as the reason for its leave, and the leave. It
+// returns at once unless the service spans rooms with a node that could lose that update.
+func AwaitOlderNodes(service any) {
+	if s, ok := service.(interface{ AwaitOlderNodes() }); ok {
+		s.AwaitOlderNodes()
+	}
+}

@@ -14,16 +14,13 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
-
-// reasonLead lets a participant's last attributes and its reason reach all nodes before its
-// disconnect, which takes another path.
-const reasonLead = 250 * time.Millisecond
 
 // ErrClosed is wrapped, with the close reason of a websocket, when the room has ended a participant.
 // If the peer has connected at another node, the error is also room.ErrPeerConnected.
@@ -134,7 +131,7 @@ func (p *Participant) Send(packet *lkpb.DataPacket) {
 }
 
 // Leave disconnects the participant. The reason counts unless the room has done that before. It
-// waits for up to an RTT between nodes plus 250 ms.
+// waits for up to two RTTs between nodes, and for roomtype.AwaitOlderNodes.
 func (p *Participant) Leave(reason lkpb.DisconnectReason) {
 	p.left.Do(func() {
 		defer p.host.forget(p)
@@ -142,7 +139,8 @@ func (p *Participant) Leave(reason lkpb.DisconnectReason) {
 		if p.life.Err() == nil {
 			gone = room.Left
 			p.session.Receive(endpoint.Control{Leaves: reason}.Encode())
-			time.Sleep(reasonLead)
+			room.AwaitHandled(p.session)
+			roomtype.AwaitOlderNodes(p.host.Rooms())
 		}
 		p.end(room.Left)
 		p.session.Gone(gone)

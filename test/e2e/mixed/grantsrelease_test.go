@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // Release 24202af3 keeps LiveKit's further grants only in the session. They must hold whichever node
@@ -47,6 +48,35 @@ func TestLiveKitGrantsBesideARelease(t *testing.T) {
 				}
 				l.call("RemoveParticipant", "")
 				time.Sleep(time.Second) // the next token must be of a later second
+			}
+		})
+	}
+}
+
+// Release f99d79c3 takes the reason only from the relay, so the leave has to wait for it.
+func TestLiveKitLeaveHasItsReasonBesideARelease(t *testing.T) {
+	t.Parallel()
+	for older := range 2 {
+		realSubtest(t, fmt.Sprint("older node ", older), func(t *testing.T) {
+			release, found := testkit.ReleaseBinary(t, "f99d79c3")
+			if !found {
+				t.Log("this clone lacks the commit, so both nodes run the current version")
+			}
+			binaries := []string{"", ""}
+			binaries[older] = release
+			l := startBackendLab(t, layout{"spanning", "spanning", 2}, func(n *spanlab.Node) {
+				ownRegion(n)
+				n.Binary, binaries = binaries[0], binaries[1:]
+			})
+			l.Nodes[0].MustPostRoom(t, `{"roomId":"r"}`)
+			for i, n := range l.Nodes {
+				observer, _ := l.activate(l.Nodes[1-i], "observer")
+				ana, sid := l.activate(n, "ana")
+				ana.say("leave {reason: USER_REJECTED}")
+				observer.seesLeave(sid, lkpb.DisconnectReason_USER_REJECTED)
+				l.receives("participant_left ana DISCONNECTED USER_REJECTED")
+				observer.leave()
+				l.receives("participant_left observer DISCONNECTED CLIENT_INITIATED")
 			}
 		})
 	}

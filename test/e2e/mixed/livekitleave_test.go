@@ -2,9 +2,13 @@ package mixed
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -105,4 +109,57 @@ func TestLiveKitResumeWithoutASID(t *testing.T) {
 			}
 		}
 	})
+}
+
+// ownRegion keeps the media of a node's clients on that node.
+func ownRegion(n *spanlab.Node) { n.Env["FJ_REGION"] = strings.ReplaceAll(n.Host.Addr(), ".", "-") }
+
+// The room's owner, the leaver and the observer have a node each. Where the leaver's link to the observer is the
+// slowest, the room's record reports the leave before the relay does.
+func TestLiveKitLeaveHasItsReasonAtAnyDelay(t *testing.T) {
+	for _, c := range []struct {
+		routing       string
+		direct, other float64 // one way, in ms
+	}{
+		{"transparent", 250, 250},
+		{"spanning", testkit.LANDelay, testkit.LANDelay},
+		{"spanning", 250, 250},
+		{"spanning", 400, 400},
+		{"spanning", 100, testkit.LANDelay},
+		{"spanning", 400, testkit.LANDelay},
+		{"spanning", testkit.LANDelay, 400},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			simlab.Simulate(t, func(t *testing.T) {
+				l := startBackendLab(t, layout{c.routing, c.routing, 3}, ownRegion)
+				owner, observers, leavers := l.Nodes[0], l.Nodes[1], l.Nodes[2]
+				owner.MustPostRoom(t, `{"roomId":"r"}`)
+				observer, _ := l.activate(observers, "observer")
+				ana, sid := l.activate(leavers, "ana")
+				for _, from := range l.Nodes {
+					for _, to := range l.Others(from) {
+						shape := netem.Shape{Delay: c.direct}
+						if from == owner || to == owner {
+							shape.Delay = c.other
+						}
+						from.Host.Simulated.SetLink(to.Host.Simulated, shape)
+					}
+				}
+				time.Sleep(3 * time.Second)
+
+				began := time.Now()
+				ana.say("leave {reason: USER_REJECTED}")
+				observer.seesLeave(sid, lkpb.DisconnectReason_USER_REJECTED)
+				links := 2.0 // to the owner, and from there to the observer
+				if c.routing == "transparent" {
+					links += 2 // a tunnel has one request in flight
+				}
+				took, limit := time.Since(began), time.Duration(links*c.other+50)*time.Millisecond
+				if took > limit {
+					t.Errorf("the observer has waited for %v, and the limit is %v", took, limit)
+				}
+				l.receives("participant_left ana DISCONNECTED USER_REJECTED")
+			})
+		})
+	}
 }

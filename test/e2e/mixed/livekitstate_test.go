@@ -30,26 +30,31 @@ type backendLab struct {
 func inBackendLabs(t *testing.T, test func(*testing.T, *backendLab)) {
 	t.Helper()
 	for _, layout := range []layout{{"plain", "off", 1}, {"transparent", "transparent", 2}, {"spanning", "spanning", 2}} {
-		simlab.Subtest(t, layout.name, func(t *testing.T) {
-			c, l := spanlab.New(t), &backendLab{events: make(chan *lkpb.WebhookEvent, 100)}
-			listener, err := c.Clients.Listen("tcp", c.Clients.Addr()+":0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: l}}
-			server.Start()
-			t.Cleanup(server.Close)
-			for range layout.nodes {
-				c.AddNode(map[string]string{
-					"FJ_ROOM_ROUTING": layout.routing, "FJ_PEER_HOST": "", "FJ_DIST_ENABLED": fmt.Sprint(layout.nodes > 1),
-					"FJ_LIVEKIT_KEYS": "key: " + grantsSecret, "FJ_LIVEKIT_WEBHOOK_URL": server.URL,
-				}).Start()
-			}
-			awaitSigning(t, c, layout.routing)
-			l.grantsLab = &grantsLab{layoutLab: &layoutLab{Cluster: c, layout: layout, t: t}, room: "r", backend: c.Nodes[0], entry: c.Nodes[layout.nodes-1]}
-			test(t, l)
-		})
+		simlab.Subtest(t, layout.name, func(t *testing.T) { test(t, startBackendLab(t, layout, func(*spanlab.Node) {})) })
 	}
+}
+
+func startBackendLab(t *testing.T, layout layout, change func(*spanlab.Node)) *backendLab {
+	t.Helper()
+	c, l := spanlab.New(t), &backendLab{events: make(chan *lkpb.WebhookEvent, 100)}
+	listener, err := c.Clients.Listen("tcp", c.Clients.Addr()+":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: l}}
+	server.Start()
+	t.Cleanup(server.Close)
+	for range layout.nodes {
+		n := c.AddNode(map[string]string{
+			"FJ_ROOM_ROUTING": layout.routing, "FJ_PEER_HOST": "", "FJ_DIST_ENABLED": fmt.Sprint(layout.nodes > 1),
+			"FJ_LIVEKIT_KEYS": "key: " + grantsSecret, "FJ_LIVEKIT_WEBHOOK_URL": server.URL,
+		})
+		change(n)
+		n.Start()
+	}
+	awaitSigning(t, c, layout.routing)
+	l.grantsLab = &grantsLab{layoutLab: &layoutLab{Cluster: c, layout: layout, t: t}, room: "r", backend: c.Nodes[0], entry: c.Nodes[layout.nodes-1]}
+	return l
 }
 
 func (l *backendLab) ServeHTTP(_ http.ResponseWriter, r *http.Request) {

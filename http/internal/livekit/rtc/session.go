@@ -15,6 +15,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/internal/base/run"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -30,8 +31,6 @@ const (
 	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
 	// server close it first may resume, whatever the leave says.
 	leaveWait = time.Second
-	// reasonLead lets the reason of a client's leave reach all nodes before the disconnect, which takes another path.
-	reasonLead = 250 * time.Millisecond
 )
 
 var errMalformed = errors.New("malformed SignalRequest")
@@ -152,7 +151,7 @@ func (s *session) receive(message []byte) error {
 	}
 	if livekit.PassesOn(request.GetLeave()) {
 		s.forward(message)
-		time.Sleep(reasonLead)
+		roomtype.AwaitOlderNodes(s.handler.Admission.Rooms.Service)
 	}
 	return room.Left
 }
