@@ -92,6 +92,8 @@ func innerRules() []rule {
 		{"cluster/...", nil},
 
 		{"sfu", []string{"sfu/..."}},
+		{"sfu/internal/directory", append(dialectImports(), "sfu/internal/wakeups")},
+		{"sfu/internal/mailbox", []string{"sfu/internal/wakeups"}},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")},
 		{"sfu/internal/dialect/fishjam", append(dialectImports(), "sfu/signal", "sfu/internal/eventlog", "sfu/internal/random")},
 		{"sfu/internal/dialect/livekit", append(dialectImports(), "sfu/internal/datachannel", "sfu/jsep")},

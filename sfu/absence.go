@@ -152,7 +152,7 @@ func (r *Room) endAbsence(id string) {
 	}
 	a.timer.Stop()
 	delete(r.absent, id)
-	r.directory.note(absenceEnded{ID: id})
+	r.noteInDirectory(absenceEnded{ID: id})
 	for m := range r.everyone() {
 		if m.keepsAbsent() {
 			m.endpoint.Notify(absenceEnded{ID: id, reason: a.reason})

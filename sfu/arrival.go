@@ -69,7 +69,7 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 			if err := a.peer.useDialect(state.parts.Dialect); err != nil {
 				return err
 			}
-			a.peer.box.post(func() { a.adopt(state, keys) })
+			a.peer.box.Post(func() { a.adopt(state, keys) })
 		case handover.RequestRelease:
 			link.send(moveMessage{Event: handover.Release})
 		case handover.StartSending:
@@ -165,7 +165,7 @@ func (a *arrival) arrive() {
 
 // notify takes a message of the room. Room.mu is held.
 func (a *arrival) notify(m Message) {
-	a.peer.box.post(func() {
+	a.peer.box.Post(func() {
 		if s := a.session; s == nil || s.member == nil {
 			a.messages = append(a.messages, m)
 		} else if !s.closed {
@@ -184,7 +184,7 @@ func (a *arrival) deliver(m Message) {
 // discard ends an arrival that has not joined the room. Any goroutine may call it.
 func (a *arrival) discard() {
 	if a.peer.room.dropArrival(a) {
-		a.peer.box.post(a.close)
+		a.peer.box.Post(a.close)
 	}
 }
 
@@ -203,7 +203,7 @@ func (r *Room) addArrival(a *arrival) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if earlier := r.arrivals[a.peer.id]; earlier != nil {
-		earlier.peer.box.post(earlier.close)
+		earlier.peer.box.Post(earlier.close)
 	}
 	r.arrivals[a.peer.id] = a
 }
@@ -226,7 +226,7 @@ func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
 		return nil, fmt.Errorf("peer %s is not arriving: %w", o.ID, ErrClosed)
 	}
 	p := a.peer
-	p.box.post(func() {
+	p.box.Post(func() {
 		// The move has brought the dialect and the tracks. The other options also apply when the client joins again.
 		o.Dialect, o.Former, o.Checkpoint = p.options.Dialect, nil, nil
 		p.options, p.arriving = o, a

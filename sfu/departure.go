@@ -162,7 +162,7 @@ func (r *Room) retireWith(p *Peer, last func(present []EndpointState)) {
 	if last != nil {
 		r.flushUpdates()
 		present := r.states()
-		p.box.post(func() { last(present) })
+		p.box.Post(func() { last(present) })
 	}
 	p.retired = true
 	r.retireSessionLocked(p)

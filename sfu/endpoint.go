@@ -1,10 +1,14 @@
 package sfu
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+)
 
 // The types of endpoints that clients know.
 const (
-	TypeWebRTC    EndpointType = "webrtc"
+	TypeWebRTC    EndpointType = dialect.TypeWebRTC
 	TypeHLS       EndpointType = "hls"
 	TypeRecording EndpointType = "recording"
 	TypeRTSP      EndpointType = "rtsp"

@@ -20,12 +20,12 @@ func (e *Engine) SetAfterFunc(after func(time.Duration, func()) func()) {
 func (e *Engine) Allocations() int { return e.socket.Turn().Allocations() }
 
 // PanicInSignalling has the peer's mailbox panic.
-func (p *Peer) PanicInSignalling() { p.box.post(func() { panic("signalling") }) }
+func (p *Peer) PanicInSignalling() { p.box.Post(func() { panic("signalling") }) }
 
 // Stall keeps the peer from doing anything until resume is called.
 func (p *Peer) Stall() (resume func()) {
 	wait := make(chan struct{})
-	p.box.post(func() { <-wait })
+	p.box.Post(func() { <-wait })
 	return func() { close(wait) }
 }
 
@@ -55,7 +55,7 @@ func DefersJoin(t *Track) bool { return private[atomic.Uint32](t, "joins", "want
 // PanicInForwarding has the next packet for the peer panic, in a stream whose segment index is out of
 // range. It changes only guarded state, because the packet path reads constant fields without the lock.
 func (p *Peer) PanicInForwarding() {
-	p.box.post(func() {
+	p.box.Post(func() {
 		stream, _ := p.session.connection.Link().Subscribe(forward.Subscription{Track: p.room.tracksExcept(p.id)[0], SSRC: 1, Paused: true})
 		mu := private[sync.Mutex](stream, "mu")
 		mu.Lock()
@@ -67,7 +67,7 @@ func (p *Peer) PanicInForwarding() {
 
 // PanicInMedia has the peer's media goroutine panic at its next tick.
 func (p *Peer) PanicInMedia() {
-	p.box.post(func() {
+	p.box.Post(func() {
 		broken, inputs := &forward.UpTrack{}, forward.NewInputs()
 		broken.SetTrack(&Track{})
 		inputs.Add(broken, jsep.Line{Mid: "x"}, jsep.Codec{}, 0)
@@ -80,7 +80,7 @@ func (e *Engine) AddDialect(name string, f dialect.Factory) { e.dialects[name] =
 
 // SetAudience acts as a dialect that has subscription permissions.
 func (p *Peer) SetAudience(track string, a *forward.Audience) {
-	p.box.post(func() { p.session.connection.Publisher().SetAudience(track, a) })
+	p.box.Post(func() { p.session.connection.Publisher().SetAudience(track, a) })
 }
 
 // SetAudience replaces who may receive a track.

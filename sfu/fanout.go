@@ -48,7 +48,7 @@ func (f *fanout) of(n Notice) *sharedNotice {
 
 // broadcast tells all members but one (nil: all).
 func (r *Room) broadcast(but *Member, n Notice) {
-	r.directory.note(n)
+	r.noteInDirectory(n)
 	defer func() { r.fanout = fanout{} }()
 	cache, wait := &dialect.Cache{}, wakeups.NoticeWait(r.size())
 	switch about := n.(type) {
@@ -96,9 +96,9 @@ func (r *Room) caches() []*dialect.Cache {
 
 // postNotice is post for what follows from a notice. Room.mu is held.
 func (s *session) postNotice(fn func()) {
-	s.peer.box.postPaced(s.peer.room.fanout.longestWait, task{fn: func() {
+	s.peer.box.PostPaced(s.peer.room.fanout.longestWait, func() {
 		if !s.closed {
 			fn()
 		}
-	}})
+	})
 }

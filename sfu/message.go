@@ -92,7 +92,7 @@ func (r *Room) receive(m Message) {
 
 // deliver notifies the endpoints of this node. r.mu is held.
 func (r *Room) deliver(m Message) {
-	r.directory.introduce(m.From)
+	r.directory.Introduce(m.From)
 	for id, a := range r.arrivals {
 		if m.isFor(id) {
 			a.notify(m)

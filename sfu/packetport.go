@@ -142,7 +142,7 @@ func (p *packetPort) notice(n Notice) {
 // wake reads at once, unless the room is busy. hub.mu is held.
 func (p *packetPort) wake(mark packetbus.Mark) {
 	p.woken.Store(true)
-	p.session.peer.box.postPaced(wakeups.PacketWait, task{fn: func() { p.read(mark) }})
+	p.session.peer.box.PostPaced(wakeups.PacketWait, func() { p.read(mark) })
 }
 
 func (p *packetPort) uncork() {

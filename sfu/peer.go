@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/mailbox"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
 
@@ -64,7 +65,7 @@ type Peer struct {
 	room    *Room
 	options PeerOptions
 	log     *slog.Logger
-	box     mailbox
+	box     mailbox.Mailbox[rosterNotice]
 	closed  atomic.Bool
 	waiting atomic.Int64 // bytes of media events that are not obeyed yet
 	meter   forward.Meter
@@ -93,7 +94,7 @@ func newPeer(r *Room, o PeerOptions) *Peer {
 	p.settler, p.budget = unexported.New(p.settle), unexported.Of[*budget.Ledger](r.engine).Client(r.id, o.ID)
 	p.connectedAt = time.Now()
 	p.sessionlessAt = p.connectedAt
-	p.box.runner, p.box.name, p.box.failed = &r.runner, "peer "+o.ID, p.crash
+	p.box.Runner, p.box.Name, p.box.Failed = &r.runner, "peer "+o.ID, p.crash
 	return p
 }
 
@@ -127,7 +128,7 @@ func (p *Peer) LastPacket() time.Time {
 // Attach says that the client's socket has joined: media events for it go to
 // send, which must not block. The session of an earlier socket ends.
 func (p *Peer) Attach(send func(mediaEvent []byte)) {
-	p.box.post(func() {
+	p.box.Post(func() {
 		p.dropSuccessor()
 		p.end(nil)
 		if !p.closed.Load() {
@@ -149,7 +150,7 @@ func (p *Peer) Attach(send func(mediaEvent []byte)) {
 // Detach says that the socket is gone. As in the original the peer's media
 // ends with it: a client that comes back begins anew.
 func (p *Peer) Detach() {
-	p.box.post(func() {
+	p.box.Post(func() {
 		p.dropSuccessor()
 		p.end(nil)
 		p.dialect.Attach(nil)
@@ -176,7 +177,7 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 		return fmt.Errorf("peer %s: %w", p.id, err)
 	}
 	p.waiting.Add(size)
-	p.box.post(func() {
+	p.box.Post(func() {
 		defer p.waiting.Add(-size)
 		handle()
 	})
@@ -193,7 +194,7 @@ func (p *Peer) shut() {
 	if p.closed.Swap(true) {
 		return
 	}
-	p.box.post(func() {
+	p.box.Post(func() {
 		if p.arriving != nil {
 			p.arriving.discard()
 		}
@@ -246,7 +247,7 @@ func (p *Peer) Resumable() bool { return p.dialect.Resumable() }
 
 // Reattach is Attach for a client that may resume its session; its first event decides that. With
 // nil, the peer has no websocket for now. Until the client resumes, its events are kept.
-func (p *Peer) Reattach(send func(mediaEvent []byte)) { p.box.post(p.dialect.Reattach(send)) }
+func (p *Peer) Reattach(send func(mediaEvent []byte)) { p.box.Post(p.dialect.Reattach(send)) }
 
 // connect joins the room. A second join is ignored, unless the client has no socket.
 func (p *Peer) connect(j dialect.Join) error {

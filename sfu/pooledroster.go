@@ -2,20 +2,31 @@ package sfu
 
 import (
 	"slices"
+	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/directory"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
+)
+
+const (
+	rosterPageInterval = 50 * time.Millisecond
+	// The second page follows the first assignment of slots by audioLead, so that the client starts its
+	// audio first. A client that gets no slot waits for longestRosterDelay.
+	audioLead          = 300 * time.Millisecond
+	longestRosterDelay = time.Second
 )
 
 // pooledRoster gives a client with a pool the room's directory, in batches.
 type pooledRoster struct {
 	session *session
 	size    subscription.PoolSize
-	entered *directory // guarded by Room.mu
+	entered *directory.Directory // guarded by Room.mu
 
-	directory *directory // nil before the session has joined
-	rules     Rules      // by which the client's roster was made
-	pages     rosterPages
+	directory    *directory.Directory // nil before the session has joined
+	rules        Rules                // by which the client's roster was made
+	pages        directory.RosterPages
+	pagesStarted bool
 }
 
 // notice ignores most notices, because the directory replaces them.
@@ -34,20 +45,28 @@ func (r *pooledRoster) notice(n Notice) {
 }
 
 func (r *pooledRoster) evicted() {
-	if r.entered != nil {
-		r.entered.leave(r)
+	if r.entered != nil && r.entered.Leave(r) {
+		r.session.peer.room.directory = nil
 	}
 }
 
-func (r *pooledRoster) joined(d *directory, entries []*dialect.Entry) {
+// Announce, Notify and Reassign implement directory.Pool.
+func (r *pooledRoster) Announce(b *dialect.RosterBatch) {
+	r.session.post(func() { r.session.client.Room(b) })
+}
+
+func (r *pooledRoster) Notify(b *dialect.RosterBatch) { r.session.post(func() { r.notify(b) }) }
+func (r *pooledRoster) Reassign()                     { r.session.post(r.reassign) }
+
+func (r *pooledRoster) joined(d *directory.Directory, entries []*dialect.Entry) {
 	s := r.session
 	r.directory, r.rules = d, s.peer.rules
 	s.subscriptions.Apply(subscription.Entered{Catalog: d})
 	if s.moves.rejoin(s, func() { r.notify(dialect.RosterEntries(entries)) }) {
 		return
 	}
-	if s.join.RosterPages && len(entries) > firstRosterPage {
-		entries = r.pages.first(entries)
+	if s.join.RosterPages && len(entries) > directory.FirstRosterPage {
+		entries = r.pages.First(entries)
 		s.after(longestRosterDelay, r.startPages)
 	}
 	s.client.Room(dialect.PoolJoined{Self: s.self(), Entries: entries, Size: r.size})
@@ -58,14 +77,14 @@ func (r *pooledRoster) joined(d *directory, entries []*dialect.Entry) {
 }
 
 func (r *pooledRoster) startPages() {
-	if !r.pages.started {
-		r.pages.started = true
+	if !r.pagesStarted {
+		r.pagesStarted = true
 		r.sendPage()
 	}
 }
 
 func (r *pooledRoster) sendPage() {
-	if r.send(r.pages.next()); !r.pages.done() {
+	if r.send(r.pages.Next()); !r.pages.Done() {
 		r.session.after(rosterPageInterval, r.sendPage)
 	}
 }
@@ -74,16 +93,16 @@ func (r *pooledRoster) send(ids []string) {
 	if len(ids) == 0 {
 		return
 	}
-	if entries := r.directory.find(ids); len(entries) > 0 {
+	if entries := r.directory.Find(ids); len(entries) > 0 {
 		r.session.client.Room(dialect.RosterEntries(entries))
 	}
 }
 
-func (r *pooledRoster) introduce(id string) { r.send(r.pages.take([]string{id})) }
+func (r *pooledRoster) introduce(id string) { r.send(r.pages.Take([]string{id})) }
 
 // slotsChanged sends the owners of the slots' tracks ahead of their pages.
 func (r *pooledRoster) slotsChanged(slots subscription.SlotsChanged) {
-	if r.pages.done() {
+	if r.pages.Done() {
 		return
 	}
 	var owners []string
@@ -92,7 +111,7 @@ func (r *pooledRoster) slotsChanged(slots subscription.SlotsChanged) {
 			owners = append(owners, occupant.EndpointID)
 		}
 	}
-	r.send(r.pages.take(owners))
+	r.send(r.pages.Take(owners))
 	r.session.after(audioLead, r.startPages)
 }
 
@@ -112,7 +131,7 @@ func (r *pooledRoster) rulesChanged() {
 	before := r.rules
 	r.rules = r.session.peer.rules
 	differs := func(t *Track) bool { return before.Receives(t) != r.rules.Receives(t) }
-	if changed := slices.DeleteFunc(r.directory.list(), func(e *dialect.Entry) bool { return !e.Has(differs) }); len(changed) > 0 {
+	if changed := slices.DeleteFunc(r.directory.List(), func(e *dialect.Entry) bool { return !e.Has(differs) }); len(changed) > 0 {
 		r.session.client.Room(dialect.RosterEntries(changed))
 	}
 	r.session.subscriptions.Apply(subscription.RulesChanged{})
@@ -129,7 +148,7 @@ func (r *pooledRoster) restore([]remoteEndpoint) {}
 func (r *pooledRoster) endGrace() {
 	s := r.session
 	present := dialect.RosterPresent{s.peer.id}
-	for _, e := range r.directory.list() {
+	for _, e := range r.directory.List() {
 		present = append(present, e.Endpoint.ID)
 	}
 	s.client.Room(present)

@@ -11,7 +11,9 @@ import (
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/directory"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/mailbox"
 )
 
 // RoomOptions configures a room's media.
@@ -54,11 +56,11 @@ type Room struct {
 	absent   map[string]*absence
 	expected map[string]bool // see Relay.Expect; nil: any peer
 
-	directory *directory // nil: no client has a pool
+	directory *directory.Directory // nil: no client has a pool
 
 	// see fanout.go
 	fanout fanout
-	runner runner
+	runner mailbox.Runner[rosterNotice]
 	budget budget.Client // see updates.go
 }
 
@@ -69,7 +71,7 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 	}
 	r.budget = unexported.Of[*budget.Ledger](e).Room(o.ID)
 	r.viewers = map[string]*Member{}
-	r.runner.tasks, r.runner.name = e.tasks, "peers of room "+o.ID
+	r.runner.Tasks, r.runner.Name = e.tasks, "peers of room "+o.ID
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}

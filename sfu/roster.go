@@ -57,8 +57,16 @@ func (r *eventRoster) notice(n Notice) {
 		return
 	}
 	fanout := &s.peer.room.fanout
-	s.peer.box.postPaced(fanout.longestWait, task{roster: r, notice: fanout.of(n)})
+	s.peer.box.PostNotice(fanout.longestWait, rosterNotice{r, fanout.of(n)})
 }
+
+// rosterNotice implements mailbox.Notice.
+type rosterNotice struct {
+	roster *eventRoster
+	notice *sharedNotice
+}
+
+func (n rosterNotice) Take() { n.roster.take(n.notice) }
 
 // take runs on the mailbox.
 func (r *eventRoster) take(shared *sharedNotice) {

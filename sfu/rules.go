@@ -60,7 +60,7 @@ func (r Rules) Mutes(t TrackInfo) bool {
 
 // SetRules replaces the peer's rules. Those that are set before Attach hold from the start.
 func (p *Peer) SetRules(r Rules) {
-	p.box.post(func() {
+	p.box.Post(func() {
 		before, subscribed, granted := p.rules.Permissions, p.rules.Subscriptions, p.rules.Grants
 		r.selection, r.endpoint, r.decrypts, r.records = p.rules.selection, p.id, p.rules.decrypts, p.rules.records
 		renamed := r.Identity.Subject != p.rules.Identity.Subject

@@ -45,6 +45,6 @@ func TestMoveForgetsNoField(t *testing.T) {
 	})
 	saved.Check[eventRoster, state](t, saved.As{"absent": "Report.Others"}, saved.Transient{"it belongs to this node": "session"})
 	saved.Check[pooledRoster, state](t, saved.As{"size": "Report.Pool.Size"}, saved.Transient{
-		"the new node sends its whole directory": "session entered directory rules pages",
+		"the new node sends its whole directory": "session entered directory rules pages pagesStarted",
 	})
 }

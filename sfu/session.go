@@ -122,7 +122,7 @@ func (s *session) Notify(n Notice) {
 	s.roster.notice(n)
 	if len(encrypted) > 0 && !s.join.Decrypts {
 		for _, t := range encrypted {
-			s.peer.room.directory.introduce(t.Owner())
+			s.peer.room.directory.Introduce(t.Owner())
 		}
 		s.post(func() { s.reportEncrypted(encrypted) })
 	}
@@ -141,7 +141,7 @@ func (s *session) self() dialect.Self {
 
 // post runs a function on the mailbox while the session lasts. Any goroutine may call it.
 func (s *session) post(fn func()) {
-	s.peer.box.post(func() {
+	s.peer.box.Post(func() {
 		if !s.closed {
 			fn()
 		}
@@ -180,6 +180,6 @@ func (s *session) fail(err error) {
 func (s *session) lose() {
 	if s.join.Lost != nil && !s.lost {
 		s.lost = true
-		s.peer.box.post(func() { s.peer.lost(s) })
+		s.peer.box.Post(func() { s.peer.lost(s) })
 	}
 }

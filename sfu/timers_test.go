@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/directory"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // Each case corrupts the state that one timer reads, and starts that timer.
@@ -15,20 +18,19 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	for name, corrupt := range map[string]func(*Room, *directory){
-		"directory": func(_ *Room, d *directory) {
-			d.room.members = []*Member{{room: d.room, info: EndpointInfo{ID: "a"}, endpoint: &shadow{}}}
-			d.entries = nil
-			d.touch("a")
+	for name, corrupt := range map[string]func(*Room, *directory.Directory){
+		"directory": func(r *Room, d *directory.Directory) {
+			r.members = []*Member{{room: r, info: EndpointInfo{ID: "a"}, endpoint: &shadow{}}}
+			*private[map[string]*dialect.Entry](d, "entries") = nil
+			d.Touch("a")
 		},
-		"speakers": func(_ *Room, d *directory) {
-			d.pools[&pooledRoster{}] = struct{}{} // it has no session to wake
-			d.speakers.Serve(1)
+		"speakers": func(_ *Room, d *directory.Directory) {
+			d.Enter(&pooledRoster{}, 1) // it has no session to wake
 			speaker := engine.media.NewTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Audio}}, false, func(int) {})
-			d.speakers.SetTracks([]*Track{speaker}, nil)
+			(*private[*forward.Speakers](d, "speakers")).SetTracks([]*Track{speaker}, nil)
 			speaker.SetSpeech(true)
 		},
-		"absence": func(r *Room, _ *directory) {
+		"absence": func(r *Room, _ *directory.Directory) {
 			r.events = func(Event) { panic("event") }
 			r.absent["a"] = &absence{reported: []TrackInfo{{ID: "t"}}}
 			r.limitAbsence("a", 0)
@@ -38,7 +40,7 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 		r := newRoom(engine, RoomOptions{ID: name, Crashed: func(err error) { crashes <- err }})
 		r.mu.Lock()
 		d, _ := r.enterDirectory(&pooledRoster{})
-		clear(d.pools)
+		clear(*private[map[directory.Pool]struct{}](d, "pools"))
 		corrupt(r, d)
 		r.mu.Unlock()
 		wait.For(t, "the room closes after a panic in the timer of its "+name, func() bool {

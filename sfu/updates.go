@@ -187,7 +187,7 @@ const settleLimit = time.Second
 // relay has sent them. The leave that follows can end the room's link to another node.
 func (p *Peer) settle() {
 	done := make(chan struct{})
-	p.box.post(func() {
+	p.box.Post(func() {
 		if s := p.session; s != nil {
 			p.room.mu.Lock()
 			defer p.room.mu.Unlock()

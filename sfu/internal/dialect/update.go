@@ -11,6 +11,9 @@ import (
 // EndpointType is the kind of an endpoint, spelled as in the media events.
 type EndpointType string
 
+// TypeWebRTC is the type of peers. All others are components.
+const TypeWebRTC EndpointType = "webrtc"
+
 // EndpointInfo describes an endpoint to the others.
 type EndpointInfo struct {
 	ID       string

@@ -1,4 +1,4 @@
-package sfu
+package directory
 
 import (
 	"fmt"
@@ -13,19 +13,19 @@ func TestRosterPagesListEachEndpointOnce(t *testing.T) {
 	var want, got []string
 	for i := range 1000 {
 		want = append(want, fmt.Sprintf("%03d", i))
-		entries = append(entries, &dialect.Entry{Endpoint: EndpointInfo{ID: want[i], Type: TypeWebRTC}})
+		entries = append(entries, &dialect.Entry{Endpoint: dialect.EndpointInfo{ID: want[i], Type: dialect.TypeWebRTC}})
 	}
 	entries[900].Endpoint.Type = "recording"
-	var pages rosterPages
-	for _, e := range pages.first(entries) {
+	var pages RosterPages
+	for _, e := range pages.First(entries) {
 		got = append(got, e.Endpoint.ID)
 	}
-	if len(got) != firstRosterPage+1 || got[firstRosterPage] != "900" {
+	if len(got) != FirstRosterPage+1 || got[FirstRosterPage] != "900" {
 		t.Fatalf("the first page is %v", got)
 	}
-	got = append(got, pages.take([]string{"700", "700", "000", "unknown"})...)
-	for !pages.done() {
-		page := pages.next()
+	got = append(got, pages.Take([]string{"700", "700", "000", "unknown"})...)
+	for !pages.Done() {
+		page := pages.Next()
 		if got = append(got, page...); len(page) > rosterPage {
 			t.Fatalf("a page has %d entries", len(page))
 		}

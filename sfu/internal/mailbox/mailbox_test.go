@@ -1,4 +1,4 @@
-package sfu
+package mailbox
 
 import (
 	"context"
@@ -15,16 +15,16 @@ import (
 const taskDelay = 100 * time.Millisecond
 
 // postLater posts in a room whose pace is overdrawn, so that the function waits for the whole delay.
-func (m *mailbox) postLater(due time.Time, fn func()) {
-	m.runner.pace.Wake(1_000_000, time.Second)
-	m.postPaced(time.Until(due), task{fn: fn})
+func (m *Mailbox[N]) postLater(due time.Time, fn func()) {
+	m.Runner.Pace.Wake(1_000_000, time.Second)
+	m.PostPaced(time.Until(due), fn)
 }
 
 // TestMailboxOrder: what may wait keeps its turn, and goes at once with what may not.
 func TestMailboxOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tasks := run.NewGroup(context.Background(), "test", nil)
-		m := &mailbox{runner: &runner{tasks: tasks}, name: "m", failed: func(err error) { t.Error(err) }}
+		m := &Mailbox[Notice]{Runner: &Runner[Notice]{Tasks: tasks}, Name: "m", Failed: func(err error) { t.Error(err) }}
 		var mu sync.Mutex
 		var got []int
 		note := func(n int) func() {
@@ -46,7 +46,7 @@ func TestMailboxOrder(t *testing.T) {
 		m.postLater(time.Now().Add(taskDelay), note(1))
 		m.postLater(time.Now().Add(taskDelay), note(2))
 		expect()
-		m.post(note(3))
+		m.Post(note(3))
 		expect(1, 2, 3)
 		m.postLater(time.Now().Add(taskDelay), note(4))
 		time.Sleep(taskDelay - time.Microsecond)
@@ -66,10 +66,10 @@ func TestMailboxOrder(t *testing.T) {
 
 func TestBlockedMailboxDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, release := &runner{tasks: run.NewGroup(t.Context(), "test", nil)}, make(chan struct{})
+		r, release := &Runner[Notice]{Tasks: run.NewGroup(t.Context(), "test", nil)}, make(chan struct{})
 		var begun atomic.Int32
 		for range 50 {
-			(&mailbox{runner: r}).postLater(time.Now().Add(taskDelay), func() { begun.Add(1); <-release })
+			(&Mailbox[Notice]{Runner: r}).postLater(time.Now().Add(taskDelay), func() { begun.Add(1); <-release })
 		}
 		time.Sleep(taskDelay)
 		if synctest.Wait(); begun.Load() != 50 {

@@ -1,4 +1,4 @@
-package sfu
+package mailbox
 
 import (
 	"context"
@@ -9,25 +9,25 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/wakeups"
 )
 
-// runner runs the mailboxes of a room. One goroutine serves many in turn, because starting one and
+// Runner runs the mailboxes of a room. One goroutine serves many in turn, because starting one and
 // growing its stack costs more than most notices do.
 //
 // Invariant: while a mailbox is ready, a goroutine has been started that has not taken one yet. So a
 // mailbox that blocks delays no other, and idle cores share the work.
-type runner struct {
-	tasks *run.Group
-	name  string
-	pace  wakeups.Pace
+type Runner[N Notice] struct {
+	Tasks *run.Group
+	Name  string
+	Pace  wakeups.Pace
 
 	mu      sync.Mutex
-	ready   []*mailbox
+	ready   []*Mailbox[N]
 	spare   bool // that goroutine exists
-	delayed []*mailbox
+	delayed []*Mailbox[N]
 	due     time.Time // of the earliest delayed one; zero: the timer does not run
 	timer   *time.Timer
 }
 
-func (r *runner) start(m *mailbox) {
+func (r *Runner[N]) start(m *Mailbox[N]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ready = append(r.ready, m)
@@ -35,13 +35,13 @@ func (r *runner) start(m *mailbox) {
 }
 
 // addSpare does nothing after the engine has stopped. r.mu is held.
-func (r *runner) addSpare() {
+func (r *Runner[N]) addSpare() {
 	if !r.spare && len(r.ready) > 0 {
-		r.spare = r.tasks.Go(r.name, r.serve)
+		r.spare = r.Tasks.Go(r.Name, r.serve)
 	}
 }
 
-func (r *runner) serve(context.Context) error {
+func (r *Runner[N]) serve(context.Context) error {
 	r.mu.Lock()
 	for r.spare = false; len(r.ready) > 0; r.mu.Lock() {
 		m := r.ready[0]
@@ -57,7 +57,7 @@ func (r *runner) serve(context.Context) error {
 }
 
 // delay starts a mailbox in which nothing is urgent at due, or with others whose time is earlier.
-func (r *runner) delay(m *mailbox, listed bool, due time.Time) {
+func (r *Runner[N]) delay(m *Mailbox[N], listed bool, due time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !listed {
@@ -73,7 +73,7 @@ func (r *runner) delay(m *mailbox, listed bool, due time.Time) {
 	}
 }
 
-func (r *runner) startDelayed() {
+func (r *Runner[N]) startDelayed() {
 	r.mu.Lock()
 	list := r.delayed
 	r.delayed, r.due = nil, time.Time{}

@@ -1,4 +1,5 @@
-package sfu
+// Package mailbox runs the signaling of each peer in order, on goroutines that the peers of a room share.
+package mailbox
 
 import (
 	"fmt"
@@ -13,45 +14,53 @@ import (
 // a client that floods its socket.
 const mailboxLimit = 1 << 14
 
-// mailbox runs functions one after the other, in the order they came. It has
+// Mailbox runs functions one after the other, in the order they came. It has
 // a goroutine of its runner only while there is something to do.
-type mailbox struct {
-	runner *runner
-	name   string
-	failed func(error) // notified of panics and of a full mailbox
+type Mailbox[N Notice] struct {
+	Runner *Runner[N]
+	Name   string
+	Failed func(error) // notified of panics and of a full mailbox
 
 	mu      sync.Mutex
 	running bool
 	waits   bool // among the delayed ones
 	full    bool
-	queue   []task
+	queue   []task[N]
 }
 
-// task is a function, or a notice for a session's eventRoster. A room has one of those for each pair
-// of a change and a client, so they need no closure.
-type task struct {
+// Notice is a task of which a room has one for each pair of a change and a client, so it needs no closure.
+type Notice interface{ Take() }
+
+// task is a function, or else a notice.
+type task[N Notice] struct {
 	fn     func()
-	roster *eventRoster
-	notice *sharedNotice
+	notice N
 }
 
 // keptTasks is the largest queue that an idle mailbox keeps for the next batch.
 const keptTasks = 64
 
-// post adds a function. It never blocks.
-func (m *mailbox) post(fn func()) {
+// Post adds a function. It never blocks.
+func (m *Mailbox[N]) Post(fn func()) {
 	m.mu.Lock()
-	start := m.add(task{fn: fn})
+	start := m.add(task[N]{fn: fn})
 	m.running = m.running || start
 	m.mu.Unlock()
 	if start {
-		m.runner.start(m)
+		m.Runner.start(m)
 	}
 }
 
-// postPaced adds a task that waits for a batch while the room is beyond its limit of wakeups, for the
+// PostPaced adds a task that waits for a batch while the room is beyond its limit of wakeups, for the
 // given time at most. The task still has its turn before what is posted after it.
-func (m *mailbox) postPaced(longest time.Duration, t task) {
+func (m *Mailbox[N]) PostPaced(longest time.Duration, fn func()) {
+	m.postPaced(longest, task[N]{fn: fn})
+}
+
+// PostNotice is PostPaced for a notice.
+func (m *Mailbox[N]) PostNotice(longest time.Duration, n N) { m.postPaced(longest, task[N]{notice: n}) }
+
+func (m *Mailbox[N]) postPaced(longest time.Duration, t task[N]) {
 	m.mu.Lock()
 	if !m.add(t) {
 		m.mu.Unlock()
@@ -61,48 +70,48 @@ func (m *mailbox) postPaced(longest time.Duration, t task) {
 	if listed { // its wakeup is counted already
 		wakeups = 0
 	}
-	delay := m.runner.pace.Wake(wakeups, longest)
+	delay := m.Runner.Pace.Wake(wakeups, longest)
 	m.running, m.waits = delay == 0, listed || delay > 0
 	m.mu.Unlock()
 	if delay == 0 {
-		m.runner.start(m)
+		m.Runner.start(m)
 	} else {
-		m.runner.delay(m, listed, time.Now().Add(delay))
+		m.Runner.delay(m, listed, time.Now().Add(delay))
 	}
 }
 
 // due starts the mailbox after postPaced.
-func (m *mailbox) due() {
+func (m *Mailbox[N]) due() {
 	m.mu.Lock()
 	m.waits = false
 	start := !m.running && len(m.queue) > 0
 	m.running = m.running || start
 	m.mu.Unlock()
 	if start {
-		m.runner.start(m)
+		m.Runner.start(m)
 	}
 }
 
 // add appends a task and reports whether the mailbox needs a goroutine. m.mu is held.
-func (m *mailbox) add(t task) bool {
+func (m *Mailbox[N]) add(t task[N]) bool {
 	if m.full {
 		return false
 	}
 	if len(m.queue) >= mailboxLimit {
 		m.full = true
-		m.queue = []task{{fn: func() { m.failed(fmt.Errorf("%s: %d events wait", m.name, mailboxLimit)) }}}
+		m.queue = []task[N]{{fn: func() { m.Failed(fmt.Errorf("%s: %d events wait", m.Name, mailboxLimit)) }}}
 	} else {
 		m.queue = append(m.queue, t)
 	}
 	return !m.running
 }
 
-func (m *mailbox) run() {
+func (m *Mailbox[N]) run() {
 	m.mu.Lock()
 	first, ran := m.queue[:cap(m.queue)], 0
 	for ; len(m.queue) > 0; ran++ {
 		t := m.queue[0]
-		m.queue[0], m.queue = task{}, m.queue[1:]
+		m.queue[0], m.queue = task[N]{}, m.queue[1:]
 		m.mu.Unlock()
 		m.call(t)
 		m.mu.Lock()
@@ -115,15 +124,15 @@ func (m *mailbox) run() {
 }
 
 // call keeps a panic to the peer that caused it.
-func (m *mailbox) call(t task) {
+func (m *Mailbox[N]) call(t task[N]) {
 	defer func() {
 		if v := recover(); v != nil {
-			m.failed(&run.PanicError{Name: m.name, Value: v, Stack: debug.Stack()})
+			m.Failed(&run.PanicError{Name: m.Name, Value: v, Stack: debug.Stack()})
 		}
 	}()
 	if t.fn != nil {
 		t.fn()
 	} else {
-		t.roster.take(t.notice)
+		t.notice.Take()
 	}
 }
