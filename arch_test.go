@@ -92,6 +92,11 @@ func innerRules() []rule {
 		{"cluster/...", nil},
 
 		{"sfu", []string{"sfu/..."}},
+		{"sfu/internal/relay", append(dialectImports(),
+			"sfu/internal/handover", "sfu/internal/messagelog", "sfu/internal/messagestore", "sfu/internal/packetbus", "sfu/internal/packethub",
+			"sfu/internal/random", "sfu/internal/trunk", "sfu/rtp")},
+		{"sfu/internal/messagestore", []string{"sfu/internal/messagelog", "sfu/internal/random"}},
+		{"sfu/internal/packethub", append(dialectImports(), "sfu/internal/packetbus", "sfu/internal/wakeups")},
 		{"sfu/internal/directory", append(dialectImports(), "sfu/internal/wakeups")},
 		{"sfu/internal/mailbox", []string{"sfu/internal/wakeups"}},
 		{"sfu/internal/dialect", append(dialectImports(), "sfu/signal")},
@@ -346,7 +351,7 @@ func TestForbiddenImports(t *testing.T) {
 	for _, c := range [][2]string{
 		{"internal/base/run", "config"}, {"internal/state/nodes", "internal/rules/admit"}, {"sfu", "room"}, {"sfu/signal", "sfu/rtp"},
 		{"http/internal/sockets", "cluster"}, {"cluster", "http/token"}, {"room", "internal/testkit/wait"}, {"node", "config"},
-		{"sfu/internal/forward", "sfu/internal/dialect"}, {"cluster/internal/replica", "cluster/internal/span"}, {"examples/chat", "room"},
+		{"sfu/internal/forward", "sfu/internal/dialect"}, {"sfu/internal/relay", "sfu"}, {"cluster/internal/replica", "cluster/internal/span"}, {"examples/chat", "room"},
 	} {
 		if forbidden(c[0], c[1]) == "" {
 			t.Errorf("%s may import %s", c[0], c[1])

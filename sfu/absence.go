@@ -51,7 +51,7 @@ func (r *Room) retireSession(p *Peer) {
 }
 
 func (r *Room) retireSessionLocked(p *Peer) {
-	r.engine.messageStore.expectReturn(r.id, p.id, p.connectedAt)
+	r.engine.messageStore.ExpectReturn(r.id, p.id, p.connectedAt)
 	if m := r.member(p.id); m != nil {
 		if s, ok := m.endpoint.(*session); ok && s.peer == p && s.join.Rejoins {
 			m.retireLocked()
@@ -189,11 +189,7 @@ func (r *Relay) Expect(id string, peers map[string]bool) {
 	if room := r.localRoom(id); room != nil {
 		room.expect(peers)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if shared := r.rooms[id]; shared != nil {
-		shared.forgetLastMetadata(peers)
-	}
+	r.links.Expect(id, peers)
 }
 
 func (r *Room) expect(peers map[string]bool) {

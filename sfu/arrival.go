@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -27,29 +28,29 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 	if err != nil {
 		return err
 	}
-	defer link.close()
+	defer link.Close()
 	a := &arrival{peer: newPeer(room, PeerOptions{ID: peer}), link: link, stopOverlap: func() {}}
 	servers := a.prepare(offer)
 	room.addArrival(a)
 	defer func() {
 		if err != nil {
 			a.discard()
-			link.send(moveMessage{Event: handover.Abort, Reason: err.Error()})
+			link.Send(relay.MoveMessage{Event: handover.Abort, Reason: err.Error()})
 		}
 	}()
-	link.send(moveMessage{Event: handover.Prepared, Turns: servers})
+	link.Send(relay.MoveMessage{Event: handover.Prepared, Turns: servers})
 
 	var target handover.Target
-	var state *snapshot
+	var state *relay.Snapshot
 	var keys []byte
 	limit := time.NewTimer(arrivalLimit)
 	defer limit.Stop()
 	for {
-		m := moveMessage{Event: handover.Timeout, Reason: "the other node has not responded in time"}
+		m := relay.MoveMessage{Event: handover.Timeout, Reason: "the other node has not responded in time"}
 		select {
-		case m = <-link.inbox:
-		case m = <-link.keys:
-			keys = m.keys
+		case m = <-link.Inbox:
+		case m = <-link.Keys:
+			keys = m.Keys
 		case <-limit.C:
 		case <-ctx.Done():
 			m.Reason = "the new node is stopping, or the websocket has closed"
@@ -59,19 +60,19 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 		}
 		if m.Event == handover.Snapshot {
 			state = m.Snapshot
-			if !state.parts.HasTransport() { // it has no media connection
-				link.post(moveMessage{Event: handover.Keys})
+			if !state.Parts.HasTransport() { // it has no media connection
+				link.Post(relay.MoveMessage{Event: handover.Keys})
 			}
 		}
 		switch target.Step(m.Event) {
 		case handover.Adopt:
 			state, keys := state, keys // the other node may send its keys again meanwhile
-			if err := a.peer.useDialect(state.parts.Dialect); err != nil {
+			if err := a.peer.useDialect(state.Parts.Dialect); err != nil {
 				return err
 			}
 			a.peer.box.Post(func() { a.adopt(state, keys) })
 		case handover.RequestRelease:
-			link.send(moveMessage{Event: handover.Release})
+			link.Send(relay.MoveMessage{Event: handover.Release})
 		case handover.StartSending:
 			a.report = m.Report
 			return join()
@@ -85,9 +86,9 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 // arrival is a peer from the start of its move to this node until it joins the room.
 type arrival struct {
 	peer        *Peer
-	link        *moveLink
+	link        *relay.MoveLink
 	credentials turn.Credentials
-	report      *report // set before the peer is added
+	report      *relay.Report // set before the peer is added
 
 	// of the mailbox
 	session  *session  // nil before the snapshot
@@ -111,25 +112,25 @@ func (a *arrival) prepare(offer string) []connection.Server {
 }
 
 // adopt prepares the session to receive. Its tracks fill their histories, but are not published yet.
-func (a *arrival) adopt(state *snapshot, keys []byte) {
+func (a *arrival) adopt(state *relay.Snapshot, keys []byte) {
 	if a.closed {
 		return
 	}
-	switched := func() { a.link.post(moveMessage{Event: handover.Switched}) }
+	switched := func() { a.link.Post(relay.MoveMessage{Event: handover.Switched}) }
 	var local transport.Local
 	s, err := a.peer.restoreSession(state, a.credentials)
 	if err == nil {
 		a.session = s
 		s.connection.OnFirstUse(switched)
-		local, err = s.connection.Adopt(state.parts.Snapshot, keys, a.peer.newTrack)
+		local, err = s.connection.Adopt(state.Parts.Snapshot, keys, a.peer.newTrack)
 	}
 	if err != nil {
-		a.link.fail(fmt.Errorf("the connection cannot be taken over: %w", err))
+		a.link.Fail(fmt.Errorf("the connection cannot be taken over: %w", err))
 		return
 	}
-	a.stopOverlap = s.connection.Link().Overlap(state.parts.Reception, a.peer.room.tracksExcept(""))
-	a.link.send(moveMessage{Event: handover.Adopted, Local: &local})
-	if !state.parts.HasTransport() {
+	a.stopOverlap = s.connection.Link().Overlap(state.Parts.Reception, a.peer.room.tracksExcept(""))
+	a.link.Send(relay.MoveMessage{Event: handover.Adopted, Local: &local})
+	if !state.Parts.HasTransport() {
 		switched()
 	}
 }
@@ -141,7 +142,7 @@ func (a *arrival) arrive() {
 		err = s.continueFrom(a.report, false)
 	}
 	if err == nil {
-		err = s.connection.Continue(a.report.parts.Report)
+		err = s.connection.Continue(a.report.Parts.Report)
 	}
 	if err == nil {
 		err = s.enter()
@@ -149,7 +150,7 @@ func (a *arrival) arrive() {
 	if err != nil {
 		a.peer.log.Warn("the peer's connection has not moved here, so it must join again", "error", err)
 		if s != nil {
-			s.packets.countLoss(string(packetbus.Moved))
+			s.packets.CountLoss(string(packetbus.Moved))
 		}
 		a.peer.room.dropArrival(a)
 		a.close()
@@ -231,7 +232,7 @@ func (r *Room) arrivingPeer(o PeerOptions) (*Peer, error) {
 		o.Dialect, o.Former, o.Checkpoint = p.options.Dialect, nil, nil
 		p.options, p.arriving = o, a
 	})
-	p.dialect.Expect(a.report.dialect)
+	p.dialect.Expect(a.report.Dialect)
 	r.peers[o.ID] = p
 	return p, nil
 }
@@ -263,7 +264,7 @@ func (m *moves) rejoin(s *session, differences func()) bool {
 // abort has a move to another node fall back, if one is running.
 func (m *moves) abort(cause error) {
 	if m.departure != nil {
-		m.departure.link.fail(cause)
+		m.departure.link.Fail(cause)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
 
@@ -27,8 +28,8 @@ const (
 // checkpoint crosses as JSON: fields may be added, but not renamed.
 type checkpoint struct {
 	Credentials turn.Credentials
-	Snapshot    *snapshot
-	Report      *report
+	Snapshot    *relay.Snapshot
+	Report      *relay.Report
 }
 
 // checkpoints keeps the checkpoint of a session up to date, on its mailbox.
@@ -65,7 +66,7 @@ func (c *checkpoints) make() {
 	if s.client.Negotiating() || !s.connection.ReachesStandbys() {
 		return
 	}
-	s.snapshot(nil, func(state *snapshot, _ []byte) {
+	s.snapshot(nil, func(state *relay.Snapshot, _ []byte) {
 		s.post(func() {
 			s.peer.room.postStates(s, func(present []EndpointState) {
 				if c.changes == changes {
@@ -121,7 +122,7 @@ func (p *Peer) recoverFrom(text []byte) error {
 	s.checkpoints.recovering = true
 	err = s.continueFrom(c.Report, true)
 	if err == nil {
-		err = s.connection.Recover(c.Snapshot.parts.Snapshot, c.Report.parts.Report, p.newTrack)
+		err = s.connection.Recover(c.Snapshot.Parts.Snapshot, c.Report.Parts.Report, p.newTrack)
 	}
 	if err == nil {
 		err = s.enter()

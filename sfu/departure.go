@@ -8,7 +8,28 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 )
+
+// A peer's connection moves to another node by an ICE restart, with its keys and its m-lines.
+// Package handover has the protocol; departure.go and arrival.go are its two ends.
+const (
+	// moveLimit is how long the source waits for each step of the target.
+	moveLimit = 3 * time.Second
+	// offerLimit is how long it waits for the client's offer. The call continues meanwhile, and a
+	// client that is gone ends the move with its session.
+	offerLimit = 30 * time.Second
+	// switchLimit is how long the client has to apply the answer and reach the target. It is shorter,
+	// because a client that a firewall keeps from the target gets no new tracks meanwhile. It also stays
+	// below the 15 s after which LiveKit's SDKs miss a pong, and released signaling nodes end a pause.
+	switchLimit = 10 * time.Second
+	// arrivalLimit is above the sum of the source's steps, so that the source gives up first.
+	arrivalLimit = offerLimit + switchLimit + 4*moveLimit
+	// keyRetry is the time between two transmissions of the keys.
+	keyRetry = 50 * time.Millisecond
+)
+
+var errNotMovable = errors.New("the peer has no session")
 
 // Move hands a peer's connection to another node, where begin must have Admit called with the same id
 // and its argument. Unless the client resumes, pause must return only when Peer.Receive has got its
@@ -19,7 +40,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	if err != nil {
 		return err
 	}
-	defer link.close()
+	defer link.Close()
 	s := room.movableSession(peer)
 	if s == nil {
 		return errNotMovable
@@ -36,15 +57,15 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 	defer limit.Stop()
 	defer retry.Stop()
 	for {
-		m := moveMessage{Event: handover.Timeout, Reason: source.Overdue()}
+		m := relay.MoveMessage{Event: handover.Timeout, Reason: source.Overdue()}
 		select {
-		case m = <-link.inbox:
+		case m = <-link.Inbox:
 		case <-limit.C:
 		case <-ctx.Done():
 			m.Reason = "the old node is stopping"
 		case <-retry.C:
 			if source.AwaitsAdoption() && keys != nil {
-				link.send(moveMessage{Event: handover.Keys, keys: keys})
+				link.Send(relay.MoveMessage{Event: handover.Keys, Keys: keys})
 			}
 			continue
 		}
@@ -55,14 +76,14 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			limit.Reset(offerLimit)
 		case handover.SendSnapshot:
 			if err := pause(); err != nil {
-				link.fail(err)
+				link.Fail(err)
 				continue
 			}
-			if keys = m.keys; keys != nil {
-				link.send(moveMessage{Event: handover.Keys, keys: keys})
+			if keys = m.Keys; keys != nil {
+				link.Send(relay.MoveMessage{Event: handover.Keys, Keys: keys})
 			}
 			d.snapshot = m.Snapshot
-			link.send(moveMessage{Event: handover.Snapshot, Snapshot: m.Snapshot})
+			link.Send(relay.MoveMessage{Event: handover.Snapshot, Snapshot: m.Snapshot})
 			limit.Reset(moveLimit)
 		case handover.Answer:
 			if m.Local != nil {
@@ -72,7 +93,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		case handover.StopAndReport:
 			return d.depart()
 		case handover.FallBack:
-			link.send(moveMessage{Event: handover.Abort, Reason: m.Reason})
+			link.Send(relay.MoveMessage{Event: handover.Abort, Reason: m.Reason})
 			s.post(d.cancel)
 			return fallbackError{m.Reason, slowTarget}
 		default:
@@ -93,9 +114,9 @@ func (e fallbackError) Is(other error) bool { return e.slowTarget && other == co
 // departure is a session while it moves to another node. Its fields are of the mailbox.
 type departure struct {
 	session  *session
-	link     *moveLink
-	snapshot *snapshot // set by Move before it asks for the report
-	messages []uint64  // delivered since the move began
+	link     *relay.MoveLink
+	snapshot *relay.Snapshot // set by Move before it asks for the report
+	messages []uint64        // delivered since the move began
 }
 
 // movableSession is nil if the peer has no session, or one that cannot move.
@@ -114,13 +135,13 @@ func (r *Room) movableSession(peer string) *session {
 func (d *departure) request(servers []connection.Server) {
 	s := d.session
 	if status := s.connection.Status(); status.Open && !status.Ready {
-		d.link.fail(errors.New("the client's media are not connected"))
+		d.link.Fail(errors.New("the client's media are not connected"))
 		return
 	}
 	s.client.Mover().BeginMove(servers, func(held *connection.Negotiation) {
-		s.packets.hurry(true)
-		s.snapshot(held, func(state *snapshot, keys []byte) {
-			d.link.post(moveMessage{Event: handover.Offered, Snapshot: state, keys: keys})
+		s.packets.Hurry(true)
+		s.snapshot(held, func(state *relay.Snapshot, keys []byte) {
+			d.link.Post(relay.MoveMessage{Event: handover.Offered, Snapshot: state, Keys: keys})
 		})
 	})
 }
@@ -128,13 +149,13 @@ func (d *departure) request(servers []connection.Server) {
 // cancel brings the client back to this node's TURN servers.
 func (d *departure) cancel() {
 	d.session.moves.departure = nil
-	d.session.packets.hurry(false)
+	d.session.packets.Hurry(false)
 	d.session.client.Mover().CancelMove()
 }
 
 // depart ends the session, and reports its last state to the target.
 func (d *departure) depart() error {
-	s, reports := d.session, make(chan *report, 1)
+	s, reports := d.session, make(chan *relay.Report, 1)
 	s.peer.room.retireWith(s.peer, func(present []EndpointState) {
 		if s.closed {
 			reports <- nil
@@ -145,12 +166,12 @@ func (d *departure) depart() error {
 	select {
 	case r := <-reports:
 		if r != nil {
-			d.link.send(moveMessage{Event: handover.Report, Report: r})
+			d.link.Send(relay.MoveMessage{Event: handover.Report, Report: r})
 			return nil
 		}
 	case <-time.After(moveLimit): // the mailbox has failed
 	}
-	d.link.send(moveMessage{Event: handover.Abort, Reason: errNotMovable.Error()})
+	d.link.Send(relay.MoveMessage{Event: handover.Abort, Reason: errNotMovable.Error()})
 	return errNotMovable
 }
 

@@ -48,15 +48,7 @@ func (r *Room) noteInDirectory(n Notice) {
 // directoryRoom implements directory.Room.
 type directoryRoom struct{ r *Room }
 
-func (d directoryRoom) Members() iter.Seq[EndpointState] {
-	return func(yield func(EndpointState) bool) {
-		for _, m := range d.r.members {
-			if !yield(EndpointState{EndpointInfo: m.info, Tracks: m.tracks}) {
-				return
-			}
-		}
-	}
-}
+func (d directoryRoom) Members() iter.Seq[EndpointState] { return d.r.listed }
 
 func (d directoryRoom) Member(id string) EndpointState {
 	m := d.r.member(id)

@@ -8,7 +8,8 @@
 // of endpoint implements the Endpoint interface and joins with AddEndpoint.
 //
 // The packet path, the subscriptions, the connection and the signaling protocols are packages below
-// internal. A session joins one of each; docs/develop/architecture.md says what each owns.
+// internal. A session joins one of each. The relay between nodes, the mailboxes and other shared
+// state are there too; docs/develop/architecture.md says what each owns.
 //
 // Three kinds of goroutines work here. Signalling: one per peer, which runs
 // everything about negotiation in arrival order. Media: one per peer, which

@@ -19,7 +19,7 @@ const (
 
 // Errors of rooms and endpoints.
 var (
-	ErrClosed         = errors.New("closed")
+	ErrClosed         = dialect.ErrClosed
 	ErrEndpointExists = errors.New("endpoint exists already")
 	ErrTrackExists    = errors.New("track exists already")
 	ErrTrackNotFound  = errors.New("track not found")

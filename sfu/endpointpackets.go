@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+	"github.com/fjord-media/fjord/sfu/internal/packethub"
 )
 
 // Packets exchanges data packets for an Endpoint that is not a Peer.
@@ -21,8 +22,8 @@ func (r *Room) OpenPackets(e EndpointInfo) *Packets {
 	p := &Packets{room: r, id: e.ID, marks: make(chan packetbus.Mark, 1)}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.engine.packets.with(func(b *packetbus.Bus, now time.Time) {
-		p.port = b.Open(r.id, e.ID, packetName(e), p.wake, now)
+	r.engine.packets.With(func(b *packetbus.Bus, now time.Time) {
+		p.port = b.Open(r.id, e.ID, packethub.PacketName(e), p.wake, now)
 		for _, m := range r.members {
 			b.SetListed(r.id, m.info.ID, true, now)
 		}
@@ -38,7 +39,7 @@ func (p *Packets) wake(mark packetbus.Mark) {
 }
 
 func (p *Packets) with(fn func(b *packetbus.Bus, now time.Time)) {
-	p.room.engine.packets.with(func(b *packetbus.Bus, now time.Time) {
+	p.room.engine.packets.With(func(b *packetbus.Bus, now time.Time) {
 		if p.port != nil {
 			fn(b, now)
 		}
@@ -73,7 +74,7 @@ func (p *Packets) Read(ctx context.Context, take func(from string, control bool,
 // Send passes a reliable packet to all other endpoints. It does not block. Errors: ErrFlood, ErrClosed.
 func (p *Packets) Send(payload []byte) error {
 	packet, err := packetbus.Packet{Reliable: true, Payload: payload}, ErrClosed
-	if invalid := checkPacket(packet); invalid != nil {
+	if invalid := packethub.CheckPacket(packet); invalid != nil {
 		return invalid
 	}
 	p.with(func(_ *packetbus.Bus, now time.Time) {
@@ -86,7 +87,7 @@ func (p *Packets) Send(payload []byte) error {
 
 // Update follows a change of the endpoint's identity, by which senders address it.
 func (p *Packets) Update(e EndpointInfo) {
-	p.with(func(*packetbus.Bus, time.Time) { p.port.Name = packetName(e) })
+	p.with(func(*packetbus.Bus, time.Time) { p.port.Name = packethub.PacketName(e) })
 }
 
 // Close may be called again. What was sent is still delivered.
@@ -95,4 +96,21 @@ func (p *Packets) Close() {
 		p.port.Close()
 		p.port = nil
 	})
+}
+
+// SendPacket passes binary data of the backend to the peers whose protocol has such packets, on all
+// nodes. It does not block. The error is ErrFlood while too many packets wait for another node
+// or for a receiver.
+func (r *Room) SendPacket(to []string, reliable, control bool, payload []byte) error {
+	p := packetbus.Packet{To: to, Reliable: reliable, Control: control, Payload: payload}
+	err := packethub.CheckPacket(p)
+	if err != nil {
+		return err
+	}
+	r.engine.packets.With(func(b *packetbus.Bus, now time.Time) {
+		if !b.Send(r.id, p, now) {
+			err = fmt.Errorf("data packet in room %s: %w", r.id, ErrFlood)
+		}
+	})
+	return err
 }

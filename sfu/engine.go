@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"sync"
@@ -22,7 +21,8 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/dialect/livekit"
 	"github.com/fjord-media/fjord/sfu/internal/dialect/whip"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+	"github.com/fjord-media/fjord/sfu/internal/messagestore"
+	"github.com/fjord-media/fjord/sfu/internal/packethub"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
@@ -74,8 +74,8 @@ type Engine struct {
 	tasks        *run.Group
 	tally        *tally.Set
 	messages     messageRates
-	messageStore messageStore
-	packets      packetHub
+	messageStore messagestore.Store
+	packets      *packethub.Hub
 	failures     failures
 
 	mu     sync.Mutex
@@ -109,7 +109,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 		dialects: map[string]dialect.Factory{"": fishjam.New, whipframe.Dialect: whip.New, livekit.Name: livekit.New},
 	}
 	e.budgets = unexported.New(budget.NewLedger(o.Logger))
-	e.packets.bus = packetbus.New(rand.Uint64())
+	e.packets, e.messageStore.AbsenceLimit = packethub.New(), absenceLimit
 	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
 	e.connections = &connection.Node{
 		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc, Tasks: e.tasks,
@@ -180,7 +180,7 @@ func (e *Engine) Close() error {
 	for _, r := range rooms {
 		r.Close()
 	}
-	e.packets.close()
+	e.packets.Close()
 	err := e.socket.Close()
 	e.tasks.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
@@ -189,4 +189,10 @@ func (e *Engine) Close() error {
 		return waitErr
 	}
 	return err
+}
+
+func (e *Engine) room(id string) *Room {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.rooms[id]
 }

@@ -88,9 +88,11 @@ func (m *Member) SetAudience(track string, a *forward.Audience) { m.setAudience(
 
 // ForgetRestricts has a node count as one of release 915440e2.
 func (r *Relay) ForgetRestricts(node string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.nodes[node].restricts = false
+	mu := private[sync.Mutex](r.links, "mu")
+	mu.Lock()
+	defer mu.Unlock()
+	n := reflect.ValueOf(r.links).Elem().FieldByName("nodes").MapIndex(reflect.ValueOf(node))
+	*(*bool)(n.Elem().FieldByName("restricts").Addr().UnsafePointer()) = false
 }
 
 // TrackIDs lists all tracks of the room.

@@ -6,13 +6,13 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
+	"github.com/fjord-media/fjord/sfu/internal/packethub"
 )
 
 // Causes that the server determines itself.
 const (
-	causeOther      = "other"
+	causeOther      = packethub.CauseOther
 	causeUnreported = "unreported"
-	causeOverflow   = "overflow"
 )
 
 // causeCounts has a fixed set of keys, because clients choose the causes and each is a metric's label.
@@ -54,7 +54,7 @@ func newFailures() failures {
 			"negotiation-failed", "media-failed", "network-lost", "websocket-lost", "session-lost", "token-refused", causeUnreported),
 		negotiations: newCauseCounts("offer", "answer", dialect.CauseInvalidOffer, dialect.CauseTimeout),
 		packets: newCauseCounts(
-			string(packetbus.SlowReceiver), string(packetbus.Stalled), string(packetbus.LinkOutage), string(packetbus.Moved), string(packetbus.NodeLost), causeOverflow),
+			string(packetbus.SlowReceiver), string(packetbus.Stalled), string(packetbus.LinkOutage), string(packetbus.Moved), string(packetbus.NodeLost), packethub.CauseOverflow),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 )
 
 // inbox is which messages a session's client has. It belongs to the mailbox.
@@ -15,17 +16,11 @@ type inbox struct {
 	moved  bool // both come from the previous node
 }
 
-// savedInbox is an inbox in a report.
-type savedInbox struct {
-	Age    time.Duration
-	Cursor messagelog.Cursor
+func (i *inbox) save() *relay.SavedInbox {
+	return &relay.SavedInbox{Age: time.Since(i.since), Cursor: slices.Clone(i.cursor)}
 }
 
-func (i *inbox) save() *savedInbox {
-	return &savedInbox{Age: time.Since(i.since), Cursor: slices.Clone(i.cursor)}
-}
-
-func (i *inbox) restore(saved *savedInbox) {
+func (i *inbox) restore(saved *relay.SavedInbox) {
 	if saved != nil {
 		*i = inbox{since: time.Now().Add(-saved.Age), cursor: saved.Cursor, moved: true}
 	}
@@ -35,7 +30,7 @@ func (i *inbox) restore(saved *savedInbox) {
 // mailbox, with r.mu held.
 func (r *Room) replayMessages(s *session) {
 	p, store := s.peer, &r.engine.messageStore
-	p.connectedAt = store.takeReturn(r.id, p.id, p.connectedAt)
+	p.connectedAt = store.TakeReturn(r.id, p.id, p.connectedAt)
 	switch has := s.join.Messages; {
 	case s.inbox.moved:
 	case has != nil: // no claim of a client gets it the messages from before it was connected
@@ -48,7 +43,7 @@ func (r *Room) replayMessages(s *session) {
 	}
 	var missed []messagelog.Entry
 	var complete bool
-	store.read(func(l *messagelog.Log) { missed, complete = l.Since(r.id, s.inbox.since) })
+	store.Read(func(l *messagelog.Log) { missed, complete = l.Since(r.id, s.inbox.since) })
 	if !complete && !s.moves.arrived {
 		p.log.Warn("the peer may have missed messages: the room has had more than it keeps")
 	}

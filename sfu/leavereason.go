@@ -1,9 +1,6 @@
 package sfu
 
-import (
-	"cmp"
-	"encoding/json"
-)
+import "cmp"
 
 // The reasons that the SFU determines itself, spelled as in room.Disconnect.
 const (
@@ -44,26 +41,9 @@ func (r *Relay) SetLeaveReason(roomID, peer, reason string) {
 	}
 }
 
-// SetLastMetadata gives a peer of another node the metadata with which it has left, for the case that
-// Share drops that node before its last updates have arrived. A dialect may have its reason in them.
-func (r *Relay) SetLastMetadata(roomID, peer string, metadata json.RawMessage) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if shared := r.rooms[roomID]; shared != nil {
-		shared.setLastMetadata(peer, metadata)
-	}
-}
-
 // SetLeaveReason is that of Peer, for another kind of endpoint.
 func (m *Member) SetLeaveReason(reason string) {
 	m.room.mu.Lock()
 	defer m.room.mu.Unlock()
 	m.reason = cmp.Or(m.reason, reason)
-}
-
-// setReason takes that of a remote endpoint's own node, if there is one.
-func (m *Member) setReason(reason string) {
-	m.room.mu.Lock()
-	defer m.room.mu.Unlock()
-	m.reason = cmp.Or(reason, m.reason)
 }

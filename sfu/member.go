@@ -195,9 +195,8 @@ func (m *Member) report(e Event) {
 
 // changed sends the member's present state to the room's other nodes. It follows each change once. Room.mu is held.
 func (m *Member) changed() {
-	if relay := m.room.relay.Load(); relay != nil && !m.isShadow() && !m.hidden() {
-		relay.changes.add(m.state())
-		relay.later(nil)
+	if r := m.room.relay.Load(); r != nil && !m.isShadow() && !m.hidden() {
+		r.Changed(m.state())
 	}
 }
 
@@ -223,7 +222,7 @@ func (m *Member) leave(crash error) {
 func (m *Member) remove() (tracks []*Track) {
 	m.gone = true
 	m.room.members = slices.DeleteFunc(m.room.members, func(o *Member) bool { return o == m })
-	m.room.engine.packets.setListed(m, false)
+	m.room.engine.packets.SetListed(m.room.id, m.info.ID, false)
 	tracks, m.tracks = m.tracks, nil
 	return tracks
 }

@@ -62,9 +62,9 @@ func (r *Room) accept(m Message, done func(confirmed bool)) bool {
 	if from := r.member(m.From); from != nil {
 		from.flushUpdates()
 	}
-	m, ok := r.engine.messageStore.accept(r.id, m, r.awaits, done)
+	e, ok := r.engine.messageStore.Accept(r.id, m.entry(), r.awaits, done)
 	if ok {
-		r.deliver(m)
+		r.deliver(messageOf(e))
 	}
 	return ok
 }
@@ -85,7 +85,7 @@ func (r *Room) receive(m Message) {
 	defer r.mu.Unlock()
 	if !m.numbered() {
 		m.at = time.Now()
-		r.engine.messageStore.with(func(l *messagelog.Log) { l.Keep(r.id, m.entry()) })
+		r.engine.messageStore.With(func(l *messagelog.Log) { l.Keep(r.id, m.entry()) })
 	}
 	r.deliver(m)
 }

@@ -55,7 +55,7 @@ func (m *Monitor) read(now time.Time) Stats {
 	s.Total, s.Path = m.total, m.engine.tally.Sum()
 	s.Rejoins = m.engine.failures.rejoins.read()
 	s.FailedNegotiations = m.engine.failures.negotiations.read()
-	s.DataLosses, s.DataDropped = m.engine.failures.packets.read(), m.engine.packets.dropped()
+	s.DataLosses, s.DataDropped = m.engine.failures.packets.read(), m.engine.packets.Dropped()
 	m.last = s
 	return s
 }

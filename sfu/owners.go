@@ -75,7 +75,7 @@ func (c sessionCommands) Send(to string, message json.RawMessage, result func(di
 }
 
 func (c sessionCommands) SendPacket(p dialect.Packet) error {
-	return c.s.packets.send(packetbus.Packet(p))
+	return c.s.packets.Send(packetbus.Packet(p))
 }
 
 func (c sessionCommands) SetMetadata(given any) error { return c.setMetadata(given, byClient) }
@@ -137,13 +137,31 @@ func (o connectionOwner) Connection(e connection.Event) {
 	case connection.Silent, connection.Closed:
 		s.lose()
 	case connection.DataFailed:
-		s.packets.failed(e)
+		s.packets.Failed(e)
 	case connection.MetadataRefused:
 		s.peer.complain(e.Err)
 	}
 	if !s.closed {
 		s.client.Connection(e)
 	}
+}
+
+// portOwner implements packethub.Session.
+type portOwner struct{ s *session }
+
+func (o portOwner) Post(fn func())                             { o.s.post(fn) }
+func (o portOwner) After(d time.Duration, fn func())           { o.s.after(d, fn) }
+func (o portOwner) PostPaced(longest time.Duration, fn func()) { o.s.peer.box.PostPaced(longest, fn) }
+func (o portOwner) Closed() bool                               { return o.s.closed }
+func (o portOwner) Client() dialect.Client                     { return o.s.client }
+func (o portOwner) Connection() *connection.Connection         { return o.s.connection }
+func (o portOwner) CountLoss(cause string)                     { o.s.peer.room.engine.failures.packets.add(cause) }
+
+func (o portOwner) RoomSize() int {
+	r := o.s.peer.room
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.size()
 }
 
 // publisher implements connection.Member.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/directory"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
@@ -141,9 +142,9 @@ func (r *pooledRoster) rulesChanged() {
 func (r *pooledRoster) selectionChanged(Rules) { r.rulesChanged() }
 
 // save has nothing to list, because the next node sends its whole directory.
-func (r *pooledRoster) save([]EndpointState) []remoteEndpoint { return nil }
+func (r *pooledRoster) save([]EndpointState) []relay.RemoteEndpoint { return nil }
 
-func (r *pooledRoster) restore([]remoteEndpoint) {}
+func (r *pooledRoster) restore([]relay.RemoteEndpoint) {}
 
 func (r *pooledRoster) endGrace() {
 	s := r.session

@@ -1,266 +1,131 @@
 package sfu
 
 import (
-	"bytes"
-	"context"
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
-	"github.com/fjord-media/fjord/sfu/internal/packetbus"
-	"github.com/fjord-media/fjord/sfu/transport"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/turn"
-)
-
-const (
-	relayTick = 50 * time.Millisecond
-	// maxRelayed bounds what waits for the relay's goroutine and may be dropped: messages between
-	// people, and requests for key frames.
-	maxRelayed = 1 << 14
 )
 
 // Relay joins rooms of this engine with those of the same id on other nodes. Each endpoint there
 // has a shadow here, which clients cannot tell from a local one. Media cross on a trunk, only the
 // variants that somebody here gets, and once however many do.
 //
-// Its methods don't block. The order of locks is Relay.mu, Room.mu, messageStore.mu or packetHub.mu, Relay.pendingMu.
+// Its methods don't block, except for Move and Admit.
 type Relay struct {
 	engine *Engine
-	addrs  []netip.AddrPort // under which other nodes may reach the media port, the best first
-
-	mu    sync.Mutex
-	self  string
-	post  func(node string, message []byte)
-	nodes map[string]*relayNode
-	rooms map[string]*sharedRoom
-	moves map[string]*moveLink // by id
-	// missing has the rooms of which other nodes may have messages that this one lacks.
-	missing map[string]bool
-
-	changes changeQueue
-
-	pendingMu sync.Mutex
-	pending   []func()
-	wake      chan struct{} // has a value while something is pending
+	links  *relay.Relay
 }
 
-// relayMessage goes between relays, as JSON, in order. Fields may be added, but not renamed.
-type relayMessage struct {
-	Trunk  string            // tells a trunk from earlier ones
-	Offer  *transport.Remote `json:",omitzero"`
-	Answer *transport.Remote `json:",omitzero"`
-	Addrs  []netip.AddrPort  `json:",omitzero"`
-	// Reports, in an offer or an answer, announces that the sender responds to polls on the trunk and to Ping.
-	Reports bool `json:",omitzero"`
-	// Restricts, in an offer or an answer, announces that the sender honors the encryption and the audience of a track.
-	Restricts bool `json:",omitzero"`
-	// Logs, in an offer or an answer, announces that the sender takes Log in place of Message.
-	Logs bool               `json:",omitzero"`
-	Log  *messagelog.Packet `json:",omitzero"`
-	// Packets, in an offer or an answer, announces that the sender takes Bus.
-	Packets bool               `json:",omitzero"`
-	Bus     *packetbus.Message `json:",omitzero"`
-	// Ping asks for a Pong, whichever trunk the receiver has. See silenceWatch.
-	Ping bool `json:",omitzero"`
-	Pong bool `json:",omitzero"`
-
-	Room string `json:",omitzero"`
-	// Hello says that the sender shares the room. If the receiver does, too, it answers with Welcome.
-	// Whoever gets either describes all its endpoints.
-	Hello     bool            `json:",omitzero"`
-	Welcome   bool            `json:",omitzero"`
-	Bye       bool            `json:",omitzero"`
-	Endpoint  *remoteEndpoint `json:",omitzero"`
-	Present   []uint32        `json:",omitzero"` // the serials of all endpoints
-	Message   *Message        `json:",omitzero"`
-	MessageID uint64          `json:",omitzero"`
-	Move      *moveMessage    `json:",omitzero"`
-
-	Now   int64           `json:",omitzero"` // by the sender's clock
-	Facts []forward.Facts `json:",omitzero"`
-	Wish  *forward.Demand `json:",omitzero"`
-}
+// TrunkStatus is the state of the trunk to a node.
+type TrunkStatus = relay.TrunkStatus
 
 // NewRelay makes the engine's relay. Other nodes try the hosts given, and then the address that
 // clients are told.
 func (e *Engine) NewRelay(hosts ...netip.Addr) *Relay {
-	r := &Relay{engine: e, nodes: map[string]*relayNode{}, rooms: map[string]*sharedRoom{}, moves: map[string]*moveLink{},
-		missing: map[string]bool{}, wake: make(chan struct{}, 1)}
-	bound := e.socket.LocalAddr()
-	if !bound.Addr().IsUnspecified() {
-		hosts = append(e.listenForTrunks(bound.Addr(), hosts), bound.Addr())
-	}
-	for _, host := range append(slices.Clip(hosts), e.socket.Candidate().Addr()) {
-		if addr := netip.AddrPortFrom(host.Unmap(), bound.Port()); !slices.Contains(r.addrs, addr) {
-			r.addrs = append(r.addrs, addr)
-		}
-	}
-	return r
-}
-
-// listenForTrunks opens the media port on one of the hosts too, and returns it: other nodes may have no
-// route to the bound address. A port that is bound to loopback stays there.
-func (e *Engine) listenForTrunks(bound netip.Addr, hosts []netip.Addr) []netip.Addr {
-	if bound.IsLoopback() || slices.ContainsFunc(hosts, func(host netip.Addr) bool { return host.Unmap() == bound }) {
-		return nil
-	}
-	for _, host := range hosts {
-		if host = host.Unmap(); host.IsLoopback() {
-			continue
-		}
-		err := e.socket.ListenPrivate(host)
-		if err == nil {
-			e.log.Info("also listening for trunks on the address of the node name", "address", host)
-			return []netip.Addr{host}
-		}
-		e.log.Warn("cannot listen for trunks on the address of the node name", "address", host, "error", err)
-	}
-	return nil
+	return &Relay{engine: e, links: relay.New(relay.Options{
+		Rooms: relayRooms{e}, Socket: e.socket, Media: e.media, Messages: &e.messageStore, Packets: e.packets, Tasks: e.tasks, Log: e.log,
+	}, hosts)}
 }
 
 // Start comes first. post takes a message to the Receive of another node's relay, without blocking.
-func (r *Relay) Start(self string, post func(node string, message []byte)) {
-	r.self, r.post = self, post
-	r.engine.messageStore.relay.Store(r)
-	r.engine.packets.start(r)
-	r.engine.tasks.Go("relay", r.run)
-}
-
-func (r *Relay) run(ctx context.Context) error {
-	timer := time.NewTimer(relayTick)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-r.wake:
-			r.workOff()
-		case <-timer.C:
-			timer.Reset(run.UntilAligned(r.tick()))
-		}
-	}
-}
-
-// tick returns the period until the next one.
-func (r *Relay) tick() time.Duration {
-	idle, allUp := !r.engine.hasRooms(), true
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := r.engine.socket.Now()
-	for _, n := range r.nodes {
-		if n.tick(now); n.up {
-			n.setIdle(idle)
-		}
-		allUp = allUp && n.up
-	}
-	r.tickMessages()
-	if idle && allUp {
-		return idleRelayTick
-	}
-	return relayTick
-}
-
-// later wakes the relay's goroutine, which then runs a function unless that is nil.
-func (r *Relay) later(fn func()) {
-	r.pendingMu.Lock()
-	if fn != nil && len(r.pending) < maxRelayed {
-		r.pending = append(r.pending, fn)
-	}
-	r.pendingMu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (r *Relay) workOff() {
-	r.pendingMu.Lock()
-	pending := r.pending
-	r.pending = nil
-	r.pendingMu.Unlock()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sendChanges()
-	for _, fn := range pending {
-		fn()
-	}
-	r.exchange(nil)
-}
+func (r *Relay) Start(self string, post func(node string, message []byte)) { r.links.Start(self, post) }
 
 // Receive takes a message of another node's relay.
-func (r *Relay) Receive(node string, text []byte) {
-	var m relayMessage
-	err := json.Unmarshal(text, &m)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	n := r.nodes[node]
-	if n == nil {
-		return
-	}
-	if err == nil {
-		err = n.receive(m)
-	}
-	if err != nil {
-		n.drop("its message is not understood: " + err.Error())
-	}
-}
+func (r *Relay) Receive(node string, text []byte) { r.links.Receive(node, text) }
 
-func (n *relayNode) send(m relayMessage) {
-	m.Trunk = n.trunkID
-	var text bytes.Buffer
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false) // metadata stay as they are
-	if e.Encode(m) == nil {
-		n.relay.post(n.name, text.Bytes())
-	}
-}
+// Connect keeps a trunk to a node from now on. It is called again when messages may have been lost.
+func (r *Relay) Connect(name string) { r.links.Connect(name) }
 
-// localRoom is nil if this node has no such room.
-func (r *Relay) localRoom(id string) *Room {
-	r.engine.mu.Lock()
-	defer r.engine.mu.Unlock()
-	return r.engine.rooms[id]
-}
+// Disconnect ends the trunk to a node for good.
+func (r *Relay) Disconnect(name string) { r.links.Disconnect(name) }
+
+// Trunks are sorted by node.
+func (r *Relay) Trunks() []TrunkStatus { return r.links.Trunks() }
 
 // Share says with which nodes a room exchanges media. That happens while they say the same of this
 // one, and a trunk is up.
-func (r *Relay) Share(id string, nodes []string) {
-	room := r.localRoom(id)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sendChanges() // a node that leaves the room has reported its peers' last updates
-	defer r.shareMessages(id)
-	r.engine.packets.share(id, nodes)
-	shared := r.rooms[id]
-	if shared != nil && (shared.room != room || len(nodes) == 0) {
-		shared.shareWith(nil)
-		shared.room.relay.Store(nil)
-		delete(r.rooms, id)
-	}
-	if room == nil || len(nodes) == 0 {
-		return
-	}
-	if r.rooms[id] == nil {
-		r.rooms[id] = &sharedRoom{relay: r, room: room, links: map[string]*roomLink{}, held: map[string][]heldMessage{}, lastMetadata: map[string]json.RawMessage{}}
-		room.relay.Store(r)
-	}
-	r.rooms[id].shareWith(nodes)
-}
+func (r *Relay) Share(id string, nodes []string) { r.links.Share(id, nodes) }
 
 // Synced reports whether a room has the endpoints of all nodes with which it is shared.
-func (r *Relay) Synced(id string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := r.rooms[id]
-	return s == nil || !slices.ContainsFunc(s.nodes, func(name string) bool { return s.links[name] == nil || !s.links[name].synced })
+func (r *Relay) Synced(id string) bool { return r.links.Synced(id) }
+
+// SendingPackets reports whether reliable data packets would be lost if this node stopped now.
+func (r *Relay) SendingPackets() bool { return r.links.SendingPackets() }
+
+// ExpectReturn precedes the join of a peer that has counted as connected since a time. With fetch, the
+// messages that it may have missed are requested from all nodes.
+func (r *Relay) ExpectReturn(roomID, peer string, since time.Time, fetch bool) {
+	r.links.ExpectReturn(roomID, peer, since, fetch)
+}
+
+// SetLastMetadata gives a peer of another node the metadata with which it has left, for the case that
+// Share drops that node before its last updates have arrived. A dialect may have its reason in them.
+func (r *Relay) SetLastMetadata(roomID, peer string, metadata json.RawMessage) {
+	r.links.SetLastMetadata(roomID, peer, metadata)
+}
+
+// Send is Room.Send for a message of the backend whose receiver counts as connected, on any node. The
+// channel reports whether the message would outlast this node. It is nil if too many messages wait.
+func (r *Relay) Send(roomID, to string, message json.RawMessage) <-chan bool {
+	confirmed, accepted := make(chan bool, 1), false
+	m, done := Message{To: to, JSON: message}, func(ok bool) { confirmed <- ok }
+	if room := r.localRoom(roomID); room != nil {
+		accepted = room.accept(m, done)
+	} else {
+		_, accepted = r.engine.messageStore.Accept(roomID, m.entry(), func(messagelog.Entry) bool { return false }, done)
+	}
+	if !accepted {
+		return nil
+	}
+	return confirmed
 }
 
 // TurnServers describes those of this node over UDP and TCP, without credentials, for PeerOptions.Standbys.
 func (r *Relay) TurnServers() string {
 	return string(forward.RawJSON(r.engine.connections.PlainServers(turn.Credentials{})))
 }
+
+// Speakers names the endpoints of a room that share a screen, or have spoken in the last 30 s.
+// The most recent speaker is first.
+func (r *Relay) Speakers(roomID string) (ids []string) {
+	room := r.localRoom(roomID)
+	if room == nil {
+		return nil
+	}
+	tracks, speech := room.tracksExcept(""), forward.Recency{}
+	for _, t := range tracks {
+		speech.Add(t)
+	}
+	slices.SortStableFunc(tracks, func(a, b *Track) int { return cmp.Compare(speech.Rank(b), speech.Rank(a)) })
+	for _, t := range tracks {
+		if speech.SpokeWithin(t, 30*time.Second) {
+			ids = append(ids, t.Owner())
+		}
+	}
+	return slices.Compact(ids)
+}
+
+// openMove finds the room too. The caller closes the link.
+func (r *Relay) openMove(roomID, node, id string) (*relay.MoveLink, *Room, error) {
+	room := r.localRoom(roomID)
+	link, err := r.links.OpenMove(node, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if room == nil {
+		link.Close()
+		return nil, nil, fmt.Errorf("room %s: %w", roomID, ErrClosed)
+	}
+	return link, room, nil
+}
+
+// localRoom is nil if this node has no such room.
+func (r *Relay) localRoom(id string) *Room { return r.engine.room(id) }

@@ -1,215 +1,103 @@
 package sfu
 
 import (
-	"encoding/json"
-	"fmt"
-	"hash/crc32"
-	"maps"
+	"cmp"
+	"log/slog"
 	"slices"
 
-	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 )
 
-// sharedRoom is a room that exchanges media with other nodes. It is guarded by Relay.mu.
-type sharedRoom struct {
-	relay *Relay
-	room  *Room
-	nodes []string
-	links map[string]*roomLink     // with those that agree
-	held  map[string][]heldMessage // for the other nodes
-	// lastMetadata has the peers that have left, until their shadows have too. See Relay.SetLastMetadata.
-	lastMetadata map[string]json.RawMessage
-}
+// relayRooms implements relay.Rooms.
+type relayRooms struct{ e *Engine }
 
-// roomLink is what a room sends to one node, and gets from it.
-type roomLink struct {
-	node    *relayNode
-	room    *Room
-	exports map[*Member]*exportedMember
-	shadows map[uint32]*shadow // by serial
-	synced  bool               // the node has described all its endpoints
-}
-
-// remoteEndpoint is all about an endpoint. It is sent again with each change.
-type remoteEndpoint struct {
-	Serial   uint32 // tells it from an earlier one of the same id
-	Gone     bool   `json:",omitzero"`
-	Retired  bool   `json:",omitzero"` // with Gone: it may return
-	Withheld bool   `json:",omitzero"` // a permission is why tracks are missing
-	Reason   string `json:",omitzero"` // with Gone; see Peer.SetLeaveReason
-	ID       string
-	Type     EndpointType
-	Metadata json.RawMessage
-	Identity Identity `json:",omitzero"`
-	Tracks   []forward.Description
-}
-
-func (s *sharedRoom) shareWith(nodes []string) {
-	before := s.nodes
-	s.nodes = nodes
-	maps.DeleteFunc(s.held, func(node string, _ []heldMessage) bool { return !slices.Contains(nodes, node) })
-	for name, n := range s.relay.nodes {
-		if was, is := slices.Contains(before, name), slices.Contains(nodes, name); n.up && was != is {
-			s.unlink(name)
-			n.send(relayMessage{Room: s.room.id, Hello: is, Bye: was})
-		}
-	}
-}
-
-func (s *sharedRoom) unlink(name string) {
-	l := s.links[name]
-	if l == nil {
-		return
-	}
-	delete(s.links, name)
-	s.relay.missing[s.room.id] = true // the node's last messages may have reached only a third one
-	for _, e := range l.exports {
-		e.keepOnly(nil)
-	}
-	for serial := range l.shadows {
-		s.removeShadow(l, serial, true)
-	}
-}
-
-func (s *sharedRoom) receive(n *relayNode, m relayMessage) error {
-	switch l := s.links[n.name]; {
-	case m.Hello || m.Welcome:
-		s.link(n, m.Hello)
-	case l == nil:
-	case m.Bye:
-		s.unlink(n.name)
-	case m.Message != nil:
-		if m.Message.id = m.MessageID; m.MessageID == 0 { // of release 1528153
-			m.Message.id = uint64(crc32.ChecksumIEEE(forward.RawJSON(m.Message)))
-		}
-		s.room.receive(*m.Message)
-	case m.Present != nil:
-		l.synced = true
-		for serial := range l.shadows {
-			if !slices.Contains(m.Present, serial) {
-				s.removeShadow(l, serial, true)
-			}
-		}
-	case m.Endpoint == nil:
-	case m.Endpoint.Gone:
-		if shadow := l.shadows[m.Endpoint.Serial]; shadow != nil && shadow.member != nil {
-			shadow.member.setReason(m.Endpoint.Reason)
-		}
-		s.removeShadow(l, m.Endpoint.Serial, m.Endpoint.Retired)
-	default:
-		return l.updateShadow(*m.Endpoint)
+func (r relayRooms) Find(id string) relay.Room {
+	if room := r.e.room(id); room != nil {
+		return relayRoom{room}
 	}
 	return nil
 }
 
-// link tells a node everything. What it has already stays as it is, so media go on meanwhile.
-func (s *sharedRoom) link(n *relayNode, hello bool) {
-	if !slices.Contains(s.nodes, n.name) {
-		return
-	}
-	s.relay.sendChanges() // or older states would follow the present ones
-	if s.links[n.name] == nil {
-		s.links[n.name] = &roomLink{node: n, room: s.room, exports: map[*Member]*exportedMember{}, shadows: map[uint32]*shadow{}}
-	}
-	l := s.links[n.name]
-	if hello {
-		l.send(relayMessage{Welcome: true})
-	}
-	for _, state := range s.room.visibleStates() {
-		l.describe(state)
-	}
-	s.releaseMessages(n.name)
-	s.relay.shareMessages(s.room.id)
-	s.relay.exchange(func(log *messagelog.Log) { log.Ask(s.room.id, n.name) })
-	present := []uint32{}
-	for _, e := range l.exports {
-		present = append(present, e.serial)
-	}
-	l.send(relayMessage{Present: present})
-	for _, shadow := range l.shadows {
-		for _, t := range shadow.tracks {
-			n.send(relayMessage{Wish: t.Standing()})
-		}
-	}
+func (r relayRooms) Any() bool {
+	r.e.mu.Lock()
+	defer r.e.mu.Unlock()
+	return len(r.e.rooms) > 0
 }
 
-func (l *roomLink) send(m relayMessage) {
-	m.Room = l.room.id
-	l.node.send(m)
-}
+// relayRoom implements relay.Room.
+type relayRoom struct{ *Room }
 
-func (l *roomLink) updateShadow(e remoteEndpoint) error {
-	if len(e.Tracks) > connection.MaxTracks || slices.ContainsFunc(e.Tracks, func(t forward.Description) bool { return len(t.RIDs) > forward.MaxVariants }) {
-		return fmt.Errorf("endpoint %.64q: %w", e.ID, ErrTrackLimit)
-	}
-	s := l.shadows[e.Serial]
-	if s == nil {
-		s = &shadow{link: l, state: e, tracks: map[uint32]*forward.Import{}}
-		l.shadows[e.Serial] = s
-		s.enter()
-		return nil
-	}
-	s.state = e
-	s.follow()
-	return nil
-}
+func (r relayRoom) Log() *slog.Logger          { return r.log }
+func (r relayRoom) SetRelay(to *relay.Relay)   { r.relay.Store(to) }
+func (r relayRoom) Receive(e messagelog.Entry) { r.receive(messageOf(e)) }
 
-func (s *sharedRoom) removeShadow(l *roomLink, serial uint32, mayReturn bool) {
-	if shadow := l.shadows[serial]; shadow != nil {
-		delete(l.shadows, serial)
-		if mayReturn {
-			shadow.retire(s.lastMetadata[shadow.state.ID])
-		}
-		delete(s.lastMetadata, shadow.state.ID)
-		shadow.leave()
-		s.fill(shadow.state.ID)
-	}
-}
-
-func (s *sharedRoom) setLastMetadata(peer string, metadata json.RawMessage) {
-	if s.shadowOf(peer) != nil {
-		s.lastMetadata[peer] = metadata
-	}
-}
-
-// forgetLastMetadata is for peers that are connected again.
-func (s *sharedRoom) forgetLastMetadata(peers map[string]bool) {
-	maps.DeleteFunc(s.lastMetadata, func(peer string, _ json.RawMessage) bool { return peers[peer] })
-}
-
-func (s *sharedRoom) memberChanged(state memberState) {
-	for _, l := range s.links {
-		l.describe(state)
-	}
-	s.fill(state.remote.ID)
-}
-
-// fill gives an id that is free to a shadow that waits for it. A peer that moves is on two nodes
-// for a moment: its place goes to a local endpoint, or else to the shadow that came last.
-func (s *sharedRoom) fill(id string) {
-	if s.room.has(id) {
-		return
-	}
-	if shadow := s.shadowOf(id); shadow != nil {
-		shadow.enter()
-	}
-}
-
-func (s *sharedRoom) shadowOf(id string) *shadow {
-	for _, l := range s.links {
-		for _, shadow := range l.shadows {
-			if shadow.state.ID == id {
-				return shadow
-			}
-		}
-	}
-	return nil
-}
-
-func (r *Room) has(id string) bool {
+func (r relayRoom) Has(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.member(id) != nil
+}
+
+func (r relayRoom) Join(info EndpointInfo) relay.Member {
+	m, err := r.join(&shadow{info})
+	if err != nil {
+		return nil
+	}
+	return shadowMember{m}
+}
+
+// state is called with Room.mu held.
+func (m *Member) state() relay.MemberState {
+	s := relay.MemberState{Room: relayRoom{m.room}, Member: m, Tracks: slices.Clone(m.tracks), Remote: relay.RemoteEndpoint{
+		Gone: m.gone, Retired: m.retired, Withheld: m.withheld,
+		ID: m.info.ID, Type: m.info.Type, Identity: m.info.Identity, Metadata: forward.RawJSON(m.info.Metadata),
+	}}
+	if m.gone {
+		s.Remote.Reason = m.reason
+	}
+	for _, t := range m.tracks {
+		s.Remote.Tracks = append(s.Remote.Tracks, forward.Describe(t))
+	}
+	return s
+}
+
+func (r relayRoom) VisibleStates() (list []relay.MemberState) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, m := range r.members {
+		if !m.isShadow() {
+			list = append(list, m.state())
+		}
+	}
+	return list
+}
+
+// The room has this Endpoint for each remote endpoint.
+type shadow struct{ info EndpointInfo }
+
+// Info implements Endpoint.
+func (s *shadow) Info() EndpointInfo { return s.info }
+
+// Notify implements Endpoint. The endpoint itself is told on its own node.
+func (s *shadow) Notify(Notice) {}
+
+// Evicted implements Endpoint.
+func (s *shadow) Evicted(error) {}
+
+func (m *Member) isShadow() bool {
+	_, is := m.endpoint.(*shadow)
+	return is
+}
+
+// shadowMember implements relay.Member.
+type shadowMember struct{ *Member }
+
+func (m shadowMember) Withdraw(withheld bool, id string)          { m.unpublish(withheld, id) }
+func (m shadowMember) SetAudience(id string, a *forward.Audience) { m.setAudience(id, a) }
+
+func (m shadowMember) SetReason(reason string) {
+	m.room.mu.Lock()
+	defer m.room.mu.Unlock()
+	m.reason = cmp.Or(reason, m.reason)
 }

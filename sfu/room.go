@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/directory"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/mailbox"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 )
 
 // RoomOptions configures a room's media.
@@ -44,8 +45,8 @@ type Room struct {
 	events    func(Event)
 	forwarded func(int)
 	crashed   func(error)
-	pairs     atomic.Int64          // forwarded tracks
-	relay     atomic.Pointer[Relay] // nil: it is shared with no other node
+	pairs     atomic.Int64                // forwarded tracks
+	relay     atomic.Pointer[relay.Relay] // nil: it is shared with no other node
 
 	mu       sync.Mutex // also orders notices and events
 	closed   bool
@@ -124,7 +125,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 		r.list(m)
 	}
 	if s, ok := e.(*session); ok {
-		s.packets.open(m)
+		s.packets.Open(r.id, m.info, r.listed, s.peer.sessionlessAt)
 		if a := r.arrivals[info.ID]; a != nil && a.peer == s.peer {
 			delete(r.arrivals, info.ID)
 		}
@@ -139,7 +140,7 @@ func (r *Room) list(m *Member) {
 	r.broadcast(m, EndpointAdded{Endpoint: m.info})
 	r.members = append(r.members, m)
 	r.noteReturn(m.info.ID)
-	r.engine.packets.setListed(m, true)
+	r.engine.packets.SetListed(r.id, m.info.ID, true)
 }
 
 // vacant reports whether an id is free. A closed peer leaves the room in its own
@@ -171,6 +172,15 @@ func (r *Room) member(id string) *Member {
 		return r.viewers[id]
 	}
 	return r.members[at]
+}
+
+// listed is states without copies, for use while r.mu is held.
+func (r *Room) listed(yield func(EndpointState) bool) {
+	for _, m := range r.members {
+		if !yield(EndpointState{EndpointInfo: m.info, Tracks: m.tracks}) {
+			return
+		}
+	}
 }
 
 func (r *Room) states() []EndpointState {

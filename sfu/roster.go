@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 )
 
@@ -23,8 +24,8 @@ type roster interface {
 	slotsChanged(subscription.SlotsChanged)
 
 	// save lists the endpoints that the client knows, given those of the room.
-	save(present []EndpointState) []remoteEndpoint
-	restore([]remoteEndpoint)
+	save(present []EndpointState) []relay.RemoteEndpoint
+	restore([]relay.RemoteEndpoint)
 	// endGrace drops what the client has brought from another node, and this room does not have.
 	endGrace()
 }
@@ -169,21 +170,21 @@ func (r *eventRoster) selectionChanged(before Rules) {
 	}
 }
 
-func (r *eventRoster) save(present []EndpointState) (list []remoteEndpoint) {
+func (r *eventRoster) save(present []EndpointState) (list []relay.RemoteEndpoint) {
 	known := slices.Collect(maps.Values(r.absent))
 	for _, o := range present {
 		known = append(known, o.EndpointInfo)
 	}
 	for _, e := range known {
 		if e.ID != r.session.peer.id {
-			list = append(list, remoteEndpoint{ID: e.ID, Type: e.Type, Metadata: forward.RawJSON(e.Metadata), Identity: e.Identity})
+			list = append(list, relay.RemoteEndpoint{ID: e.ID, Type: e.Type, Metadata: forward.RawJSON(e.Metadata), Identity: e.Identity})
 		}
 	}
 	return list
 }
 
 // restore counts all endpoints as absent, until the room lists them.
-func (r *eventRoster) restore(known []remoteEndpoint) {
+func (r *eventRoster) restore(known []relay.RemoteEndpoint) {
 	for _, e := range known {
 		r.absent[e.ID] = EndpointInfo{ID: e.ID, Type: e.Type, Metadata: e.Metadata, Identity: e.Identity}
 	}

@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit/saved"
+	"github.com/fjord-media/fjord/sfu/internal/relay"
 )
 
 // The parts of a session have the same test for their own fields.
 func TestMoveForgetsNoField(t *testing.T) {
 	type state struct {
-		Snapshot snapshotParts
-		Report   reportParts
+		Snapshot relay.SnapshotParts
+		Report   relay.ReportParts
 	}
 	saved.Check[Peer, state](t, saved.As{
 		"options": "Snapshot.Dialect Snapshot.Simulcast",

@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/packethub"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 	"github.com/fjord-media/fjord/sfu/turn"
 )
@@ -33,7 +34,7 @@ type session struct {
 	loggedEncrypted bool // see reportEncrypted
 
 	inbox       inbox
-	packets     *packetPort
+	packets     *packethub.Port // nil without dialect.Join.Packets
 	results     messageResults
 	moves       moves
 	checkpoints checkpoints
@@ -43,9 +44,11 @@ type session struct {
 func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session {
 	s := &session{peer: p, join: j}
 	s.checkpoints.session = s
-	s.packets = newPacketPort(s)
+	if j.Packets {
+		s.packets = p.room.engine.packets.NewPort(portOwner{s}, p.budget, p.log)
+	}
 	p.rules.endpoint, p.rules.decrypts, p.rules.records = p.id, j.Decrypts, j.Records
-	j.Profile.Data = s.packets.limit(j.Profile.Data)
+	j.Profile.Data = s.packets.Limit(j.Profile.Data)
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
 		Profile: j.Profile, Peer: p.id, VideoCodec: p.room.codec, Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
@@ -101,14 +104,16 @@ func (s *session) Info() EndpointInfo {
 // Notify implements Endpoint.
 func (s *session) Notify(n Notice) {
 	s.notePublications(n)
-	s.packets.notice(n)
 	switch notice := n; n := n.(type) {
 	case Message:
 		n.cache = s.peer.room.fanout.of(notice).cache
 		s.postNotice(func() { s.deliver(n) })
 		return
+	case EndpointRemoved, endpointAbsent:
+		s.packets.ReadLast()
 	case EndpointUpdated:
 		if n.Endpoint.ID == s.peer.id {
+			s.packets.Update(n.Endpoint)
 			s.post(func() { s.client.Room(dialect.EndpointUpdated{Endpoint: n.Endpoint}) })
 			return
 		}
@@ -159,7 +164,7 @@ func (s *session) close() {
 	}
 	s.closed = true
 	s.moves.abort(errNotMovable)
-	s.packets.close()
+	s.packets.Close()
 	s.checkpoints.outdate()
 	s.client.Room(dialect.Ended{})
 	s.subscriptions.Close()

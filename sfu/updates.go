@@ -194,7 +194,7 @@ func (p *Peer) settle() {
 			s.member.flushUpdates()
 		}
 		if relay := p.room.relay.Load(); relay != nil {
-			relay.later(func() { close(done) })
+			relay.Later(func() { close(done) })
 		} else {
 			close(done)
 		}

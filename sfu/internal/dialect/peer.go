@@ -33,6 +33,9 @@ type Peer interface {
 // ErrNotJoined says that the peer has a session already, or that it or its room is closed.
 var ErrNotJoined = errors.New("the peer cannot join")
 
+// ErrClosed is sfu.ErrClosed. Session.SendPacket returns it after the session has ended.
+var ErrClosed = errors.New("closed")
+
 // Causes of a failed negotiation that the server determines itself.
 const (
 	CauseInvalidOffer = "invalid-offer"

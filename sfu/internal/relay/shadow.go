@@ -1,41 +1,32 @@
-package sfu
+package relay
 
 import (
 	"encoding/json"
 	"slices"
 
+	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // shadow is an endpoint of another node in a room of this one. It is guarded by Relay.mu.
 type shadow struct {
 	link   *roomLink
-	state  remoteEndpoint
-	member *Member // nil, or gone, while another endpoint has its id
+	state  RemoteEndpoint
+	member Member // nil, or gone, while another endpoint has its id
 	tracks map[uint32]*forward.Import
 }
 
-func (m *Member) isShadow() bool {
-	_, is := m.endpoint.(*shadow)
-	return is
+func (s *shadow) info() dialect.EndpointInfo {
+	return dialect.EndpointInfo{ID: s.state.ID, Type: s.state.Type, Metadata: s.metadata(s.state.Metadata), Identity: s.state.Identity}
 }
 
-// Info implements Endpoint.
-func (s *shadow) Info() EndpointInfo {
-	return EndpointInfo{ID: s.state.ID, Type: s.state.Type, Metadata: s.metadata(s.state.Metadata), Identity: s.state.Identity}
+func (s *shadow) metadata(raw json.RawMessage) any {
+	return s.link.node.relay.engine.Media.Metadata(raw)
 }
-
-// Notify implements Endpoint. The endpoint itself is told on its own node.
-func (s *shadow) Notify(Notice) {}
-
-// Evicted implements Endpoint.
-func (s *shadow) Evicted(error) {}
-
-func (s *shadow) metadata(raw json.RawMessage) any { return s.link.room.engine.media.Metadata(raw) }
 
 func (s *shadow) enter() {
 	s.leave()
-	s.member, _ = s.link.room.join(s) // else it waits, see sharedRoom.fill
+	s.member = s.link.room.Join(s.info()) // else it waits, see sharedRoom.fill
 	s.follow()
 }
 
@@ -80,14 +71,14 @@ func (s *shadow) follow() {
 		if !slices.ContainsFunc(s.state.Tracks, func(r forward.Description) bool {
 			return r.Label == label || r.Backup != nil && r.Backup.Label == label
 		}) {
-			m.unpublish(s.state.Withheld, t.Track().ID())
+			m.Withdraw(s.state.Withheld, t.Track().ID())
 			s.forget(label)
 		}
 	}
 	s.publish()
 	for _, r := range s.state.Tracks {
 		m.UpdateTrackMetadata(r.ID, s.metadata(r.Metadata))
-		m.setAudience(r.ID, r.Audience)
+		m.SetAudience(r.ID, r.Audience)
 		m.MuteTrack(r.ID, r.MutedBy)
 		for _, rid := range r.RIDs {
 			m.ToggleEncoding(r.ID, rid, slices.Contains(r.Disabled, rid))
@@ -98,7 +89,7 @@ func (s *shadow) follow() {
 // publish publishes the new tracks together, so that clients negotiate once.
 func (s *shadow) publish() {
 	var added []*forward.Import // in the order of forward.WithBackups
-	var configs []TrackConfig
+	var configs []forward.TrackConfig
 	for _, r := range s.state.Tracks {
 		if s.tracks[r.Label] != nil {
 			continue
@@ -119,15 +110,15 @@ func (s *shadow) publish() {
 	}
 }
 
-func (s *shadow) newImport(d forward.Description) (t *forward.Import, c TrackConfig) {
-	return s.link.room.engine.media.NewImport(d, func(request forward.Request) { s.link.node.request(t, request) })
+func (s *shadow) newImport(d forward.Description) (t *forward.Import, c forward.TrackConfig) {
+	return s.link.node.relay.engine.Media.NewImport(d, func(request forward.Request) { s.link.node.request(t, request) })
 }
 
 // request has the relay's goroutine update the demand for a track at once. Any goroutine may call it.
 func (n *relayNode) request(t *forward.Import, r forward.Request) {
-	n.relay.later(func() {
+	n.relay.Later(func() {
 		if n.imports.tracks[t.Label()] == t {
-			n.updateDemand(t, n.relay.engine.socket.Now(), r)
+			n.updateDemand(t, n.relay.engine.Socket.Now(), r)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package sfu
+package relay
 
 import (
 	"cmp"
@@ -83,7 +83,7 @@ func (r *Relay) Connect(name string) {
 		r.nodes[name] = &relayNode{relay: r, name: name, reason: "it is being opened"}
 	}
 	n := r.nodes[name]
-	if !n.up && len(n.addrs) == 0 && r.engine.socket.Now()-n.since > addressTurn {
+	if !n.up && len(n.addrs) == 0 && r.engine.Socket.Now()-n.since > addressTurn {
 		n.close() // our offer was among them
 	}
 	n.silence.asked = false
@@ -97,7 +97,7 @@ func (r *Relay) Disconnect(name string) {
 	if n := r.nodes[name]; n != nil {
 		n.close()
 		delete(r.nodes, name)
-		r.engine.packets.setNode(name, false)
+		r.engine.Packets.SetNode(name, false)
 		r.tickMessages()
 	}
 }
@@ -116,7 +116,7 @@ func (n *relayNode) tick(now int64) {
 		}
 	case t.Connected():
 		n.up, n.reason = true, ""
-		n.relay.engine.log.Info("trunk is up", "node", n.name)
+		n.relay.engine.Log.Info("trunk is up", "node", n.name)
 		n.greetRooms()
 	case now-n.since > trunkSetup && len(n.addrs) == 0:
 		n.drop("the node does not answer over its link")
@@ -130,7 +130,7 @@ func (n *relayNode) tick(now int64) {
 func (n *relayNode) works() bool { return n.up && !n.suspended }
 
 func (n *relayNode) watchSilence(now int64) {
-	silence, log := time.Duration(n.trunk.Silence()), n.relay.engine.log
+	silence, log := time.Duration(n.trunk.Silence()), n.relay.engine.Log
 	if n.reports && n.silence.ask(silence) {
 		n.send(relayMessage{Ping: true})
 	}
@@ -157,9 +157,9 @@ func (n *relayNode) serve(now int64) {
 	budget := n.trunk.Budget()
 	n.trunk.SetNeed(n.budget.Share(budget, n.exports, now))
 	if budget != 0 && !n.limited {
-		n.relay.engine.log.Warn("trunk is congested, limiting video", "node", n.name, "budget_kbps", budget/1000)
+		n.relay.engine.Log.Warn("trunk is congested, limiting video", "node", n.name, "budget_kbps", budget/1000)
 	} else if budget == 0 && n.limited {
-		n.relay.engine.log.Info("trunk is no longer congested", "node", n.name)
+		n.relay.engine.Log.Info("trunk is no longer congested", "node", n.name)
 	}
 	n.limited = budget != 0
 	n.tellFacts(now)
@@ -172,7 +172,7 @@ func (n *relayNode) serve(now int64) {
 func (n *relayNode) takeRemote(m relayMessage) {
 	n.restricts = m.Restricts
 	n.logs = m.Logs
-	n.relay.engine.packets.setNode(n.name, m.Packets)
+	n.relay.engine.Packets.SetNode(n.name, m.Packets)
 	if n.addrs, n.reports = m.Addrs, m.Reports; m.Reports {
 		n.trunk.EnableReports()
 	}
@@ -180,7 +180,7 @@ func (n *relayNode) takeRemote(m relayMessage) {
 
 func (n *relayNode) open(id string) (err error) {
 	n.close()
-	socket := n.relay.engine.socket
+	socket := n.relay.engine.Socket
 	n.trunkID, n.since, n.clock = id, socket.Now(), forward.ClockOffset{}
 	n.exports, n.imports = map[uint32]*forward.Export{}, &importTable{tracks: map[uint32]*forward.Import{}}
 	n.trunk, err = trunk.New(socket, n.name, &n.counters, n.imports.deliver)
@@ -216,7 +216,7 @@ func (n *relayNode) accept(m relayMessage) error {
 // drop ends a trunk that has failed. The log has each reason once.
 func (n *relayNode) drop(reason string) {
 	if reason != n.reason {
-		n.relay.engine.log.Warn("no trunk, so no room is shared with the node: "+reason, "node", n.name)
+		n.relay.engine.Log.Warn("no trunk, so no room is shared with the node: "+reason, "node", n.name)
 	}
 	n.reason = reason
 	n.close()
@@ -252,11 +252,11 @@ func (n *relayNode) receive(m relayMessage) error {
 	case m.Log != nil:
 		n.takeMessages(*m.Log)
 	case m.Bus != nil:
-		n.relay.engine.packets.receive(n.name, *m.Bus)
+		n.relay.engine.Packets.Receive(n.name, *m.Bus)
 	case m.Ping:
 		n.send(relayMessage{Pong: true})
 	case m.Pong:
-		n.silence.respondedAt = n.relay.engine.socket.Now()
+		n.silence.respondedAt = n.relay.engine.Socket.Now()
 	case n.trunk == nil || m.Trunk != n.trunkID:
 	case m.Answer != nil:
 		n.takeRemote(m)
@@ -276,23 +276,6 @@ func (n *relayNode) receive(m relayMessage) error {
 	return nil
 }
 
-// TrunkStatus is the state of the trunk to a node. Counts are of all trunks to it since Connect.
-type TrunkStatus struct {
-	Node      string
-	Up        bool
-	Reason    string // why not
-	Blocked   bool   // the node answers, but UDP does not get through
-	RoundTrip time.Duration
-	Silence   time.Duration // since the last packet, while it is up
-	// Sending counts what crosses from here now: "audio", and video by variant.
-	Sending        map[string]int
-	Sent, Received Flow
-	Lost, Repaired int64 // packets, on their way here
-	Refused        int64 // retransmissions from here that exceeded their limit
-	Budget         int   // bit/s for media from here; 0: unlimited
-	Paused         int   // videos that are not sent for lack of bandwidth
-}
-
 // Trunks are sorted by node.
 func (r *Relay) Trunks() (list []TrunkStatus) {
 	r.mu.Lock()
@@ -302,8 +285,8 @@ func (r *Relay) Trunks() (list []TrunkStatus) {
 		s := TrunkStatus{
 			Node: n.name, Up: n.works(), Reason: n.reason, Blocked: strings.HasPrefix(n.reason, udpBlocked),
 			RoundTrip: time.Duration(c.RoundTrip.Load()), Sending: map[string]int{},
-			Sent:     Flow{Packets: c.PacketsSent.Load(), Bytes: c.BytesSent.Load()},
-			Received: Flow{Packets: c.PacketsReceived.Load(), Bytes: c.BytesReceived.Load()},
+			Sent:     forward.Flow{Packets: c.PacketsSent.Load(), Bytes: c.BytesSent.Load()},
+			Received: forward.Flow{Packets: c.PacketsReceived.Load(), Bytes: c.BytesReceived.Load()},
 			Lost:     c.Lost.Load(), Repaired: c.Repaired.Load(), Refused: c.Refused.Load(),
 		}
 		if s.Up {
@@ -318,4 +301,21 @@ func (r *Relay) Trunks() (list []TrunkStatus) {
 	}
 	slices.SortFunc(list, func(a, b TrunkStatus) int { return cmp.Compare(a.Node, b.Node) })
 	return list
+}
+
+// TrunkStatus is the state of the trunk to a node. Counts are of all trunks to it since Connect.
+type TrunkStatus struct {
+	Node      string
+	Up        bool
+	Reason    string // why not
+	Blocked   bool   // the node answers, but UDP does not get through
+	RoundTrip time.Duration
+	Silence   time.Duration // since the last packet, while it is up
+	// Sending counts what crosses from here now: "audio", and video by variant.
+	Sending        map[string]int
+	Sent, Received forward.Flow
+	Lost, Repaired int64 // packets, on their way here
+	Refused        int64 // retransmissions from here that exceeded their limit
+	Budget         int   // bit/s for media from here; 0: unlimited
+	Paused         int   // videos that are not sent for lack of bandwidth
 }

@@ -1,4 +1,4 @@
-package sfu
+package relay
 
 import (
 	"slices"
@@ -10,13 +10,13 @@ import (
 type exportedMember struct {
 	node   *relayNode
 	serial uint32
-	tracks map[*Track]*forward.Export
+	tracks map[*forward.Track]*forward.Export
 	warned bool // see withoutRestricted
 }
 
 // describe sends the node one state of a local endpoint.
-func (l *roomLink) describe(s memberState) {
-	m, remote, tracks := s.member, s.remote, s.tracks
+func (l *roomLink) describe(s MemberState) {
+	m, remote, tracks := s.Member, s.Remote, s.Tracks
 	n, e := l.node, l.exports[m]
 	switch {
 	case remote.Gone && e == nil:
@@ -25,16 +25,16 @@ func (l *roomLink) describe(s memberState) {
 		delete(l.exports, m)
 	case e == nil:
 		n.lastLabel++
-		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*Track]*forward.Export{}}
+		e = &exportedMember{node: n, serial: n.lastLabel, tracks: map[*forward.Track]*forward.Export{}}
 		l.exports[m] = e
 	}
 	if !n.restricts && slices.ContainsFunc(tracks, forward.Restricted) {
-		tracks, remote.Withheld = e.withoutRestricted(l.room.id, slices.Clone(tracks)), true
+		tracks, remote.Withheld = e.withoutRestricted(l.room.ID(), slices.Clone(tracks)), true
 	}
 	e.keepOnly(forward.WithBackups(tracks...))
 	remote.Serial, remote.Tracks = e.serial, nil
 	for _, t := range tracks {
-		described := s.remote.Tracks[slices.Index(s.tracks, t)]
+		described := s.Remote.Tracks[slices.Index(s.Tracks, t)]
 		described.Label = e.export(t)
 		if described.Backup != nil {
 			described.Backup = new(*described.Backup) // the links share the state
@@ -46,7 +46,7 @@ func (l *roomLink) describe(s memberState) {
 }
 
 // export returns a track's label, and makes its export if it has none.
-func (e *exportedMember) export(t *Track) (label uint32) {
+func (e *exportedMember) export(t *forward.Track) (label uint32) {
 	if n := e.node; e.tracks[t] == nil {
 		n.lastLabel++
 		e.tracks[t] = forward.NewExport(n.lastLabel, t, n.trunk)
@@ -56,16 +56,16 @@ func (e *exportedMember) export(t *Track) (label uint32) {
 }
 
 // withoutRestricted is for a node of release 915440e2, which would forward every track to every subscriber.
-func (e *exportedMember) withoutRestricted(room string, tracks []*Track) []*Track {
+func (e *exportedMember) withoutRestricted(room string, tracks []*forward.Track) []*forward.Track {
 	if !e.warned {
 		e.warned = true
-		e.node.relay.engine.log.Warn("tracks that are encrypted or have subscription permissions are not sent to an older node: upgrade it",
+		e.node.relay.engine.Log.Warn("tracks that are encrypted or have subscription permissions are not sent to an older node: upgrade it",
 			"node", e.node.name, "room_id", room, "endpoint_id", tracks[0].Owner())
 	}
 	return slices.DeleteFunc(tracks, forward.Restricted)
 }
 
-func (e *exportedMember) keepOnly(tracks []*Track) {
+func (e *exportedMember) keepOnly(tracks []*forward.Track) {
 	for t, x := range e.tracks {
 		if !slices.Contains(tracks, t) {
 			x.Grant(forward.Demand{})

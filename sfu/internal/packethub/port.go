@@ -1,9 +1,11 @@
-package sfu
+package packethub
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -34,11 +36,36 @@ const (
 
 var errNoPackets = errors.New("the session has not joined with packets")
 
-// packetPort connects a session with the packet bus. It is nil without dialect.Join.Packets, and its
+// Causes of a loss, beside those of packetbus.
+const (
+	CauseOverflow = "overflow"
+	CauseOther    = "other"
+)
+
+// Session is what a port needs of its session.
+type Session interface {
+	// Post runs a function on the mailbox while the session lasts, and After does so later.
+	Post(fn func())
+	After(d time.Duration, fn func())
+	// PostPaced lets a function wait for a batch, and runs it even after the session's end.
+	PostPaced(longest time.Duration, fn func())
+	// RoomSize takes Room.mu.
+	RoomSize() int
+
+	// The other methods are called on the mailbox.
+	Closed() bool
+	Client() dialect.Client
+	Connection() *connection.Connection
+	CountLoss(cause string)
+}
+
+// Port connects a session with the packet bus. It is nil without dialect.Join.Packets, and its
 // methods then do nothing. The session's mailbox has one entry for all packets that wait.
-type packetPort struct {
-	session         *session
-	hub             *packetHub
+type Port struct {
+	session         Session
+	budget          budget.Client
+	log             *slog.Logger
+	hub             *Hub
 	reliable, lossy *rate.Limiter
 	life            context.Context
 	end             context.CancelFunc
@@ -58,103 +85,96 @@ type packetPort struct {
 	taken     int64 // by the client, when that was scheduled
 }
 
-func newPacketPort(s *session) *packetPort {
-	if !s.join.Packets {
-		return nil
-	}
-	p := &packetPort{
-		session: s, hub: &s.peer.room.engine.packets,
+// NewPort returns one that needs Open.
+func (h *Hub) NewPort(s Session, b budget.Client, log *slog.Logger) *Port {
+	p := &Port{
+		session: s, budget: b, log: log, hub: h,
 		reliable: rate.NewLimiter(packetRate, packetbus.MaxCost), lossy: rate.NewLimiter(packetRate, packetbus.MaxCost),
 	}
 	p.life, p.end = context.WithCancel(context.Background())
 	return p
 }
 
-// limit has the client's data channels read at the rate of its budget, whatever their messages are.
-func (p *packetPort) limit(data *connection.Data) *connection.Data {
+// Limit has the client's data channels read at the rate of its budget, whatever their messages are.
+func (p *Port) Limit(data *connection.Data) *connection.Data {
 	if p == nil || data == nil {
 		return data
 	}
 	return &connection.Data{Opens: data.Opens, Receive: func(label string, message []byte) {
-		p.session.peer.budget.Spend(budget.Packets, 1, p.life.Done())
+		p.budget.Spend(budget.Packets, 1, p.life.Done())
 		data.Receive(label, message)
 	}}
 }
 
-func (p *packetPort) deliveries(packet packetbus.Packet) int {
-	r := p.session.peer.room
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return min(cmp.Or(len(packet.To), r.size()-1), maxReceivers) * (1 + len(packet.Payload)/datagramSize)
+func (p *Port) deliveries(packet packetbus.Packet) int {
+	return min(cmp.Or(len(packet.To), p.session.RoomSize()-1), maxReceivers) * (1 + len(packet.Payload)/datagramSize)
 }
 
-func packetName(e EndpointInfo) string { return cmp.Or(e.Identity.Subject, e.ID) }
+// PacketName is that by which senders address an endpoint.
+func PacketName(e dialect.EndpointInfo) string { return cmp.Or(e.Identity.Subject, e.ID) }
 
-// open follows the notices of the session's join. It runs on the mailbox, with Room.mu held.
-func (p *packetPort) open(self *Member) {
+// Open follows the notices of the session's join. It runs on the mailbox, with Room.mu held.
+func (p *Port) Open(room string, self dialect.EndpointInfo, members iter.Seq[dialect.EndpointState], sessionlessAt time.Time) {
 	if p == nil {
 		return
 	}
-	p.hub.with(func(b *packetbus.Bus, now time.Time) {
-		r := self.room
-		p.port = b.Open(r.id, self.info.ID, packetName(self.info), p.wake, now)
+	p.hub.With(func(b *packetbus.Bus, now time.Time) {
+		p.port = b.Open(room, self.ID, PacketName(self), p.wake, now)
 		if p.saved != nil {
-			p.port.Restore(*p.saved, p.session.peer.sessionlessAt, now)
-			p.session.post(p.report)
+			p.port.Restore(*p.saved, sessionlessAt, now)
+			p.session.Post(p.report)
 		}
-		for _, m := range r.members {
-			b.SetListed(r.id, m.info.ID, true, now)
+		for m := range members {
+			b.SetListed(room, m.ID, true, now)
 		}
 	})
 }
 
 // with runs a function under the hub's lock, if the port is open.
-func (p *packetPort) with(fn func(now time.Time)) {
+func (p *Port) with(fn func(now time.Time)) {
 	if p == nil {
 		return
 	}
-	p.hub.with(func(_ *packetbus.Bus, now time.Time) {
+	p.hub.With(func(_ *packetbus.Bus, now time.Time) {
 		if p.port != nil {
 			fn(now)
 		}
 	})
 }
 
-// notice precedes the session's own handling of a notice. Room.mu is held.
-func (p *packetPort) notice(n Notice) {
-	switch n := n.(type) {
-	case EndpointUpdated:
-		if p != nil && n.Endpoint.ID == p.session.peer.id {
-			p.with(func(time.Time) { p.port.Name = packetName(n.Endpoint) })
-		}
-	case EndpointRemoved, endpointAbsent: // its last packets go first
-		if p == nil || !p.woken.Load() {
-			return
-		}
-		p.with(func(time.Time) {
-			if mark, waits := p.port.Unread(); waits {
-				p.wake(mark)
-			}
-		})
+// Update follows a change of the session's own identity. Room.mu is held.
+func (p *Port) Update(self dialect.EndpointInfo) {
+	p.with(func(time.Time) { p.port.Name = PacketName(self) })
+}
+
+// ReadLast precedes the notice that an endpoint has left, so that its last packets go first. Room.mu is held.
+func (p *Port) ReadLast() {
+	if p == nil || !p.woken.Load() {
+		return
 	}
+	p.with(func(time.Time) {
+		if mark, waits := p.port.Unread(); waits {
+			p.wake(mark)
+		}
+	})
 }
 
 // wake reads at once, unless the room is busy. hub.mu is held.
-func (p *packetPort) wake(mark packetbus.Mark) {
+func (p *Port) wake(mark packetbus.Mark) {
 	p.woken.Store(true)
-	p.session.peer.box.PostPaced(wakeups.PacketWait, func() { p.read(mark) })
+	p.session.PostPaced(wakeups.PacketWait, func() { p.read(mark) })
 }
 
-func (p *packetPort) uncork() {
+func (p *Port) uncork() {
 	p.corked = false
-	p.session.connection.CorkData(false)
+	p.session.Connection().CorkData(false)
 	p.report()
 }
 
 // read lets the packets that wait share datagrams. Those after the mark have the next read.
-func (p *packetPort) read(mark packetbus.Mark) {
+func (p *Port) read(mark packetbus.Mark) {
 	s := p.session
-	if s.closed {
+	if s.Closed() {
 		return
 	}
 	var list []packetbus.Packet
@@ -167,16 +187,16 @@ func (p *packetPort) read(mark packetbus.Mark) {
 	})
 	if !p.corked && (more || len(list) > 1) {
 		p.corked = true
-		s.connection.CorkData(true)
+		s.Connection().CorkData(true)
 		if more {
-			s.post(p.uncork) // after the next read, even if packets keep coming
+			s.Post(p.uncork) // after the next read, even if packets keep coming
 		}
 	}
 	for _, packet := range list {
-		if s.closed {
+		if s.Closed() {
 			return
 		}
-		s.client.Room(dialect.Packet(packet))
+		s.Client().Room(dialect.Packet(packet))
 	}
 	if p.corked && !more {
 		p.uncork()
@@ -184,18 +204,18 @@ func (p *packetPort) read(mark packetbus.Mark) {
 		p.report()
 	}
 	if cause != "" && !p.lost {
-		s.peer.log.Warn("the peer may have missed reliable data packets, so it must reconnect", "cause", cause)
-		p.countLoss(string(cause))
-		s.client.Room(dialect.PacketsLost{Reason: string(cause)})
+		p.log.Warn("the peer may have missed reliable data packets, so it must reconnect", "cause", cause)
+		p.CountLoss(string(cause))
+		s.Client().Room(dialect.PacketsLost{Reason: string(cause)})
 	}
 }
 
 // report passes the client's backlog to the bus, which slows its senders, and repeats that while there is one.
-func (p *packetPort) report() {
+func (p *Port) report() {
 	if p.corked { // what waits for the end of a batch is no backlog
 		return
 	}
-	waiting, taken := p.session.connection.DataBacklog()
+	waiting, taken := p.session.Connection().DataBacklog()
 	if len(waiting) > 0 || p.reported {
 		p.with(func(now time.Time) { p.port.Report(waiting, taken, now) })
 	}
@@ -207,31 +227,32 @@ func (p *packetPort) report() {
 		period = packetTick
 	}
 	p.scheduled, p.taken = true, taken
-	p.session.after(period, func() {
+	p.session.After(period, func() {
 		p.scheduled = false
 		p.report()
 	})
 }
 
-// failed counts the end of the data channels, of which the dialect logs the cause.
-func (p *packetPort) failed(e connection.DataFailed) {
+// Failed counts the end of the data channels, of which the dialect logs the cause.
+func (p *Port) Failed(e connection.DataFailed) {
 	if e.Overflow() {
-		p.countLoss(causeOverflow)
+		p.CountLoss(CauseOverflow)
 	} else {
-		p.countLoss(causeOther)
+		p.CountLoss(CauseOther)
 	}
 }
 
-func (p *packetPort) countLoss(cause string) {
+// CountLoss counts only the first one of a session.
+func (p *Port) CountLoss(cause string) {
 	if p != nil && !p.lost {
 		p.lost = true
-		p.session.peer.room.engine.failures.packets.add(cause)
+		p.session.CountLoss(cause)
 	}
 }
 
-// send implements dialect.Session.SendPacket. A reliable packet also waits for the session to join.
-func (p *packetPort) send(packet packetbus.Packet) error {
-	switch err := checkPacket(packet); {
+// Send implements dialect.Session.SendPacket. A reliable packet also waits for the session to join.
+func (p *Port) Send(packet packetbus.Packet) error {
+	switch err := CheckPacket(packet); {
 	case p == nil:
 		return errNoPackets
 	case err != nil:
@@ -240,7 +261,7 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 		return p.sendLast(packet)
 	case !packet.Reliable:
 		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet, p.debt(packet) > lossyDebt) {
-			p.hub.with(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
+			p.hub.With(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
 		}
 		return nil
 	case p.reliable.WaitN(p.life, packet.Cost()) != nil:
@@ -259,14 +280,14 @@ func (p *packetPort) send(packet packetbus.Packet) error {
 
 // debt is the time until the client's budget covers its earlier packets. It is 0 for a dialect's own
 // packets, which a client cannot cause.
-func (p *packetPort) debt(packet packetbus.Packet) time.Duration {
+func (p *Port) debt(packet packetbus.Packet) time.Duration {
 	if packet.Control {
 		return 0
 	}
-	return p.session.peer.budget.Delay(budget.Deliveries)
+	return p.budget.Delay(budget.Deliveries)
 }
 
-func (p *packetPort) try(packet packetbus.Packet, overdrawn bool) (sent bool) {
+func (p *Port) try(packet packetbus.Packet, overdrawn bool) (sent bool) {
 	p.with(func(now time.Time) {
 		if sent = p.hurried; sent {
 			p.port.Force(packet, now)
@@ -275,15 +296,15 @@ func (p *packetPort) try(packet packetbus.Packet, overdrawn bool) (sent bool) {
 		}
 	})
 	if sent && !packet.Control {
-		p.session.peer.budget.Charge(budget.Deliveries, p.deliveries(packet))
+		p.budget.Charge(budget.Deliveries, p.deliveries(packet))
 	}
 	return sent
 }
 
 // sendLast passes on what a slowed client had sent before its session ended. Its receive window bounds that.
-func (p *packetPort) sendLast(packet packetbus.Packet) error {
-	err := ErrClosed
-	p.hub.with(func(_ *packetbus.Bus, now time.Time) {
+func (p *Port) sendLast(packet packetbus.Packet) error {
+	err := dialect.ErrClosed
+	p.hub.With(func(_ *packetbus.Bus, now time.Time) {
 		if p.left != nil && packet.Reliable {
 			p.left.Force(packet, now)
 			err = nil
@@ -292,11 +313,12 @@ func (p *packetPort) sendLast(packet packetbus.Packet) error {
 	return err
 }
 
-// hurry ends the wait of a packet that would keep its sender from moving. The data channels are paused
+// Hurry ends the wait of a packet that would keep its sender from moving. The data channels are paused
 // meanwhile, so no further one follows.
-func (p *packetPort) hurry(on bool) { p.with(func(time.Time) { p.hurried = on }) }
+func (p *Port) Hurry(on bool) { p.with(func(time.Time) { p.hurried = on }) }
 
-func (p *packetPort) close() {
+// Close keeps what the session has sent.
+func (p *Port) Close() {
 	if p == nil {
 		return
 	}
@@ -307,19 +329,19 @@ func (p *packetPort) close() {
 	p.end()
 }
 
-// depart closes the port, and returns what another node needs to continue it.
-func (p *packetPort) depart() (saved *packetbus.Saved) {
+// Depart closes the port, and returns what another node needs to continue it.
+func (p *Port) Depart() (saved *packetbus.Saved) {
 	p.with(func(now time.Time) {
 		saved = new(p.port.Save(now))
 		p.port.Depart(now)
 		p.port = nil
 	})
-	p.close()
+	p.Close()
 	return saved
 }
 
-// restore takes the result of depart. A checkpoint has none.
-func (p *packetPort) restore(saved *packetbus.Saved) {
+// Restore takes the result of Depart. A checkpoint has none.
+func (p *Port) Restore(saved *packetbus.Saved) {
 	if p != nil {
 		p.saved = cmp.Or(saved, &packetbus.Saved{Lost: packetbus.NodeLost})
 	}

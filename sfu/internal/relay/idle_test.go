@@ -1,4 +1,4 @@
-package sfu
+package relay
 
 import (
 	"math/rand/v2"

@@ -1,34 +1,17 @@
-package sfu
+package relay
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
 )
 
-// Send is Room.Send for a message of the backend whose receiver counts as connected, on any node. The
-// channel reports whether the message would outlast this node. It is nil if too many messages wait.
-func (r *Relay) Send(roomID, to string, message json.RawMessage) <-chan bool {
-	confirmed, accepted := make(chan bool, 1), false
-	m, done := Message{To: to, JSON: message}, func(ok bool) { confirmed <- ok }
-	if room := r.localRoom(roomID); room != nil {
-		accepted = room.accept(m, done)
-	} else {
-		_, accepted = r.engine.messageStore.accept(roomID, m, func(messagelog.Entry) bool { return false }, done)
-	}
-	if !accepted {
-		return nil
-	}
-	return confirmed
-}
-
 // ExpectReturn precedes the join of a peer that has counted as connected since a time. With fetch, the
 // messages that it may have missed are requested from all nodes.
 func (r *Relay) ExpectReturn(roomID, peer string, since time.Time, fetch bool) {
-	r.engine.messageStore.expectReturn(roomID, peer, since)
+	r.engine.Messages.ExpectReturn(roomID, peer, since)
 	if fetch {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -66,7 +49,7 @@ func (r *Relay) tickMessages() {
 // exchange runs a function, if any, and sends the log's packets. They need no trunk.
 func (r *Relay) exchange(fn func(*messagelog.Log)) {
 	var packets []messagelog.Packet
-	r.engine.messageStore.read(func(l *messagelog.Log) {
+	r.engine.Messages.Read(func(l *messagelog.Log) {
 		if fn != nil {
 			fn(l)
 		}
@@ -84,8 +67,8 @@ func (r *Relay) exchange(fn func(*messagelog.Log)) {
 
 func (r *Relay) hasLog(node string) bool { return r.nodes[node] != nil && r.nodes[node].logs }
 
-// passOn sends a message that this node has accepted to the other nodes.
-func (r *Relay) passOn(roomID string, m Message) {
+// PassOn sends a message that this node has accepted to the other nodes.
+func (r *Relay) PassOn(roomID string, m messagelog.Entry) {
 	r.shareMessages(roomID)
 	if shared := r.rooms[roomID]; shared != nil {
 		for _, node := range shared.nodes {
@@ -105,11 +88,11 @@ func (r *Relay) shareMessages(roomID string) {
 func (n *relayNode) takeMessages(p messagelog.Packet) {
 	p.Node = n.name
 	var fresh []messagelog.Entry
-	n.relay.engine.messageStore.with(func(l *messagelog.Log) { fresh = l.Receive(p, time.Now()) })
+	n.relay.engine.Messages.With(func(l *messagelog.Log) { fresh = l.Receive(p, time.Now()) })
 	n.relay.exchange(nil)
-	if room := n.relay.localRoom(p.Room); room != nil {
+	if room := n.relay.engine.Rooms.Find(p.Room); room != nil {
 		for _, e := range fresh {
-			room.receive(messageOf(e))
+			room.Receive(e)
 		}
 	}
 }

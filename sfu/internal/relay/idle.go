@@ -1,4 +1,4 @@
-package sfu
+package relay
 
 import (
 	"time"
@@ -37,10 +37,4 @@ func (n *relayNode) setIdle(idle bool) {
 	if idle && n.idlePings.due(n.relay.self < n.name, time.Duration(n.trunk.Silence()), time.Now()) {
 		n.trunk.Ping()
 	}
-}
-
-func (e *Engine) hasRooms() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return len(e.rooms) > 0
 }
