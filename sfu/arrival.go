@@ -78,7 +78,6 @@ func (r *Relay) Admit(ctx context.Context, roomID, peer, node, id, offer string,
 			return join()
 		case handover.Discard:
 			return errors.New(m.Reason)
-		default:
 		}
 	}
 }

@@ -96,7 +96,6 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 			link.Send(relay.MoveMessage{Event: handover.Abort, Reason: m.Reason})
 			s.post(d.cancel)
 			return fallbackError{m.Reason, slowTarget}
-		default:
 		}
 	}
 }
