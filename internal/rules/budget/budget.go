@@ -46,19 +46,21 @@ const Announcement = 100
 var budgets = [kinds]struct {
 	name string
 	Limit
+	// ofRoom marks a budget that a room's clients share. Its debt lasts maxWait at most; see Ledger.Room.
+	ofRoom bool
 }{
-	Messages:      {"messages", Limit{500, 1000}},
-	Bytes:         {"bytes", Limit{2 << 20, 8 << 20}},
-	Joins:         {"joins", Limit{2, 60}},
-	Negotiations:  {"negotiations", Limit{60, 200}},
-	Publications:  {"publications", Limit{60, 300}},
-	Subscriptions: {"subscriptions", Limit{60 * Announcement, 300 * Announcement}},
-	AgentBytes:    {"agent_bytes", Limit{4 << 20, 32 << 20}},
-	Updates:       {"updates", Limit{100 * Announcement, 400 * Announcement}},
-	Packets:       {"packets", Limit{10_000, 20_000}},
+	Messages:      {name: "messages", Limit: Limit{500, 1000}},
+	Bytes:         {name: "bytes", Limit: Limit{2 << 20, 8 << 20}},
+	Joins:         {name: "joins", Limit: Limit{2, 60}},
+	Negotiations:  {name: "negotiations", Limit: Limit{60, 200}},
+	Publications:  {name: "publications", Limit: Limit{60, 300}},
+	Subscriptions: {name: "subscriptions", Limit: Limit{60 * Announcement, 300 * Announcement}},
+	AgentBytes:    {name: "agent_bytes", Limit: Limit{4 << 20, 32 << 20}},
+	Updates:       {name: "updates", Limit: Limit{100 * Announcement, 400 * Announcement}},
+	Packets:       {name: "packets", Limit: Limit{10_000, 20_000}},
 	// 30,000 a second can take most of a core.
-	Deliveries:  {"deliveries", Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},
-	RoomUpdates: {"room_updates", Limit{100_000, 300_000}},
+	Deliveries:  {name: "deliveries", Limit: Limit{15_000 * min(runtime.GOMAXPROCS(0), 2), 60_000}},
+	RoomUpdates: {name: "room_updates", Limit: Limit{100_000, 300_000}, ofRoom: true},
 }
 
 // String is the label of the metric.

@@ -96,7 +96,7 @@ func (c Client) Charge(k Kind, n int) {
 	defer l.mu.Unlock()
 	bucket := &l.account(c.key, now).buckets[k]
 	bucket.Charge(budgets[k].Limit, n, now)
-	if k == RoomUpdates {
+	if budgets[k].ofRoom {
 		bucket.Forgive(budgets[k].Limit, maxWait, now)
 	}
 }
@@ -113,7 +113,7 @@ func (c Client) Delay(k Kind) time.Duration {
 		a.logged[k], delay = true, max(delay, minDelay)
 	}
 	l.mu.Unlock()
-	if first && k == RoomUpdates {
+	if first && budgets[k].ofRoom {
 		l.log.Warn("a room exceeds its budget", "budget", k.String(), "room_id", c.key.room)
 	} else if first {
 		l.log.Warn("a client exceeds its budget", "budget", k.String(), "room_id", c.key.room, "client", c.key.client)
