@@ -128,9 +128,13 @@ func CheckH264(r room.Room) error {
 }
 
 // Expect counts a participant that has no room yet, such as a caller who enters a PIN, until done is called.
-func (h *Host) Expect(activity string) (done func()) {
+// It returns nil if as many as limit are counted already.
+func (h *Host) Expect(activity string, limit int) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if len(h.outside) >= limit {
+		return nil
+	}
 	if h.outside == nil {
 		h.outside = map[*string]bool{}
 	}

@@ -76,19 +76,21 @@ func (s *Service) newCall(status Call) *call {
 }
 
 // start lists the call, and runs it to its end.
-func (c *call) start(run func() component.CallStatus) {
+func (c *call) start(run func() component.CallStatus) (started bool) {
 	s := c.service
 	s.mu.Lock()
 	s.calls[c.status.ID] = c
 	s.mu.Unlock()
-	if !s.options.Group.Go("call", func(context.Context) error {
+	started = s.options.Group.Go("call", func(context.Context) error {
 		status := ended(component.CallFailed, "internal error")
 		defer func() { c.end(status) }()
 		status = run()
 		return nil
-	}) {
+	})
+	if !started {
 		c.end(c.stopped())
 	}
+	return started
 }
 
 func ended(reason, detail string) component.CallStatus {

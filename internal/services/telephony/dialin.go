@@ -49,6 +49,7 @@ type caller struct {
 	invite *sip.Invite
 	// namesakes counts the other calls from its number that it has met in the room.
 	namesakes int
+	entered   func() // ends its count among those that are not in a room yet
 }
 
 // accept lets calls without a room take half of the lines, so that they cannot keep the node from dialing.
@@ -59,27 +60,22 @@ func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) 
 		return statusNotFound, "no rule matches it"
 	case s.options.Draining():
 		return statusUnavailable, "the node is draining"
-	case !s.countOutside(1):
+	}
+	entered := s.options.Participants.Expect("callers who wait for a PIN or a host", max(1, s.options.Agent.Lines()/2))
+	if entered == nil {
 		return statusUnavailable, "too many calls wait for a PIN or a host"
 	}
 	phone, err := i.Accept(trunk.inbound())
 	if err != nil {
-		s.countOutside(-1)
+		entered()
 		return statusUnavailable, err.Error()
 	}
-	c := &caller{call: s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging}), trunk: trunk, invite: i}
+	c := &caller{call: s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging}), trunk: trunk, invite: i, entered: entered}
 	c.phone, c.ringing, c.duration = phone, agentLimit, seconds(float64(trunk.MaxCallSeconds))
-	c.start(func() component.CallStatus { return c.run(rules) })
-	return 0, ""
-}
-
-func (s *Service) countOutside(delta int) (allowed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if allowed = s.outside+delta <= max(1, s.options.Agent.Lines()/2); allowed {
-		s.outside += delta
+	if !c.start(func() component.CallStatus { return c.run(rules) }) {
+		entered()
 	}
-	return allowed
+	return 0, ""
 }
 
 func (c *caller) run(rules []Rule) component.CallStatus {
@@ -122,8 +118,7 @@ func awaitAudio(ctx context.Context, s *component.Seat) {
 
 // enter takes the caller into a room, or else returns the call's end.
 func (c *caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
-	defer c.service.countOutside(-1)
-	defer c.service.options.Participants.Expect("callers who wait for a PIN or a host")()
+	defer c.entered()
 	if rule = rules[0]; slices.ContainsFunc(rules, func(r Rule) bool { return r.PIN != "" }) {
 		if rule, end = c.askPIN(); end != nil {
 			return rule, end

@@ -61,11 +61,10 @@ type Service struct {
 	refusals *logx.Repeats
 	failures failures
 
-	mu      sync.Mutex
-	calls   map[string]*call
-	ended   []string // ids, oldest first
-	outside int      // incoming calls that are not in a room yet
-	adding  []Rule   // that have passed the check for conflicts
+	mu     sync.Mutex
+	calls  map[string]*call
+	ended  []string // ids, oldest first
+	adding []Rule   // that have passed the check for conflicts
 }
 
 // Open reads the stored records.
