@@ -131,10 +131,7 @@ generator() {
 livekit_programs() {
   local cache=${FJORD_CACHE:-$HOME/.cache/fjord}
   GOWORK=off CGO_ENABLED=0 go -C test/livekit/testdata/gobot build -buildvcs=false -o "$cache/tools/gobot" .
-  [ "$scope" = soak ] && [ ! -x "$cache/peers/livekit-server" ] || return 0
-  echo "installing livekit-server into $cache/peers"
-  GOBIN=$cache/peers GOWORK=off CGO_ENABLED=0 go install github.com/livekit/livekit-server/cmd/server@v1.13.5
-  mv "$cache/peers/server" "$cache/peers/livekit-server"
+  [ "$scope" != soak ] || scripts/install-livekit.sh "$cache/peers/livekit-server"
 }
 
 # Tests build the earlier releases inside a network namespace, where Go cannot download their modules.

@@ -10,10 +10,8 @@ mkdir -p "$CACHE"
 if ! cmp -s "$here/package.json" "$CACHE/installed"; then
   cp -f "$here/package.json" "$CACHE/" && (cd "$CACHE" && npm install --silent --ignore-scripts && cp -f package.json installed)
 fi
-if [[ " ${SERVERS:-livekit}" = *" livekit"* && ! -x $LIVEKIT ]]; then
-  echo "installing LiveKit 1.13.5 as $LIVEKIT"
-  GOBIN=$CACHE GOWORK=off GOFLAGS= go install github.com/livekit/livekit-server/cmd/server@v1.13.5
-  mkdir -p "$(dirname "$LIVEKIT")" && mv "$CACHE/server" "$LIVEKIT"
+if [[ " ${SERVERS:-livekit}" = *" livekit"* ]]; then
+  "$root/scripts/install-livekit.sh" "$LIVEKIT"
 fi
 (cd "$here/link" && CGO_ENABLED=0 go build -trimpath -o "$CACHE/link" .)
 # Namespaces of its own: no traffic leaves, no port collides, and no process outlives the run.
