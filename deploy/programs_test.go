@@ -20,6 +20,9 @@ func command(t *testing.T, folder, name string, args ...string) *exec.Cmd {
 	if err != nil {
 		path, err = exec.LookPath(name)
 	}
+	if err != nil && os.Getenv("CI") == "true" {
+		t.Fatalf("%s is missing: run make deps", name)
+	}
 	if err != nil {
 		t.Skipf("%s is missing: run make deps", name)
 	}
