@@ -1,6 +1,7 @@
 package span
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -72,5 +74,28 @@ func TestEvacuationKeepsAResumeFromOtherMediaNodes(t *testing.T) {
 	s.Evacuate(false)
 	if err = <-result; !errors.Is(err, room.ErrDraining) {
 		t.Errorf("got %v, want the client to connect again", err)
+	}
+}
+
+func TestDrainingNodeKeepsAWebsocketThatFinishesItsRequests(t *testing.T) {
+	s := startService(t, roomrecord.NodeOf("a@host", 1), func(string, []byte) error { return nil })
+	markReady(s)
+	connect(s, "b@host")
+	s.exchange.Receive("b@host", 1, []byte(`{"Hello":true,"Beat":{}}`))
+	locked(s.shared, func() bool { s.opts.PeerHost = "balancer"; return true })
+	s.opts.Local.Drain(true)
+	for _, finishes := range []bool{false, true} {
+		sink := ticketSocket{ticket: admit.Ticket{Finishes: finishes}}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // a join that is not refused would wait for the room
+		_, err := s.signaling.Join(ctx, "r", "peer", sink)
+		if errors.Is(err, room.ErrDraining) == finishes {
+			t.Errorf("finishes %t: the join returns %v", finishes, err)
+		}
+		sockets := newWebsockets(s.signaling)
+		sockets.forwarded[socketKey{"b@host", 1}] = &forwardedSocket{sink: sink, joined: true, resumes: true}
+		if redirected := len(sockets.resumingSockets()) > 0; redirected == finishes {
+			t.Errorf("finishes %t: redirected %t", finishes, redirected)
+		}
 	}
 }

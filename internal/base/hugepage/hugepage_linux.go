@@ -34,27 +34,37 @@ func Run(ctx context.Context, forwards func() bool) error {
 		return nil
 	}
 	var w watcher
+	whileForwarding(ctx, forwards, w.step)
+	return nil
+}
+
+// whileForwarding calls step, which returns the time until its next call.
+func whileForwarding(ctx context.Context, forwards func() bool, step func() time.Duration) {
 	for timer := time.NewTimer(period); ; {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-timer.C:
 		}
-		if !forwards() {
-			timer.Reset(period)
-			continue
-		}
-		var u unix.Rusage
-		_ = unix.Getrusage(unix.RUSAGE_SELF, &u) // it fails only for wrong arguments
 		wait := period
-		if w.due(time.Duration(u.Utime.Nano()+u.Stime.Nano()), int64(u.Minflt)) { //nolint:unconvert // 32 bits on some systems
-			var err error
-			if w.next, err = pass(w.next); err != nil {
-				wait = failurePause
-			}
+		if forwards() {
+			wait = step()
 		}
 		timer.Reset(wait)
 	}
+}
+
+// step makes a pass if one is due.
+func (w *watcher) step() (wait time.Duration) {
+	var u unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &u)                                  // it fails only for wrong arguments
+	if w.due(time.Duration(u.Utime.Nano()+u.Stime.Nano()), int64(u.Minflt)) { //nolint:unconvert // 32 bits on some systems
+		var err error
+		if w.next, err = pass(w.next); err != nil {
+			return failurePause
+		}
+	}
+	return period
 }
 
 // watcher decides when a pass is worth its time.

@@ -1,8 +1,11 @@
 package hugepage
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -69,4 +72,16 @@ func TestPassesNeedLoadAndNewMemory(t *testing.T) {
 	if w.next = hugeSize; !w.due(6*busyTime, 10*pages+1) {
 		t.Error("an unfinished pass does not continue")
 	}
+}
+
+func TestPassesNeedForwardedMedia(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*period+period/2)
+		defer cancel()
+		began, steps := time.Now(), 0
+		whileForwarding(ctx, func() bool { return time.Since(began) > 7*period }, func() time.Duration { steps++; return period })
+		if steps != 3 {
+			t.Errorf("%d steps, want those of the last 3 periods", steps)
+		}
+	})
 }

@@ -49,3 +49,14 @@ func TestKeyFrameRequestsAfterAStall(t *testing.T) {
 		}
 	}
 }
+
+func TestQuietDownlinkIsNoStall(t *testing.T) {
+	s := newSubscriber(t, Video, "VP8")
+	s.down.sequence.Store(10)
+	s.down.stall.requests(&rtcp.TransportLayerCC{BaseSequenceNumber: 1, PacketStatusCount: 10, RecvDeltas: make([]*rtcp.RecvDelta, 10)}, s.now)
+	s.now += 2 * minStall
+	s.down.tick(s.now)
+	if got := s.down.stall.requests(&rtcp.PictureLossIndication{MediaSSRC: 1}, s.now); len(got) != 1 {
+		t.Error("the request is withheld, although no feedback was due")
+	}
+}
