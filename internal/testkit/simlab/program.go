@@ -62,6 +62,7 @@ func serve(in testkit.Invocation) error {
 
 // usesRealNetwork names a setting whose code does not take its sockets from the machine.
 func usesRealNetwork(cfg config.Config) string {
+	uses := func(component string) bool { return slices.Contains(cfg.ComponentsUsed, component) }
 	switch {
 	case len(cfg.Dist.Servers) > 0:
 		return "FJ_CLUSTER_SERVERS"
@@ -73,8 +74,12 @@ func usesRealNetwork(cfg config.Config) string {
 		return "a list or a name in FJ_WEBRTC_TURN_IP"
 	case cfg.WebRTC.TurnTLSPort != 0, cfg.WebRTC.TurnSharedPort != 0:
 		return "TURN over TLS"
-	case slices.ContainsFunc(cfg.ComponentsUsed, func(kind string) bool { return kind != "file" && kind != "sip" }):
-		return "another component than file or sip in FJ_COMPONENTS_USED"
+	case uses("hls"), uses("rtsp"):
+		return "hls or rtsp in FJ_COMPONENTS_USED"
+	case (uses("recording") || uses("rtmp")) && cfg.FFmpeg != "off": // without ffmpeg, rtmp refuses every stream
+		return "recording or rtmp in FJ_COMPONENTS_USED without FJ_FFMPEG=off"
+	case uses("recording") && cfg.S3.Used():
+		return "FJ_S3_BUCKET"
 	}
 	return ""
 }
