@@ -97,7 +97,7 @@ var (
 
 // ErrNotStored says that a change of a persistent room exists only in memory, where it may or may not
 // last. It is an ErrUnreachable, and the error that wraps it names the cause.
-var ErrNotStored = roomerr.Refine(ErrUnreachable, "not_stored", "not_stored", statestore.ErrNotStored.Error())
+var ErrNotStored = roomerr.Refine(ErrUnreachable, roomerr.CodeNotStored, "not_stored", statestore.ErrNotStored.Error())
 
 // ErrSuspended says that a persistent room is in the state file but does not run, because its node
 // starts, stops or has drained. It is an ErrUnreachable, because clients take "not found" for final.

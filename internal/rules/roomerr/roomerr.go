@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 // Error is a declared error. Errors are compared by identity, with errors.Is.
@@ -61,8 +63,14 @@ func All() []*Error {
 	return slices.Collect(maps.Values(declared.byCode))
 }
 
+// CodeNotStored is that of the declared error which stands for statestore.ErrNotStored.
+const CodeNotStored = "not_stored"
+
 // In returns the declared errors that err is or wraps, the outermost first.
 func In(err error) (found []*Error) {
+	if e := declaredForStore(err); e != nil {
+		return In(e)
+	}
 	if e, ok := err.(*Error); ok { //nolint:errorlint // this is the walk that errors.As would do
 		found = append(found, e)
 	}
@@ -75,6 +83,15 @@ func In(err error) (found []*Error) {
 		}
 	}
 	return found
+}
+
+// declaredForStore gives every failed write of the state file one status and one atom, although the
+// store is in a lower layer and cannot declare its error.
+func declaredForStore(err error) *Error {
+	if err != statestore.ErrNotStored { //nolint:errorlint // In does the walk
+		return nil
+	}
+	return ByCode(CodeNotStored)
 }
 
 // Status is the REST status of the first error in err that has one, or 0.

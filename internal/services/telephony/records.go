@@ -233,10 +233,8 @@ func (s *Service) Trunks(ctx context.Context) []Trunk { return s.trunks.List(ctx
 
 // DeleteTrunk ends no call.
 func (s *Service) DeleteTrunk(ctx context.Context, id string) error {
-	if _, err := find(ctx, s.trunks, id, ErrNoTrunk); err != nil {
-		return err
-	}
-	return s.trunks.Delete(ctx, id)
+	_, err := find(ctx, s.trunks, id, ErrNoTrunk)
+	return cmp.Or(s.trunks.Delete(ctx, id), err)
 }
 
 // conflicts reports whether a call could not choose between two rules.
@@ -305,8 +303,5 @@ func (s *Service) Rules(ctx context.Context) []Rule { return s.rules.List(ctx) }
 // DeleteRule returns the rule. It ends no call.
 func (s *Service) DeleteRule(ctx context.Context, id string) (Rule, error) {
 	r, err := find(ctx, s.rules, id, ErrNoRule)
-	if err != nil {
-		return r, err
-	}
-	return r, s.rules.Delete(ctx, id)
+	return r, cmp.Or(s.rules.Delete(ctx, id), err)
 }

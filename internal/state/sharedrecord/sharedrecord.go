@@ -8,6 +8,7 @@ package sharedrecord
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"hash/crc32"
 	"log/slog"
 	"maps"
@@ -102,25 +103,82 @@ func (s *Set[T]) Put(change T) T {
 
 // merge is called with s.mu held.
 func (s *Set[T]) merge(value T) T {
+	value, changed := s.mergeInMemory(value)
+	if changed {
+		s.store(value.ID())
+	}
+	return value
+}
+
+func (s *Set[T]) mergeInMemory(value T) (merged T, changed bool) {
 	old, known := s.records[value.ID()]
 	if known {
 		value = old.value.Merged(value)
 	}
-	text, _ := json.Marshal(value) // records are plain data
-	sum := crc32.ChecksumIEEE(text)
+	sum := checksum(value)
 	if known && sum == old.sum {
-		return value
+		return value, false
 	}
 	s.records[value.ID()] = entry[T]{value, sum}
+	return value, true
+}
+
+func checksum(value any) uint32 {
+	text, _ := json.Marshal(value) // records are plain data
+	return crc32.ChecksumIEEE(text)
+}
+
+// seal returns nil for a node without a disk.
+func (s *Set[T]) seal(value T) ([]byte, error) {
 	if s.options.Store == nil {
-		return value
+		return nil, nil
 	}
-	if sealed, err := s.options.Sealer.Seal(string(text)); err != nil {
-		s.options.Logger.Error("Cannot store a record; a restart loses it unless another node has it", "kind", s.kind, "id", value.ID(), "reason", err)
+	text, _ := json.Marshal(value) // records are plain data
+	return s.options.Sealer.Seal(string(text))
+}
+
+// store queues the write that makes the disk agree with the memory about a record. s.mu is held.
+func (s *Set[T]) store(id string) {
+	e, known := s.records[id]
+	if !known {
+		s.options.Store.Delete(statestore.Shared, s.kind, id)
+		return
+	}
+	sealed, err := s.seal(e.value)
+	if err != nil {
+		s.options.Logger.Error("Cannot store a record; a restart loses it unless another node has it", "kind", s.kind, "id", id, "reason", err)
+		return
+	}
+	s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
+}
+
+// commit merges and sends a change only after it is on disk, so that no node ever has one that is
+// refused with statestore.ErrNotStored.
+func (s *Set[T]) commit(ctx context.Context, change T) error {
+	id := change.ID()
+	sealed, err := s.seal(change)
+	if err != nil {
+		return fmt.Errorf("%w: %w", statestore.ErrNotStored, err)
+	}
+	s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
+	err = s.options.Store.Await(ctx, statestore.Shared, s.kind)
+
+	s.mu.Lock()
+	if err == nil {
+		s.mergeInMemory(change)
+	}
+	// Another change of the record may have been queued meanwhile. The store skips a value that its file has.
+	if err == nil && s.records[id].sum == checksum(change) {
+		s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
 	} else {
-		s.options.Store.Put(statestore.Shared, s.kind, value.ID(), sealed)
+		s.store(id)
 	}
-	return value
+	s.mu.Unlock()
+
+	if err == nil {
+		s.send(ctx, []T{change})
+	}
+	return err
 }
 
 func (s *Set[T]) receive(values []T) {

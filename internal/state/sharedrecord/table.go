@@ -65,7 +65,7 @@ func OpenTable[V any](kind string, o Options) (Table[V], error) {
 }
 
 // Write returns when a value is on this node's disk, and on the nodes that respond. After
-// statestore.ErrNotStored the value is in force all the same. ErrFull.
+// statestore.ErrNotStored nothing has changed. ErrFull.
 func (t Table[V]) Write(ctx context.Context, key string, value V) error {
 	row := Row[V]{Key: key, At: time.Now().UnixNano(), Value: value}
 	if old := t.Local(Selection{ID: key}); len(old) > 0 {
@@ -76,17 +76,23 @@ func (t Table[V]) Write(ctx context.Context, key string, value V) error {
 	return t.commit(ctx, row)
 }
 
-// Delete is Write for a tombstone, which has none of the value's secrets.
+// Delete replaces a row that this node has with a tombstone, which has none of the value's secrets. That is
+// in force also after statestore.ErrNotStored, so that a leaked secret can be revoked while the disk is full.
+//
+// Call it also if Find has not found the key, and prefer its error: a client takes "not found" for
+// success, so the retry of a deletion must fail until the tombstone is on disk.
 func (t Table[V]) Delete(ctx context.Context, key string) error {
-	return t.commit(ctx, Row[V]{Key: key, At: time.Now().UnixNano(), Deleted: true})
-}
-
-func (t Table[V]) commit(ctx context.Context, row Row[V]) error {
-	t.Put(row)
-	t.send(ctx, []Row[V]{row}) // Send may find that another caller is sending it
 	t.mu.Lock()
-	delete(t.unsent, row.Key)
+	old, known := t.records[key]
 	t.mu.Unlock()
+	if !known {
+		return nil
+	}
+	if !old.value.Deleted {
+		tombstone := []Row[V]{{Key: key, At: time.Now().UnixNano(), Deleted: true}}
+		t.receive(tombstone)
+		t.send(ctx, tombstone)
+	}
 	return t.options.Store.Await(ctx, statestore.Shared, t.kind)
 }
 

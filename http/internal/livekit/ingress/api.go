@@ -56,9 +56,6 @@ func (s *Service) create(ctx context.Context, req *lkpb.CreateIngressRequest) (*
 	if errors.Is(err, sharedrecord.ErrFull) {
 		return nil, twirp.Errorf(twirp.ResourceExhausted, "there are %d ingresses: delete some", sharedrecord.MaxRows)
 	}
-	if err != nil { // the caller does not get the key
-		err = errors.Join(err, s.definitions.Delete(ctx, d.ID))
-	}
 	return d.describe(stream{}), err
 }
 
@@ -116,9 +113,7 @@ func (s *Service) list(ctx context.Context, req *lkpb.ListIngressRequest) (*lkpb
 // delete succeeds also if the encoder's room does not respond. The encoder's own node then disconnects it.
 func (s *Service) delete(ctx context.Context, req *lkpb.DeleteIngressRequest) (*lkpb.IngressInfo, error) {
 	d, err := s.find(ctx, req.IngressId)
-	if err == nil {
-		err = s.definitions.Delete(ctx, d.ID)
-	}
+	err = cmp.Or(s.definitions.Delete(ctx, req.IngressId), err)
 	if err != nil {
 		return nil, err
 	}

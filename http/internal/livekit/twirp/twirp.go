@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -84,7 +85,7 @@ func CodeOf(err error) Code {
 	switch {
 	case errors.As(err, &own):
 		return own.Code
-	case is(room.ErrUnreachable, room.ErrDraining, room.ErrNotStored, room.ErrReservations, context.DeadlineExceeded, context.Canceled):
+	case is(room.ErrUnreachable, room.ErrDraining, room.ErrNotStored, statestore.ErrNotStored, room.ErrReservations, context.DeadlineExceeded, context.Canceled):
 		return Unavailable
 	case is(room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerNotConnected, room.ErrTrackNotFound, room.ErrComponentNotFound, room.ErrSourceNotFound):
 		return NotFound
