@@ -100,7 +100,7 @@ func (s *server) newReporter() *diagnostics.Reporter {
 		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
 		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.recordings.Uploads, Webhooks: f.delivery.Hooks,
 		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,
-		CookieSigns: s.keys.CookieSigns,
+		CookieSigns: s.keys.CookieSigns, UnreadableRecords: s.keys.UnreadableRecords,
 	})
 }
 

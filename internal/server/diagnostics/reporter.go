@@ -42,6 +42,8 @@ type Inputs struct {
 	State     *statestore.Store
 	Stateless error          // why State is nil
 	Disk      diskspace.Disk // of FJ_RESOURCES_BASE_PATH
+	// UnreadableRecords counts, by kind, the stored records that no key of this node opens. It may be nil.
+	UnreadableRecords func() map[string]int
 
 	Certificate *domain.Manager // nil without ACME
 	Addresses   *domain.Media   // nil without WebRTC

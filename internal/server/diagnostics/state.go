@@ -3,6 +3,10 @@ package diagnostics
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -42,5 +46,25 @@ func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 		Severity: overview.SeverityError, Kind: overview.KindState,
 		Text: effect + ", because the state file cannot be written: " + err.Error() + ".",
 		Fix:  fix,
+	}}
+}
+
+// recordProblems say that a change of the key has hidden stored records.
+func recordProblems(_ context.Context, s *Reporter) []overview.Problem {
+	if s.in.UnreadableRecords == nil {
+		return nil
+	}
+	counts := s.in.UnreadableRecords()
+	if len(counts) == 0 {
+		return nil
+	}
+	var kinds []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		kinds = append(kinds, fmt.Sprintf("%s: %d", kind, counts[kind]))
+	}
+	return []overview.Problem{{
+		Severity: overview.SeverityWarning, Kind: overview.KindState,
+		Text: "This node cannot read some stored records, because another key has encrypted them (" + strings.Join(kinds, ", ") + ").",
+		Fix:  "Set FJ_SECRET_KEY_BASE_OLD to the previous key, or FJ_CLUSTER_SECRET_OLD if you have replaced that secret, and restart the node.",
 	}}
 }

@@ -52,3 +52,6 @@ func (s *Service) OldUploadKeys() [][]byte {
 	}
 	return keys
 }
+
+// UnreadableRecords is sharedrecord.Registry.Unreadable.
+func (s *Service) UnreadableRecords() map[string]int { return s.records.Unreadable() }

@@ -27,6 +27,7 @@ type anySet interface {
 	Serve(ctx context.Context, args []byte) ([]byte, error)
 	SendAll(ctx context.Context, keepers []string) bool
 	Expire(now time.Time)
+	countUnreadable() int
 	copyFrom(ctx context.Context, other nodes.Run) error
 }
 
@@ -55,6 +56,17 @@ func (r *Registry) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Unreadable counts, by kind, the stored records that no key opens and that no other node has replaced.
+func (r *Registry) Unreadable() map[string]int {
+	counts := map[string]int{}
+	for kind, s := range r.sets {
+		if n := s.countUnreadable(); n > 0 {
+			counts[kind] = n
+		}
+	}
+	return counts
 }
 
 // Handlers serve the requests of other nodes for all sets.

@@ -52,6 +52,8 @@ type Set[T Record[T]] struct {
 	mu      sync.Mutex
 	records map[string]entry[T]
 	unsent  map[string]bool
+	// unreadable are the stored records that no key opens. They stay on disk until a copy replaces them.
+	unreadable map[string]bool
 }
 
 type entry[T any] struct {
@@ -74,12 +76,13 @@ type exchange[T any] struct {
 
 // Open reads the stored records of a kind, and seals them with the current key.
 func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
-	s := &Set[T]{kind: kind, options: o, records: map[string]entry[T]{}, unsent: map[string]bool{}}
+	s := &Set[T]{kind: kind, options: o, records: map[string]entry[T]{}, unsent: map[string]bool{}, unreadable: map[string]bool{}}
 	var stored []T
 	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
 		var value T
 		if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
 			o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
+			s.unreadable[r.Name] = true
 		} else {
 			stored = append(stored, value)
 		}
@@ -92,6 +95,12 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 
 // Request is the name of the request that Serve handles.
 func (s *Set[T]) Request() string { return "shared_" + s.kind }
+
+func (s *Set[T]) countUnreadable() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.unreadable)
+}
 
 // Put merges a change, and returns the result. It does not block; Send passes the change on.
 func (s *Set[T]) Put(change T) T {
@@ -120,6 +129,7 @@ func (s *Set[T]) mergeInMemory(value T) (merged T, changed bool) {
 		return value, false
 	}
 	s.records[value.ID()] = entry[T]{value, sum}
+	delete(s.unreadable, value.ID())
 	return value, true
 }
 
