@@ -25,6 +25,8 @@ type Registry struct {
 type anySet interface {
 	Request() string
 	Serve(ctx context.Context, args []byte) ([]byte, error)
+	compareRequest() string
+	serveCompare(ctx context.Context, args []byte) ([]byte, error)
 	SendAll(ctx context.Context, keepers []string) bool
 	Expire(now time.Time)
 	countUnreadable() int
@@ -74,6 +76,7 @@ func (r *Registry) Handlers() map[string]func(context.Context, []byte) ([]byte, 
 	handlers := map[string]func(context.Context, []byte) ([]byte, error){}
 	for _, s := range r.sets {
 		handlers[s.Request()] = s.Serve
+		handlers[s.compareRequest()] = s.serveCompare
 	}
 	return handlers
 }

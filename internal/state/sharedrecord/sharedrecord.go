@@ -236,20 +236,6 @@ func (s *Set[T]) send(ctx context.Context, changed []T) {
 	}
 }
 
-// SendAll passes every record to the other nodes, which may have joined after its last change. It
-// reports whether each record has reached one of the keepers.
-func (s *Set[T]) SendAll(ctx context.Context, keepers []string) bool {
-	const batchSize = 200
-	for batch := range slices.Chunk(s.Local(Selection{}), batchSize) {
-		args, _ := json.Marshal(exchange[T]{Changed: batch})
-		kept := func(r nodes.Reply) bool { return r.Err == nil && slices.Contains(keepers, r.Node) }
-		if !slices.ContainsFunc(s.options.Nodes.AskAll(ctx, s.Request(), args), kept) {
-			return false
-		}
-	}
-	return true
-}
-
 // Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
 func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
 	const unsupported = "unsupported" // such a node has no records
@@ -272,12 +258,16 @@ func (s *Set[T]) copyFrom(ctx context.Context, other nodes.Run) error {
 
 // query is the request for the selected records that differ from this node's.
 func (s *Set[T]) query(wanted Selection) []byte {
-	request := exchange[T]{Wanted: &wanted, Known: map[string]uint32{}}
-	for _, e := range s.selected(wanted) {
-		request.Known[e.value.ID()] = e.sum
-	}
-	args, _ := json.Marshal(request)
+	args, _ := json.Marshal(exchange[T]{Wanted: &wanted, Known: s.checksums(wanted)})
 	return args
+}
+
+func (s *Set[T]) checksums(wanted Selection) map[string]uint32 {
+	sums := map[string]uint32{}
+	for _, e := range s.selected(wanted) {
+		sums[e.value.ID()] = e.sum
+	}
+	return sums
 }
 
 // Local is Fetch without the other nodes.
