@@ -10,7 +10,6 @@ import (
 	"container/list"
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -75,8 +74,7 @@ type entry struct {
 func Open(store *statestore.Store, needed func(key string, at int64) bool) (*Table, error) {
 	t := &Table{store: store, needed: needed, keys: map[string]*list.Element{}}
 	var stored []entry
-	err := store.Groups(statestore.Tombstones, func(key string, records []statestore.Record) error {
-		value, err := strconv.ParseInt(string(records[0].Value), 10, 64)
+	err := store.Numbers(statestore.Tombstones, func(key string, value int64) {
 		switch key {
 		case sizeGroup:
 			t.size = value
@@ -85,7 +83,6 @@ func Open(store *statestore.Store, needed func(key string, at int64) bool) (*Tab
 		default:
 			stored = append(stored, entry{key, value})
 		}
-		return err
 	})
 	slices.SortFunc(stored, func(a, b entry) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range stored {
@@ -100,7 +97,7 @@ func entryOf(element *list.Element) *entry {
 }
 
 func (t *Table) put(group string, value int64) {
-	t.store.Put(statestore.Tombstones, group, "", strconv.AppendInt(nil, value, 10))
+	t.store.PutNumber(statestore.Tombstones, group, value)
 }
 
 // Time is 0 for a key without a tombstone.

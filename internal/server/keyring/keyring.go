@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -60,24 +61,25 @@ type keyring struct {
 func openKeyring(state *statestore.Store, settings *keySettings, allAccept func(mark string, originals bool) bool) (*keyring, error) {
 	r := &keyring{state: state, settings: settings, allAccept: allAccept}
 	var stored, bare []keyRecord
-	err := state.Groups(statestore.Keys, func(group string, records []statestore.Record) error {
-		for _, record := range records {
-			switch group {
-			case acceptedKeysGroup:
-				var k keyRecord
-				if json.Unmarshal(record.Value, &k) != nil || k.Key == "" {
-					return errors.New("a signing key is unreadable")
-				}
-				stored = append(stored, k)
-			case generatedKeyGroup:
-				r.generated = string(record.Value)
-				fallthrough
-			case copiedKeysGroup:
-				bare = append(bare, keyRecord{Key: string(record.Value)})
+	err := cmp.Or(
+		state.Group(statestore.Keys, acceptedKeysGroup, func(record statestore.Record) error {
+			var k keyRecord
+			if json.Unmarshal(record.Value, &k) != nil || k.Key == "" {
+				return errors.New("a signing key is unreadable")
 			}
-		}
-		return nil
-	})
+			stored = append(stored, k)
+			return nil
+		}),
+		state.Group(statestore.Keys, copiedKeysGroup, func(record statestore.Record) error {
+			bare = append(bare, keyRecord{Key: string(record.Value)})
+			return nil
+		}),
+		state.Group(statestore.Keys, generatedKeyGroup, func(record statestore.Record) error {
+			r.generated = string(record.Value)
+			bare = append(bare, keyRecord{Key: r.generated})
+			return nil
+		}),
+	)
 	seen := map[string]bool{"": true}
 	for _, k := range append(stored, bare...) {
 		if seen[k.Key] {

@@ -35,14 +35,17 @@ type earlyRevocations struct {
 // restore also applies a correction that has happened during the stop, before any client connects.
 func (r *earlyRevocations) restore(d *admit.Deletions) error {
 	r.kept = map[[2]string]int64{}
-	err := r.state.Groups(statestore.Clock, func(group string, records []statestore.Record) (err error) {
-		for i := 0; i < len(records) && err == nil && (group == earlyRemovals || group == earlyRestrictions); i++ {
-			r.kept[[2]string{group, records[i].Name}], err = strconv.ParseInt(string(records[i].Value), 10, 64)
+	for _, group := range []string{earlyRemovals, earlyRestrictions} {
+		err := r.state.Group(statestore.Clock, group, func(record statestore.Record) (err error) {
+			r.kept[[2]string{group, record.Name}], err = strconv.ParseInt(string(record.Value), 10, 64)
+			return err
+		})
+		if err != nil {
+			return err
 		}
-		return err
-	})
+	}
 	r.settle(d) // other nodes copy the result when they connect
-	return err
+	return nil
 }
 
 // note takes a revocation of this moment.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -88,10 +87,8 @@ func (s *Service) Run(ctx context.Context) error {
 // No request waits for that write, but a persistent room's own records follow it.
 func (s *Service) keepRevocations(a *httpapi.Admission) error {
 	var stored []admit.Revocation[string]
-	err := s.opts.Store.Groups(statestore.Revocations, func(key string, records []statestore.Record) error {
-		until, err := strconv.ParseInt(string(records[0].Value), 10, 64)
+	err := s.opts.Store.Numbers(statestore.Revocations, func(key string, until int64) {
 		stored = append(stored, admit.Revocation[string]{Key: key, Until: until})
-		return err
 	})
 	slices.SortFunc(stored, admit.ByAge)
 	a.Removals.Limit = admit.MaxRemovals
@@ -150,5 +147,5 @@ func (s *Service) storeRevocation(key string, until int64) {
 		s.opts.Store.Drop(statestore.Revocations, key)
 		return
 	}
-	s.opts.Store.Put(statestore.Revocations, key, "", strconv.AppendInt(nil, until, 10))
+	s.opts.Store.PutNumber(statestore.Revocations, key, until)
 }

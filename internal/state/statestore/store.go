@@ -367,12 +367,27 @@ func (s *Store) Groups(table Table, visit func(group string, records []Record) e
 
 // Group is Groups for the records of one group.
 func (s *Store) Group(table Table, group string, visit func(Record) error) error {
-	return s.Groups(table, func(name string, records []Record) (err error) {
-		for i := 0; i < len(records) && name == group && err == nil; i++ {
-			err = visit(records[i])
+	if s == nil {
+		return nil
+	}
+	prefix := []byte(group + separator)
+	err := s.disk.view(func(tx *bolt.Tx) (err error) {
+		bucket := tx.Bucket([]byte(table))
+		if bucket == nil {
+			return nil
+		}
+		cursor := bucket.Cursor()
+		for key, value := cursor.Seek(prefix); bytes.HasPrefix(key, prefix) && err == nil; key, value = cursor.Next() {
+			if name := string(key[len(prefix):]); !strings.HasSuffix(name, sealSuffix) {
+				err = visit(Record{name, value})
+			}
 		}
 		return err
 	})
+	if err != nil {
+		return damaged(s.path, fmt.Errorf("table %s: %w", table, err))
+	}
+	return nil
 }
 
 // HasRecords reports whether a table has a record on disk.
