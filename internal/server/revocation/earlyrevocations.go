@@ -30,11 +30,13 @@ type earlyRevocations struct {
 	mu sync.Mutex
 	// kept mirrors the table, by group and key.
 	kept map[[2]string]int64
+	// noted wakes run. One value is enough, because run then settles all that is kept.
+	noted chan struct{}
 }
 
 // restore also applies a correction that has happened during the stop, before any client connects.
 func (r *earlyRevocations) restore(d *admit.Deletions) error {
-	r.kept = map[[2]string]int64{}
+	r.kept, r.noted = map[[2]string]int64{}, make(chan struct{}, 1)
 	for _, group := range []string{earlyRemovals, earlyRestrictions} {
 		err := r.state.Group(statestore.Clock, group, func(record statestore.Record) (err error) {
 			r.kept[[2]string{group, record.Name}], err = strconv.ParseInt(string(record.Value), 10, 64)
@@ -50,12 +52,19 @@ func (r *earlyRevocations) restore(d *admit.Deletions) error {
 
 // note takes a revocation of this moment.
 func (r *earlyRevocations) note(group, key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.kept) == 0 {
+		r.state.TakeCorrection() // one from before the first revocation does not concern it
+	}
 	if !r.state.ClockBehind() {
 		return
 	}
+	select {
+	case r.noted <- struct{}{}:
+	default:
+	}
 	key, now := admit.ConcealKey(key), time.Now().UnixMilli()
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	if len(r.kept) < admit.MaxRevocations {
 		r.kept[[2]string{group, key}] = now
 		r.state.Put(statestore.Clock, group, key, strconv.AppendInt(nil, now, 10))
@@ -94,13 +103,22 @@ func (r *earlyRevocations) settle(d *admit.Deletions) (sends []func(context.Cont
 	return sends
 }
 
-// run applies a correction that happens while the node runs.
+// run applies a correction that happens while the node runs. No event reports a step of the clock, so it
+// polls, but only while a revocation is kept.
 func (r *earlyRevocations) run(ctx context.Context, d *admit.Deletions) error {
 	for r.state != nil {
+		var poll <-chan time.Time
+		r.mu.Lock()
+		if len(r.kept) > 0 {
+			poll = time.After(run.UntilAligned(time.Second))
+		}
+		r.mu.Unlock()
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(run.UntilAligned(time.Second)):
+		case <-r.noted:
+			continue
+		case <-poll:
 		}
 		for _, send := range r.settle(d) {
 			send(ctx)
