@@ -210,7 +210,7 @@ func TestDrainUploads(t *testing.T) {
 		testkit.Within(t, limit, "it records", func() bool { return n.mediaBytes("raw_recordings/"+id) > 100_000 })
 	}
 	check := func() string {
-		cmd := exec.Command(os.Getenv("FJORD_BIN"), "check")
+		cmd := exec.Command(testkit.Binary(t), "check")
 		cmd.Env = []string{"FJ_PORT=" + n.API[strings.LastIndex(n.API, ":")+1:], "FJ_SERVER_API_TOKEN=" + testkit.Token, "FJ_RESOURCES_BASE_PATH=" + n.resources}
 		out, _ := cmd.CombinedOutput()
 		return string(out)
