@@ -112,7 +112,7 @@ func TestOlderNodeGetsNoRestrictedTrack(t *testing.T) {
 type mixer struct{ seats.Kind }
 
 func (mixer) Run(ctx context.Context, s *seats.Seat, _ seats.Options) error {
-	return roommix.Mix(ctx, s, roommix.Paced, func([]byte, int64) error { return nil })
+	return roommix.Mix(ctx, s, roommix.Stream(roommix.Paced), func([]byte, int64) error { return nil })
 }
 
 // mix runs the mixer of a component, and returns its problem.

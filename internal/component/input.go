@@ -14,8 +14,8 @@ import (
 const (
 	// repairWait is how long a lost packet is waited for: two retransmissions at an RTT of 400 ms.
 	repairWait = time.Second
-	// liveAudioWait replaces it for audio that is mixed in real time.
-	liveAudioWait = 80 * time.Millisecond
+	// LiveAudioWait replaces it for audio that is mixed in real time.
+	LiveAudioWait = 80 * time.Millisecond
 	// maxQueued is how many packets wait for a reader, and how many frames for their time.
 	maxQueued = 4096
 	// settleWait is how long frames wait for a packet that settles their time.
@@ -72,21 +72,34 @@ type sharedClock struct {
 // Tap subscribes to the packets of a track. It begins with those that the track still keeps from
 // the time that the component has been running, so the first packets of a new track are not lost.
 func (s *Seat) Tap(t *sfu.Track, mode timeline.Mode) *sfu.Tap {
-	s.mu.Lock()
-	options := sfu.TapOptions{Packets: maxQueued, Reorder: repairWait, Since: s.joined}
-	s.mu.Unlock()
-	if mode == timeline.Live || s.Manual() { // older packets are too late, or from before the request
-		options.Since = max(options.Since, s.Now()-int64(time.Second))
+	return s.tap(t, mode, usualRepair(t, mode))
+}
+
+func usualRepair(t *sfu.Track, mode timeline.Mode) time.Duration {
+	if mode != timeline.Recorded && t.Kind() == sfu.Audio {
+		return LiveAudioWait
 	}
-	if mode == timeline.Live && t.Kind() == sfu.Audio {
-		options.Reorder = liveAudioWait
+	return repairWait
+}
+
+func (s *Seat) tap(t *sfu.Track, mode timeline.Mode, repair time.Duration) *sfu.Tap {
+	s.mu.Lock()
+	options := sfu.TapOptions{Packets: maxQueued, Reorder: repair, Since: s.joined}
+	s.mu.Unlock()
+	if mode != timeline.Recorded || s.Manual() { // older packets are too late, or from before the request
+		options.Since = max(options.Since, s.Now()-int64(time.Second))
 	}
 	return t.Tap(options)
 }
 
 // Open subscribes to the frames of a track. Inputs with the same mode are in sync.
 func (s *Seat) Open(t *sfu.Track, mode timeline.Mode) *Input {
-	in := &Input{seat: s, key: clockKey{t.Owner(), mode}, tap: s.Tap(t, mode), frames: newDepacketizer(t.Config().Codec)}
+	return s.OpenWaiting(t, mode, usualRepair(t, mode))
+}
+
+// OpenWaiting is Open for an output that chooses how long it waits for a missing packet.
+func (s *Seat) OpenWaiting(t *sfu.Track, mode timeline.Mode, repair time.Duration) *Input {
+	in := &Input{seat: s, key: clockKey{t.Owner(), mode}, tap: s.tap(t, mode, repair), frames: newDepacketizer(t.Config().Codec)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	shared := s.clocks[in.key]
@@ -161,6 +174,17 @@ func (in *Input) Poll() ([]Frame, error) {
 	return frames, err
 }
 
+// SkipMissing stops waiting for a missing audio packet whose place is before a time. It reports
+// whether there was one. Poll then returns the frames that follow it.
+func (in *Input) SkipMissing(before int64) bool {
+	next, blocked := in.tap.Blocked()
+	if !blocked || in.clock.Time(next)-int64(timeline.Step) >= before {
+		return false
+	}
+	in.tap.Skip()
+	return true
+}
+
 func (in *Input) readPackets(ctx context.Context) ([]sfu.Media, error) {
 	if len(in.unsettled) == 0 {
 		return in.tap.Read(ctx)
@@ -172,6 +196,11 @@ func (in *Input) readPackets(ctx context.Context) ([]sfu.Media, error) {
 
 func (in *Input) add(m sfu.Media) {
 	p := m.Packet
+	if m.Late {
+		in.clock.ObserveLate(timeline.Packet{Timestamp: p.Timestamp, Arrival: p.Arrival})
+		in.tap.CountDropped(1)
+		return
+	}
 	if m.Fresh {
 		in.frames.reset()
 	}
@@ -189,7 +218,7 @@ func (in *Input) add(m sfu.Media) {
 		in.tap.CountDropped(1)
 		in.tap.RequestKeyFrame()
 	}
-	if in.settled || in.key.mode == timeline.Live || len(in.unsettled) >= maxQueued {
+	if in.settled || in.key.mode != timeline.Recorded || len(in.unsettled) >= maxQueued {
 		in.settle()
 	}
 }

@@ -195,7 +195,7 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 		period = roommix.Batched
 	}
 	s.Go("mixer", func(context.Context) error {
-		return roommix.Mix(ctx, s, period, func(pcm []byte, frame int64) error {
+		return roommix.Mix(ctx, s, roommix.Stream(period), func(pcm []byte, frame int64) error {
 			if expected == 0 {
 				encoded = frame - int64(encoder.Delay())
 			} else {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
 )
 
 const (
@@ -41,6 +42,7 @@ type Agent struct {
 	Machine machine.Machine
 
 	listener atomic.Pointer[answerer] // nil: it takes no calls
+	decoders roommix.Decoders
 
 	// Tests replace the network.
 	socket net.PacketConn

@@ -27,7 +27,7 @@ const (
 )
 
 const (
-	phoneRate = 8000
+	phoneRate = roommix.PhoneRate
 	frameSize = phoneRate / 50 // samples in 20 ms
 )
 
@@ -37,6 +37,8 @@ type line struct {
 	rtp, rtcp    machine.UDPConn
 	negotiated   chan struct{} // closed with the first SDP of the far end
 	negotiateOne sync.Once
+
+	decoders *roommix.Decoders
 
 	keys keys
 	emit atomic.Pointer[func(pcm []int16, timestamp uint32)] // nil: the call has no room yet
@@ -74,6 +76,7 @@ func (a *Agent) openLine() (*line, error) {
 	count := a.Lines()
 	for i, first := 0, rand.N(count); i < count; i++ {
 		l := newLine(firstPort + (first+i)%count*2)
+		l.decoders = &a.decoders
 		var err error
 		if l.rtp, err = a.listenUDP(netip.IPv4Unspecified(), l.port); err != nil {
 			continue
@@ -147,7 +150,7 @@ func (l *line) connect(ctx context.Context, s *component.Seat, source string) er
 			s.Log().Debug("phone audio cannot be encoded", "reason", err)
 		}
 	}))
-	s.Go("to the phone", func(context.Context) error { return roommix.Mix(ctx, s, roommix.Paced, l.send) })
+	s.Go("to the phone", func(context.Context) error { return roommix.Mix(ctx, s, roommix.Phone(l.decoders), l.send) })
 	return nil
 }
 

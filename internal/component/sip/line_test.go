@@ -121,9 +121,8 @@ func FuzzReceiver(f *testing.F) {
 
 // speak gives a sender pieces of a loud mix from a frame on.
 func speak(s *sender, frame int64, pieces int, to remote, audible bool) (packets []rtp.Packet) {
-	const piece = sound.Rate / 50
 	for i := range int64(pieces) {
-		packets = append(packets, s.write(slices.Repeat([]byte{0, 16}, 2*piece), frame+i*piece, to, audible)...)
+		packets = append(packets, s.write(slices.Repeat([]byte{0, 16}, frameSize), frame+i*frameSize, to, audible)...)
 	}
 	return packets
 }
@@ -134,10 +133,10 @@ func TestSenderFollowsTheMix(t *testing.T) {
 	if pcm := sound.FromG711(early[10].Payload, false); slices.Max(pcm) > 8 {
 		t.Errorf("the room is audible before the answer: %d", slices.Max(pcm))
 	}
-	if held := speak(&s, sound.Rate, 50, remote{}, true); len(held) > 0 {
+	if held := speak(&s, phoneRate, 50, remote{}, true); len(held) > 0 {
 		t.Errorf("%d packets on hold", len(held))
 	}
-	resumed, jumped := speak(&s, 2*sound.Rate, 50, phone, true), speak(&s, 10*sound.Rate, 50, phone, true)
+	resumed, jumped := speak(&s, 2*phoneRate, 50, phone, true), speak(&s, 10*phoneRate, 50, phone, true)
 	for seconds, packets := range map[int][]rtp.Packet{2: resumed, 10: jumped} {
 		offset := int(packets[0].Timestamp-early[0].Timestamp) - seconds*phoneRate
 		if offset < -frameSize || offset > 0 || !packets[0].Marker || packets[1].Marker || slices.Min(sound.FromG711(packets[1].Payload, false)) < 4000 {

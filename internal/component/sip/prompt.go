@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
-	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
 // Prompt is what a caller without a room hears: one pitch in hertz, or 0 for silence, for each 100 ms.
@@ -21,7 +20,7 @@ func (p *Phone) Play(prompt Prompt) {
 	defer p.promptMu.Unlock()
 	p.stopPrompt()
 	p.line.mu.Lock()
-	p.line.sender.resampler, p.line.sender.talking = nil, false // the next audio has another clock
+	p.line.sender.begun, p.line.sender.talking = false, false // the next audio has another clock
 	p.line.mu.Unlock()
 	ctx, cancel := context.WithCancel(p.life)
 	stopped := make(chan struct{})
@@ -37,7 +36,7 @@ func (p *Phone) Play(prompt Prompt) {
 func (p Prompt) play(ctx context.Context, l *line) error {
 	tick := time.NewTicker(roommix.Paced)
 	defer tick.Stop()
-	pcm := make([]byte, 4*roommix.Piece)
+	pcm := make([]byte, 2*frameSize)
 	for began, piece := time.Now(), int64(-1); ; {
 		select {
 		case <-ctx.Done():
@@ -45,10 +44,10 @@ func (p Prompt) play(ctx context.Context, l *line) error {
 		case <-tick.C:
 		}
 		piece = max(piece+1, int64(time.Since(began)/roommix.Paced)-1) // it skips a stall
-		first, pitch := piece*roommix.Piece, p[piece/piecesPerPitch%int64(len(p))]
-		for i := range int64(roommix.Piece) {
-			sample := uint16(int16(6000 * math.Sin(2*math.Pi*pitch*float64(first+i)/sound.Rate)))
-			binary.LittleEndian.PutUint32(pcm[4*i:], uint32(sample)<<16|uint32(sample))
+		first, pitch := piece*frameSize, p[piece/piecesPerPitch%int64(len(p))]
+		for i := range int64(frameSize) {
+			sample := uint16(int16(6000 * math.Sin(2*math.Pi*pitch*float64(first+i)/phoneRate)))
+			binary.LittleEndian.PutUint16(pcm[2*i:], sample)
 		}
 		if err := l.send(pcm, first); err != nil {
 			return err

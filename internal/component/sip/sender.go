@@ -14,48 +14,35 @@ import (
 type sender struct {
 	ssrc      uint32
 	sequence  uint16
-	timestamp uint32 // of the first pending sample
+	timestamp uint32 // of the next packet
 	talking   bool   // the previous 20 ms were sent as audio
 
-	resampler *sound.Resampler // nil before the first piece
-	next      int64            // the frame of the mix that follows the previous piece
-	mono      []int16
-	pending   []int16
-	keypad    keypad
+	begun  bool  // next is valid
+	next   int64 // the frame of the mix that follows the previous piece
+	keypad keypad
 }
 
 func newSender() sender {
 	return sender{ssrc: rand.Uint32(), sequence: uint16(rand.Uint32() >> 17), timestamp: rand.Uint32()}
 }
 
-// write takes 16-bit stereo that begins at a frame, and returns the packets that are complete.
+// write takes 20 ms of 16-bit samples that begin at a frame, and returns their packet, or none on hold.
 func (s *sender) write(pcm []byte, frame int64, to remote, audible bool) (packets []rtp.Packet) {
-	if s.resampler == nil {
-		s.resampler, s.next = sound.NewResampler(sound.Rate, phoneRate, 1), frame
+	if s.begun && frame != s.next {
+		s.timestamp += uint32(frame - s.next)
+		s.talking = false
 	}
-	if frame != s.next {
-		const ratio = sound.Rate / phoneRate
-		s.timestamp += uint32(int64(len(s.pending)) + frame/ratio - s.next/ratio)
-		s.pending, s.talking = s.pending[:0], false
+	s.begun, s.next = true, frame+frameSize
+	var samples [frameSize]int16
+	for i := 0; audible && i < frameSize; i++ {
+		samples[i] = int16(binary.LittleEndian.Uint16(pcm[2*i:]))
 	}
-	s.next = frame + int64(len(pcm)/4)
-	s.mono = s.mono[:0]
-	for ; len(pcm) >= 4; pcm = pcm[4:] {
-		left, right := int16(binary.LittleEndian.Uint16(pcm)), int16(binary.LittleEndian.Uint16(pcm[2:]))
-		s.mono = append(s.mono, int16((int(left)+int(right))/2))
+	if to.receives {
+		packets = append(packets, s.packet(samples[:], to))
+	} else {
+		s.talking = false
 	}
-	s.pending = append(s.pending, s.resampler.Write(s.mono)...)
-	for ; len(s.pending) >= frameSize; s.pending = append(s.pending[:0], s.pending[frameSize:]...) {
-		if !audible {
-			clear(s.pending[:frameSize])
-		}
-		if to.receives {
-			packets = append(packets, s.packet(s.pending[:frameSize], to))
-		} else {
-			s.talking = false
-		}
-		s.timestamp += frameSize
-	}
+	s.timestamp += frameSize
 	return packets
 }
 

@@ -46,7 +46,16 @@ type Tap struct {
 	broken  bool   // a packet is lost, and no key frame has come since
 	fresh   bool   // so is the next packet that is returned
 	sampler sampler
+	skipped skipped
 }
+
+// skipped is the latest range of packets that the reader has stopped waiting for.
+type skipped struct {
+	from, to uint64
+	until    time.Time // when TapOptions.Reorder would have ended the wait
+}
+
+func (s skipped) covers(number uint64) bool { return s.from <= number && number < s.to }
 
 // tapped is a packet on its way to the reader.
 type tapped struct {
@@ -67,6 +76,8 @@ type Media struct {
 	// Fresh says that packets are missing before it, or that it is of another stream. A
 	// picture goes on with a key frame then.
 	Fresh bool
+	// Late marks a packet that is out of order: it arrived after Skip, but within TapOptions.Reorder.
+	Late bool
 }
 
 // Tap subscribes to the track. Close ends it.
@@ -258,6 +269,20 @@ func (p *Tap) Poll() ([]Media, error) {
 	return media, err
 }
 
+// Blocked returns the timestamp of the first packet that the last Poll has held back behind a missing one.
+func (p *Tap) Blocked() (timestamp uint32, ok bool) {
+	if len(p.held) == 0 {
+		return 0, false
+	}
+	return p.held[0].packet.Timestamp, true
+}
+
+// Skip makes the next Poll continue with the packet that Blocked has reported.
+func (p *Tap) Skip() {
+	first := p.held[0]
+	p.skipped = skipped{p.next, first.packet.Extended, first.at.Add(p.options.Reorder)}
+}
+
 // poll also returns how long a missing packet is still waited for, or 0.
 func (p *Tap) poll() (media []Media, wait time.Duration, err error) {
 	p.release()
@@ -273,6 +298,10 @@ func (p *Tap) collect() (finished bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, t := range p.queue {
+		if n := t.packet.Extended; t.stretch == p.reading && n < p.next && p.skipped.covers(n) && t.at.Before(p.skipped.until) {
+			p.given = append(p.given, Media{Packet: t.packet, Late: true})
+			continue
+		}
 		if t.stretch < p.reading || t.stretch == p.reading && t.packet.Extended < p.next {
 			t.packet.Release() // too late
 			continue
@@ -303,8 +332,10 @@ func (p *Tap) sort(finished bool) (wait time.Duration) {
 	defer func() { p.held = slices.Delete(p.held, 0, done) }()
 	for _, t := range p.held {
 		fresh := t.stretch != p.reading
-		if !fresh && t.packet.Extended != p.next {
-			if wait = p.options.Reorder - time.Since(t.at); wait > 0 && !finished {
+		if fresh {
+			p.skipped = skipped{}
+		} else if t.packet.Extended != p.next {
+			if wait = p.options.Reorder - time.Since(t.at); wait > 0 && !finished && !p.skipped.covers(p.next) {
 				return wait
 			}
 			fresh, p.broken = true, p.broken || p.track.Kind() == Video

@@ -33,7 +33,7 @@ func (e Encoded) Run(ctx context.Context, s *component.Seat, emit func(unit []by
 		encoded += int64(samples)
 		return emit(bytes.Clone(unit), at, time.Duration(samples)*time.Second/sound.Rate)
 	}
-	return Mix(ctx, s, Paced, func(pcm []byte, position int64) error {
+	return Mix(ctx, s, Stream(Paced), func(pcm []byte, position int64) error {
 		if expected == 0 {
 			expected, encoded = position, position-int64(e.Delay())
 		}

@@ -1,5 +1,5 @@
-// Package roommix mixes the sound of a room for those who take one track of it: players of
-// streams, and phones.
+// Package roommix mixes the audio of a room for the outputs that take one track of it: streams,
+// recordings and phones. Each chooses with an Output how long the mix waits for late packets.
 package roommix
 
 import (
@@ -10,27 +10,13 @@ import (
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
 
-// Delay is how long sound is waited for before it is mixed.
-const Delay = 200 * time.Millisecond
-
-// Piece is how many frames (samples of each channel) are mixed at a time: 20 ms.
+// Piece is how many frames (samples of each channel) at sound.Rate are mixed at a time: 20 ms.
 const Piece = sound.Rate / 50
 
-// The periods at which Mix wakes.
 const (
-	// Paced gives each piece when it is due.
-	Paced = time.Second * Piece / sound.Rate
-	// Batched gives four at once, which take less CPU time to decode and encode.
-	Batched = 4 * Paced
-	// Deferred gives eight at once, for outputs whose viewers are seconds behind anyway.
-	Deferred = 8 * Paced
-)
-
-const (
-	// After a stall of the process of minStall to maxStall frames, the mix waits stallWait for the
-	// packets that are still in the socket's buffer. It skips a longer stall.
-	minStall  = sound.Rate / 10
-	maxStall  = sound.MixerFrames - sound.Rate/2
+	// After a stall of the process of more than minStall, the mix waits stallWait for the packets
+	// that are still in the socket's buffer.
+	minStall  = 100 * time.Millisecond
 	stallWait = 100 * time.Millisecond
 )
 
@@ -40,47 +26,59 @@ func Frame(at int64) int64 { return at / 1000 * sound.Rate / 1_000_000 }
 // Time is when a frame is heard, in the node's monotonic nanoseconds.
 func Time(frame int64) int64 { return frame * 1_000_000 / sound.Rate * 1000 }
 
-// Mix gives the audio of an endpoint's tracks to emit, the pieces that are due in each period: 16-bit
-// little-endian stereo, silence if there is none. frame is that of its first sample; it jumps
-// when this process did not run for a while. It returns when ctx is done, or with emit's error.
-func Mix(ctx context.Context, s *component.Seat, period time.Duration, emit func(pcm []byte, frame int64) error) error {
-	next := Frame(s.Now())
-	mixer := sound.NewMixer(next)
-	sources := newSources(s, mixer)
+// frameOf is Frame at the rate of a mixer.
+func frameOf(m *sound.Mixer, at int64) int64 { return Frame(at) / int64(sound.Rate/m.Rate()) }
+
+// position is the time of the frame that a mixer gives next.
+func position(m *sound.Mixer) int64 { return Time(m.Position() * int64(sound.Rate/m.Rate())) }
+
+// Mix gives the audio of an endpoint's tracks to emit, in pieces of 20 ms: 16-bit little-endian
+// samples, silence if there is none. frame is that of the first sample, at the output's rate; it
+// jumps when this process did not run for a while. Mix returns when ctx is done, or with emit's error.
+func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte, frame int64) error) error {
+	mixer, pcm := o.newMixer(s.Now())
+	sources := newSources(s, o, mixer)
 	defer sources.close()
-	tick := time.NewTicker(period)
-	defer tick.Stop()
-	pcm := make([]byte, Piece*4)
-	waited := false
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	sleep := func(d time.Duration) bool {
+		if d > 0 {
+			timer.Reset(d)
+			select {
+			case <-ctx.Done():
+			case <-timer.C:
+			}
 		}
-		due := Frame(s.Now() - int64(Delay))
-		switch {
-		case due-next > maxStall:
-			s.Log().Warn("the audio mix has a gap because the server stalled", "seconds", float64(due-next)/sound.Rate)
-			next = due
-			mixer.Skip(due)
-		case due-next > minStall+Frame(int64(period-Paced)) && !waited:
-			waited = true
-			tick.Reset(stallWait)
-			continue
-		}
-		if waited {
-			waited = false
-			tick.Reset(period)
-		}
-		if err := sources.decode(); err != nil {
+		return ctx.Err() == nil
+	}
+	overdue := func() time.Duration { return time.Duration(s.Now()-position(mixer)) - o.period - o.wait }
+	for stalled := false; sleep(min(-overdue(), o.period)); {
+		if err := sources.receive(); err != nil { // also before the first piece, because video follows the clock of its audio
 			return err
 		}
-		for ; next+Piece <= due; next += Piece {
+		behind := overdue()
+		switch {
+		case behind < 0:
+			continue
+		case behind > o.backlog:
+			s.Log().Warn("the audio mix has a gap because the server stalled", "seconds", behind.Seconds())
+			mixer.Skip(mixer.Position() + int64(behind/Paced)*int64(mixer.Rate()/50))
+		case behind > minStall && !stalled:
+			stalled = true
+			sleep(stallWait)
+			continue
+		}
+		stalled = behind > minStall
+		if err := sources.decode(position(mixer) + int64(o.period)); err != nil {
+			return err
+		}
+		for range o.period / Paced {
+			frame := mixer.Position()
 			mixer.Read(pcm)
-			if err := emit(pcm, next); err != nil {
+			if err := emit(pcm, frame); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
 }

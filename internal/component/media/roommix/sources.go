@@ -8,7 +8,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
-	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -16,37 +15,51 @@ import (
 // mixed: waking for each packet would cost about as much as decoding it.
 type sources struct {
 	seat    *component.Seat
+	output  Output
 	mixer   *sound.Mixer
 	changed <-chan struct{}
 	known   []*sfu.Track
 	open    []source
 }
 
-type source struct {
-	input *component.Input
-	voice *voice
+// source adds one track to a mixer.
+type source interface {
+	track() *sfu.Track
+	// receive takes the packets that have arrived, without waiting.
+	receive()
+	// mix adds the audio before a time. It returns io.EOF after the last.
+	mix(until int64) error
+	close()
 }
 
-func newSources(s *component.Seat, mixer *sound.Mixer) *sources {
+func newSources(s *component.Seat, o Output, mixer *sound.Mixer) *sources {
 	changed := make(chan struct{})
 	close(changed)
-	return &sources{seat: s, mixer: mixer, changed: changed}
+	return &sources{seat: s, output: o, mixer: mixer, changed: changed}
 }
 
-// decode adds the packets that have arrived to the mixer. It does not wait.
-func (s *sources) decode() (err error) {
+// receive takes the packets that have arrived, also those of new tracks.
+func (s *sources) receive() (err error) {
 	select {
 	case <-s.changed:
 		err = s.subscribe()
 	default:
 	}
+	for _, from := range s.open {
+		from.receive()
+	}
+	return err
+}
+
+// decode adds the audio before a time to the mixer.
+func (s *sources) decode(until int64) (err error) {
 	s.open = slices.DeleteFunc(s.open, func(from source) bool {
-		switch failure := s.decodeSource(from); {
+		switch failure := from.mix(until); {
 		case errors.Is(failure, io.EOF):
-			from.input.Close()
+			from.close()
 			return true
 		case failure != nil:
-			err = fmt.Errorf("audio of %s: %w", from.input.Track().Owner(), failure)
+			err = fmt.Errorf("audio of %s: %w", from.track().Owner(), failure)
 		}
 		return false
 	})
@@ -57,42 +70,40 @@ func (s *sources) subscribe() error {
 	before := s.known
 	s.known, s.changed = s.seat.Tracks()
 	s.open = slices.DeleteFunc(s.open, func(from source) bool {
-		t := from.input.Track()
+		t := from.track()
 		refused := !slices.Contains(s.known, t) && s.seat.Refusal(t) != nil // one that has ended plays to its end
 		if refused {
-			from.input.Close()
+			from.close()
 		}
 		return refused
 	})
 	for _, t := range s.known {
-		reads := func(from source) bool { return from.input.Track() == t }
+		reads := func(from source) bool { return from.track() == t }
 		if t.Kind() != sfu.Audio || slices.Contains(before, t) || slices.ContainsFunc(s.open, reads) {
 			continue
 		}
-		decoder, err := sound.NewDecoder()
+		from, err := s.newSource(t)
 		if err != nil {
 			return err
 		}
-		s.open = append(s.open, source{s.seat.Open(t, timeline.Live), &voice{decoder: decoder, mixer: s.mixer}})
+		s.open = append(s.open, from)
 	}
 	return nil
 }
 
-func (s *sources) decodeSource(from source) error {
-	frames, err := from.input.Poll()
-	for _, f := range frames {
-		switch err := from.voice.add(f.At, f.Data); {
-		case errors.Is(err, errLate):
-			from.input.CountLate()
-		case err != nil:
-			s.seat.Log().Debug("audio cannot be decoded", "track_id", from.input.Track().ID(), "reason", err)
-		}
+func (s *sources) newSource(t *sfu.Track) (source, error) {
+	if s.output.shared != nil {
+		return s.output.shared.open(s.seat, t, s.output, s.mixer)
 	}
-	return err
+	decoder, err := sound.NewDecoder()
+	if err != nil {
+		return nil, err
+	}
+	return newReader(s.seat, t, s.output, voice{decoder: decoder, mixer: s.mixer}), nil
 }
 
 func (s *sources) close() {
 	for _, from := range s.open {
-		from.input.Close()
+		from.close()
 	}
 }

@@ -20,23 +20,32 @@ const (
 	maxConcealed = 3 * timeline.Step
 	// quietPeak is the amplitude below which a packet has no speech: -40 dBFS.
 	quietPeak = 0.01
+	// pauseWait is how long a conversation waits for a quiet packet to skip, before it skips a loud one.
+	pauseWait = time.Second
 )
 
 var errLate = errors.New("too late for the mix")
 
 // voice decodes one track into the mixer.
 type voice struct {
-	decoder *sound.Decoder
-	mixer   *sound.Mixer
+	decoder      *sound.Decoder
+	mixer        *sound.Mixer
+	conversation bool  // needless delay is removed also from audio without pauses
+	since        int64 // the track begins with its first packet from this time on
 
-	placed timeline.Audio
-	begun  bool
-	quiet  bool // the previous packet
+	placed    timeline.Audio
+	begun     bool
+	quiet     bool          // the previous packet
+	concealed time.Duration // since that packet
+	behind    time.Duration // for how long packets have been played after their time
 }
 
 // add mixes a packet at a time of the room's clock. It returns errLate or the decoder's error.
 func (v *voice) add(at int64, packet []byte) error {
-	playing := Time(v.mixer.Position())
+	if !v.begun && at < v.since {
+		return nil
+	}
+	playing := position(v.mixer)
 	late := at < playing
 	switch {
 	case late && v.placed.End < playing:
@@ -47,26 +56,47 @@ func (v *voice) add(at int64, packet []byte) error {
 	if !v.begun {
 		v.begun, v.placed.End = true, at
 	}
-	from, duration := v.placed.End, time.Duration(opus.PacketDuration2(packet))*time.Second/sound.Rate
-	gap, keep := v.placed.Place(at, duration, v.quiet)
-	v.conceal(from, gap)
-	pcm, err := v.decoder.Decode(packet) // also one that is skipped: the next depends on it
+	from := v.placed.End
+	v.conceal(from, v.placed.Fill(at))
+	v.placed.End = max(v.placed.End, playing) // the mixer would cut off the start
+	pcm, err := v.decoder.Decode(packet)      // also one that is skipped: the next depends on it
 	if err != nil {
 		return err
 	}
-	v.quiet = !slices.ContainsFunc(pcm, func(sample float32) bool { return max(sample, -sample) > quietPeak })
+	quiet := !slices.ContainsFunc(pcm, func(sample float32) bool { return max(sample, -sample) > quietPeak })
+	duration := time.Duration(opus.PacketDuration2(packet)) * time.Second / sound.Rate
+	if v.conversation && v.placed.Behind(at, duration) {
+		v.behind += duration
+	} else {
+		v.behind = 0
+	}
+	from = v.placed.End
+	_, keep := v.placed.Place(at, duration, quiet && v.quiet || v.behind > pauseWait)
+	v.quiet, v.concealed = quiet, 0
 	if keep {
-		v.mixer.Add(Frame(from+int64(gap)), pcm)
-	} else if late {
+		v.mixer.Add(frameOf(v.mixer, from), pcm)
+		return nil
+	}
+	v.behind = 0
+	if late {
 		return errLate
 	}
 	return nil
 }
 
+// concealUntil continues audio whose next packet has not arrived. If that packet is only late, it follows.
+func (v *voice) concealUntil(until int64) {
+	for v.begun && !v.quiet && v.placed.End < until && v.concealed < maxConcealed {
+		v.conceal(v.placed.End, timeline.Step)
+		v.placed.End += int64(timeline.Step)
+	}
+}
+
 func (v *voice) conceal(from int64, gap time.Duration) {
-	for done := time.Duration(0); done < min(gap, maxConcealed) && !v.quiet; done += timeline.Step {
+	for done := time.Duration(0); done < gap && v.concealed < maxConcealed && !v.quiet; done += timeline.Step {
+		v.concealed += timeline.Step
 		if pcm, err := v.decoder.Conceal(); err == nil {
-			v.mixer.Add(Frame(from+int64(done)), pcm)
+			v.mixer.Add(frameOf(v.mixer, from+int64(done)), pcm)
 		}
 	}
 }

@@ -22,12 +22,17 @@ type Audio struct {
 // Place takes a packet. The caller fills the gap before it, a multiple of Step. A packet that is
 // not kept would delay the audio; quiet ones are skipped sooner, so that speech rarely is.
 func (a *Audio) Place(at int64, duration time.Duration, quiet bool) (gap time.Duration, keep bool) {
-	if overlap := time.Duration(a.End - at); overlap > maxOverlap || quiet && overlap > max(quietOverlap, duration*3/4) {
+	if time.Duration(a.End-at) > maxOverlap || quiet && a.Behind(at, duration) {
 		return 0, false
 	}
 	gap = a.Fill(at)
 	a.End += int64(duration)
 	return gap, true
+}
+
+// Behind reports whether Place would skip a quiet packet.
+func (a *Audio) Behind(at int64, duration time.Duration) bool {
+	return time.Duration(a.End-at) > max(quietOverlap, duration*3/4)
 }
 
 // Fill advances to a time, and returns the gap that the caller fills.

@@ -52,3 +52,22 @@ func (d *delay) add(sample, now int64, rise time.Duration) {
 func (d *delay) hasRisen(now int64) bool {
 	return d.rising || d.risen != 0 && now-d.risen < int64(window)
 }
+
+// recentMax is the largest sample of the last one to two periods of spikeHold.
+type recentMax struct {
+	began             int64 // the current period
+	current, previous int64
+}
+
+const spikeHold = 2 * time.Second
+
+func newRecentMax(sample, now int64) recentMax { return recentMax{now, sample, sample} }
+
+func (r *recentMax) add(sample, now int64) {
+	if now-r.began >= int64(spikeHold) {
+		*r = recentMax{now, sample, r.current}
+	}
+	r.current = max(r.current, sample)
+}
+
+func (r *recentMax) value() int64 { return max(r.current, r.previous) }

@@ -26,11 +26,16 @@ type Mode struct {
 	maxLead time.Duration
 	// slew is the largest change of the offset, in parts per million of the elapsed time.
 	slew int64
+	// spike is how much delay of a single audio packet moves the track at once; 0: only recurring delay does.
+	spike time.Duration
 }
 
 var (
 	// Live is for outputs that play in real time with a fixed delay of at least 200 ms.
 	Live = Mode{slack: 50 * time.Millisecond, reportedSlack: 50 * time.Millisecond, jitter: 150 * time.Millisecond, maxLead: 2 * time.Second, slew: 20_000}
+	// Conversation is for audio outputs with a fixed delay of only 15 ms. Each track is delayed further
+	// by its own recent jitter, so a bad network of one source does not delay the others.
+	Conversation = Mode{jitter: 5 * time.Millisecond, maxLead: 500 * time.Millisecond, slew: 50_000, spike: 200 * time.Millisecond}
 	// Recorded is for files. They can wait, so only drift changes their audio, and not latency.
 	Recorded = Mode{slack: jump, reportedSlack: 4 * time.Second, maxLead: 30 * time.Second, slew: 2_000}
 )
@@ -86,6 +91,7 @@ type Track struct {
 	ticks     int64  // the same since the first packet, without wrap-around
 	arrival   int64
 	delay     delay
+	slowest   recentMax
 	offset    int64 // the room's time minus the track's
 	lead      int64 // offset minus its goal, which a restart keeps
 	reported  bool
@@ -144,15 +150,23 @@ func (t *Track) Observe(p Packet) (settled bool) {
 		t.sender = p.Sampled - position
 	}
 	if first {
-		t.delay = newDelay(sample, p.Arrival)
+		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
 	} else if fall := t.delay.floor - sample; fall > int64(2*jump) {
 		t.offset -= fall // the timestamps jumped ahead
-		t.delay = newDelay(sample, p.Arrival)
+		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
 	} else {
 		t.delay.add(sample, p.Arrival, t.largeRise())
+		t.slowest.add(sample, p.Arrival)
 	}
 	t.steer(first, elapsed)
 	return sample-t.delay.floor <= int64(jump)
+}
+
+// ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
+func (t *Track) ObserveLate(p Packet) {
+	t.source.mu.Lock()
+	defer t.source.mu.Unlock()
+	t.slowest.add(p.Arrival-t.nanos(t.ticks+int64(int32(p.Timestamp-t.timestamp))), p.Arrival)
 }
 
 // largeRise is the increase of delay that counts after riseWindow. A longer path delays audio too.
@@ -161,7 +175,7 @@ func (t *Track) largeRise() time.Duration {
 	if audio := t.leader(); audio != nil && !audio.delay.hasRisen(t.arrival) {
 		return jump
 	}
-	return cmp.Or(t.source.mode.jitter, jump)
+	return cmp.Or(t.source.mode.spike, t.source.mode.jitter, jump)
 }
 
 // leader is the audio track that a video track follows, or nil.
@@ -192,6 +206,8 @@ func (t *Track) steer(first bool, elapsed int64) {
 		// A track that comes from another node begins with the frames since its last keyframe. They
 		// arrive at once, and belong to the past.
 		t.offset = goal
+	case mode.spike > 0: // without a dead band, which would remain as delay
+		t.offset = min(max(goal, t.offset-elapsed/1000*mode.slew/1000), goal+int64(mode.maxLead))
 	case follows:
 		t.offset = approach(t.offset, goal, elapsed/1000*videoSlew/1000)
 	default:
@@ -203,7 +219,8 @@ func (t *Track) steer(first bool, elapsed int64) {
 // goal is the right offset. follows says that it comes from the source's audio.
 func (t *Track) goal() (offset int64, follows bool) {
 	if jitter := int64(t.source.mode.jitter); t.audio && jitter > 0 {
-		return t.delay.floor + min(max(0, t.delay.peak-t.delay.floor-jitter), int64(jump)), false
+		variation := max(t.delay.peak-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
+		return t.delay.floor + min(max(0, variation-jitter), int64(jump)), false
 	}
 	if audio := t.leader(); audio != nil {
 		byArrival, byReports := t.delay.floor+audio.offset-audio.delay.floor, audio.offset+t.sender-audio.sender

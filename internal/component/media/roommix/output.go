@@ -1,0 +1,60 @@
+package roommix
+
+import (
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
+	"github.com/fjord-media/fjord/internal/component/media/timeline"
+)
+
+// The periods at which Mix wakes.
+const (
+	// Paced gives each piece when it is due.
+	Paced = time.Second * Piece / sound.Rate
+	// Batched gives four at once, which take less CPU time to decode and encode.
+	Batched = 4 * Paced
+	// Deferred gives eight at once, for outputs whose viewers are seconds behind anyway.
+	Deferred = 8 * Paced
+)
+
+// Delay is how long a Stream waits for audio.
+const Delay = 200 * time.Millisecond
+
+// PhoneRate is the sample rate of a Phone.
+const PhoneRate = 8000
+
+// phoneWait covers the jitter of timeline.Conversation, and the error of timeline.Audio.
+const phoneWait = 15 * time.Millisecond
+
+// liveBacklog is the longest stall of the process whose audio a live output still gets.
+const liveBacklog = 2500 * time.Millisecond
+
+// Output says how long the mix waits for audio, and which format it has.
+type Output struct {
+	wait    time.Duration // from the end of a piece until it is mixed
+	period  time.Duration
+	backlog time.Duration // how far the mix may fall behind before it skips
+	repair  time.Duration // the longest wait for a missing packet
+	clock   timeline.Mode
+	shared  *Decoders // nil: stereo at sound.Rate, from decoders of its own
+}
+
+// Stream is stereo at sound.Rate, with a fixed wait of Delay.
+func Stream(period time.Duration) Output {
+	return Output{wait: Delay, period: period, backlog: liveBacklog, repair: component.LiveAudioWait, clock: timeline.Live}
+}
+
+// Phone is mono at PhoneRate. It waits for 15 ms, and for each track as much longer as its jitter requires.
+func Phone(shared *Decoders) Output {
+	return Output{wait: phoneWait, period: Paced, backlog: liveBacklog, repair: component.LiveAudioWait + Paced, clock: timeline.Conversation, shared: shared}
+}
+
+// newMixer begins at a time, and returns a buffer for one piece. The pieces of all phones are
+// aligned, because they share the decoded ones.
+func (o Output) newMixer(at int64) (*sound.Mixer, []byte) {
+	if o.shared == nil {
+		return sound.NewMixer(Frame(at)), make([]byte, 4*Piece)
+	}
+	return sound.NewMonoMixer(at/int64(Paced)*phonePiece, PhoneRate), make([]byte, 2*phonePiece)
+}
