@@ -41,6 +41,7 @@ type Phone struct {
 
 	mu      sync.Mutex
 	packets []rtp.Packet
+	watch   func(rtp.Packet)
 	reports []rtcp.Packet
 }
 
@@ -55,6 +56,9 @@ func NewPhone(t testing.TB) *Phone {
 		var packet rtp.Packet
 		if packet.Unmarshal(b) == nil {
 			p.packets = append(p.packets, packet)
+			if p.watch != nil {
+				p.watch(packet)
+			}
 		}
 	})
 	p.report = p.listen(t, func(b []byte) {
@@ -130,6 +134,13 @@ func (p *Phone) TalkThrough(to netip.AddrPort, network func(rtp.Packet) []rtp.Pa
 			}
 		}
 	})
+}
+
+// Watch shows each later RTP packet to a function when it arrives. The function must not call the phone.
+func (p *Phone) Watch(see func(rtp.Packet)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.watch = see
 }
 
 // Packets returns the RTP packets received so far.
