@@ -218,6 +218,7 @@ func absences() map[string]func(l recordLab, absent *spanlab.Node, write func())
 	partition := func(cut func(l recordLab, absent *spanlab.Node)) func(recordLab, *spanlab.Node, func()) {
 		return func(l recordLab, absent *spanlab.Node, write func()) { // too short to close a connection
 			l.launch(l.Nodes...)
+			time.Sleep(2 * time.Second) // a copy that is still due from the start would hide a missing one
 			cut(l, absent)
 			time.Sleep(6 * time.Second)
 			write()
