@@ -63,12 +63,3 @@ func (s *System) Call(ctx context.Context, to PID, msg any) (any, error) {
 		return nil, fmt.Errorf("call %s: %w", to.label(), ctx.Err())
 	}
 }
-
-// CallName is Call to the actor registered under name.
-func (s *System) CallName(ctx context.Context, name string, msg any) (any, error) {
-	pid, ok := s.Whereis(name)
-	if !ok {
-		return nil, fmt.Errorf("call %s: %w", name, ErrNoActor)
-	}
-	return s.Call(ctx, pid, msg)
-}

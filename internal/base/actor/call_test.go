@@ -15,16 +15,8 @@ import (
 func TestCall(t *testing.T) {
 	sys := start(t)
 	pid := spawn(t, sys, "it", script{})
-	for _, call := range []func() (any, error){
-		func() (any, error) { return sys.Call(timeout(t), pid, 7) },
-		func() (any, error) { return sys.CallName(timeout(t), "it", 7) },
-	} {
-		if v, err := call(); v != 7 || err != nil {
-			t.Errorf("got %v, %v", v, err)
-		}
-	}
-	if _, err := sys.CallName(timeout(t), "nobody", 1); !errors.Is(err, actor.ErrNoActor) {
-		t.Error(err)
+	if v, err := sys.Call(timeout(t), pid, 7); v != 7 || err != nil {
+		t.Errorf("got %v, %v", v, err)
 	}
 	if _, err := sys.Call(timeout(t), actor.PID{}, 1); !errors.Is(err, actor.ErrNoActor) {
 		t.Error(err)

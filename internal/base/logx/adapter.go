@@ -7,17 +7,6 @@ import (
 	"strings"
 )
 
-// Func logs one line: what libraries with a logger interface of their own can
-// be given with a few lines of glue.
-type Func func(level slog.Level, message string, attrs ...slog.Attr)
-
-// FuncOf makes a Func of a logger.
-func FuncOf(log *slog.Logger) Func {
-	return func(level slog.Level, message string, attrs ...slog.Attr) {
-		log.LogAttrs(context.Background(), level, message, attrs...)
-	}
-}
-
 // Writer makes one log line of each Write: for gin's recovery and for
 // http.Server's ErrorLog. Colours are taken out, empty lines at the ends too.
 func Writer(log *slog.Logger, level slog.Level) io.Writer {

@@ -1,6 +1,6 @@
 // Package logx is Fjord's logger: zap writes the lines, and everything else
 // gets a view of it. Code logs through the *slog.Logger of Slog; libraries that
-// want an io.Writer or a plain function get Writer and FuncOf.
+// want an io.Writer get Writer.
 //
 // Lines look as Fishjam's do, since people search them:
 //

@@ -138,10 +138,6 @@ func TestAdapters(t *testing.T) {
 		_, rest, _ := strings.Cut(out.String(), " ")
 		return rest
 	}
-	FuncOf(l.Slog("actor"))(slog.LevelWarn, "died", slog.String("actor", "room"))
-	if got := last(); got != "actor=room [warning] died\n" {
-		t.Errorf("Func: %q", got)
-	}
 	// The shape gin's recovery writes in.
 	log.New(Writer(l.Slog("http"), slog.LevelError), "\n\n\x1b[31m", 0).Print("panic recovered:\nboom\n\x1b[0m")
 	if got := last(); got != "[error] panic recovered:\n    boom\n" {

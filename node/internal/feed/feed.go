@@ -28,13 +28,13 @@ type Options[T any] struct {
 	Name  string // of the goroutine
 	Items int    // values that may wait
 	Bytes int    // sum of the sizes that may wait; a value that is larger than that may wait alone; 0: any
-	// Full, if not nil, ends the feed like Finish when a value does not fit, so that
-	// nothing comes after the gap.
+	// Full, if not nil, ends the feed when a value does not fit, so that nothing
+	// comes after the gap. The values that are queued are still handled.
 	Full error
 	// Handle gets the values. ctx is done when the feed is aborted.
 	Handle func(ctx context.Context, v T)
-	// End is called after the last value when the feed was ended by Finish, with
-	// its error, or by a panic of Handle; it may be nil.
+	// End is called after the last value when the feed was ended by Full, with
+	// that error, or by a panic of Handle; it may be nil.
 	End func(err error)
 }
 
@@ -49,7 +49,7 @@ type Feed[T any] struct {
 	queue    []entry[T]
 	bytes    int // sum of the sizes in queue
 	closed   bool
-	finished bool // closed by Finish
+	finished bool // closed by finish
 	err      error
 }
 
@@ -94,15 +94,8 @@ func (f *Feed[T]) full(size int) bool {
 		f.opts.Bytes > 0 && len(f.queue) > 0 && f.bytes+size > f.opts.Bytes
 }
 
-// Finish ends the feed: what is queued is handled, then End is called with err.
-// Only the first end counts.
-func (f *Feed[T]) Finish(err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.finish(err)
-}
-
-// finish does Finish. Call with mu held.
+// finish ends the feed: what is queued is handled, then End is called with err.
+// Only the first end counts. Call with mu held.
 func (f *Feed[T]) finish(err error) {
 	if !f.closed {
 		f.closed, f.finished, f.err = true, true, err

@@ -67,15 +67,18 @@ func bubble(t *testing.T, test func(t *testing.T, g *run.Group)) {
 func TestOrderAndFinish(t *testing.T) {
 	bubble(t, func(t *testing.T, g *run.Group) {
 		s := &sink{block: make(chan struct{})}
-		f := feed.Start(g, s.options(100, 0))
+		o, why := s.options(99, 0), errors.New("why")
+		o.Full = why
+		f := feed.Start(g, o)
 		for i := range 100 {
 			if err := f.Push(i, 1); err != nil {
 				t.Fatal(err)
 			}
+			synctest.Wait() // Handle blocks with the first value, and 99 wait
 		}
-		why := errors.New("why")
-		f.Finish(why)
-		f.Finish(errors.New("second"))
+		if err := f.Push(100, 1); !errors.Is(err, feed.ErrFull) {
+			t.Errorf("push into a full queue: %v", err)
+		}
 		if err := f.Push(100, 1); !errors.Is(err, feed.ErrClosed) {
 			t.Errorf("push after the end: %v", err)
 		}
