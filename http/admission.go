@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/http/internal/livekit/phones"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/token"
@@ -22,8 +23,6 @@ import (
 const (
 	// admitLimit bounds the creation of a room and a peer.
 	admitLimit = 8 * time.Second
-	// creationRetry is the interval at which a join waits for a room that another join is creating.
-	creationRetry = 50 * time.Millisecond
 	// emptyRoomSeconds is the peerlessPurgeTimeout of a room that a token creates without one,
 	// because no backend request would delete it.
 	emptyRoomSeconds = 300
@@ -33,14 +32,6 @@ const (
 type AdmissionRooms interface {
 	room.Service
 	room.PeerService
-}
-
-// clusterRooms are the AdmissionRooms of a cluster.
-type clusterRooms interface {
-	// Knows reports whether a room is known without a request to other nodes.
-	Knows(id room.ID) bool
-	// CreateForToken creates a room, unless check fails, on a node that supports identities.
-	CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error
 }
 
 // Admission turns join tokens into peers.
@@ -258,48 +249,29 @@ func readCreate(id room.ID, given any) (*room.Config, error) {
 func (a *Admission) admit(ctx context.Context, r joinRequest) (room.Peer, error) {
 	ctx, cancel := context.WithTimeout(ctx, admitLimit)
 	defer cancel()
-	// A creation checks the id itself. A search before it would cost an RTT, and fail while any node is frozen.
-	cluster, distributed := a.Rooms().(clusterRooms)
-	create := r.create != nil && distributed && !cluster.Knows(r.room)
-	for ; ; create = true {
-		var failure error
-		if create {
-			failure = a.create(ctx, r)
-		}
-		// A room whose creation has timed out may appear, but is deleted again.
-		if errors.Is(failure, room.ErrUnreachable) || errors.Is(failure, errRoomDeleted) || errors.Is(failure, room.ErrTokenRevoked) {
-			return room.Peer{}, failure
-		}
-		peer, err := a.Rooms().AddPeer(ctx, r.room, r.peer) // after any other failure, the room may exist
-		switch {
-		case !errors.Is(err, room.ErrNotFound) || r.create == nil:
-			return peer, err
-		case failure == nil:
-			continue
-		case errors.Is(failure, errNeedsPeer):
-			return peer, room.ErrTokenRevoked
-		case !errors.Is(failure, room.ErrExists):
-			return peer, failure
-		}
-		select {
-		case <-ctx.Done():
-			return peer, fmt.Errorf("room %s exists, but no node serves it: %w", r.room, room.ErrUnreachable)
-		case <-time.After(creationRetry):
-		}
+	add := func(ctx context.Context) (room.Peer, error) { return a.Rooms().AddPeer(ctx, r.room, r.peer) }
+	if r.create == nil {
+		return add(ctx)
 	}
+	peer, err := ensure.Room(ctx, a.Rooms(), a.creation(r), add)
+	if errors.Is(err, errNeedsPeer) {
+		return peer, room.ErrTokenRevoked
+	}
+	return peer, err
 }
 
-// create makes the room of a token, unless the new room would refuse the token's peer.
-func (a *Admission) create(ctx context.Context, r joinRequest) error {
+// creation makes the room of a token, unless the new room would refuse the token's peer.
+func (a *Admission) creation(r joinRequest) ensure.Creation {
+	c := ensure.Creation{Config: *r.create, Final: []error{errRoomDeleted, room.ErrTokenRevoked}}
 	switch {
 	case a.ServerIDs:
-		return token.ClaimError("create: this cluster chooses room ids itself; create the room over REST")
+		c.Refusal = token.ClaimError("create: this cluster chooses room ids itself; create the room over REST")
 	case a.NoPeers:
-		return room.ErrPeersDisabled
+		c.Refusal = room.ErrPeersDisabled
 	case r.create.MaxPeers != nil && *r.create.MaxPeers == 0:
-		return room.ErrPeerLimit
+		c.Refusal = room.ErrPeerLimit
 	}
-	check := func(ctx context.Context) error {
+	c.Check = func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(r.room))
 		err := a.checkRevocations(r)
 		if err == nil && a.Deletions.RefusesNewPeer(r.token()) {
@@ -307,14 +279,7 @@ func (a *Admission) create(ctx context.Context, r joinRequest) error {
 		}
 		return err
 	}
-	if cluster, ok := a.Rooms().(clusterRooms); ok {
-		return cluster.CreateForToken(ctx, *r.create, check)
-	}
-	err := check(ctx)
-	if err == nil {
-		_, err = a.Rooms().Create(ctx, *r.create)
-	}
-	return err
+	return c
 }
 
 // find is admit without changes. room.ErrNotFound, room.ErrPeerNotFound; for an expired token,

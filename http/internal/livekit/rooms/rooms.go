@@ -8,13 +8,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -28,9 +28,6 @@ const (
 	emptyTimeout     = 300 // seconds
 	departureTimeout = 20  // seconds
 	peerTimeout      = 30  // seconds for which a disconnected peer is kept
-	ensureLimit      = 8 * time.Second
-	// creationRetry is the interval at which a request waits for a room that another one is creating.
-	creationRetry = 50 * time.Millisecond
 	// A name that is no valid id has this prefix and a digest as its id.
 	digestPrefix = "lk_"
 	digestBytes  = 20
@@ -69,12 +66,6 @@ type Service interface {
 	room.PeerService
 }
 
-// clustered is the Service of a cluster.
-type clustered interface {
-	Knows(id room.ID) bool
-	CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error
-}
-
 // Rooms adds LiveKit's way of creating rooms to a Service.
 type Rooms struct {
 	Service Service
@@ -94,33 +85,8 @@ func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Ro
 	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), CheckAgents(req.GetAgents()...), cfg.CheckLimits()); err != nil {
 		return room.Room{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, ensureLimit)
-	defer cancel()
-	// A creation checks the id itself. A search before it would cost an RTT, and fail while any node is frozen.
-	cluster, distributed := r.Service.(clustered)
-	for create := distributed && !cluster.Knows(cfg.RoomID); ; create = true {
-		var failure error
-		if create {
-			failure = r.create(ctx, cfg)
-		}
-		if errors.Is(failure, room.ErrUnreachable) { // the room may appear, but is deleted again
-			return room.Room{}, failure
-		}
-		found, err := r.Service.Get(ctx, cfg.RoomID)
-		switch {
-		case !errors.Is(err, room.ErrNotFound):
-			return found, err
-		case !create:
-			continue
-		case failure != nil && !errors.Is(failure, room.ErrExists):
-			return found, failure
-		}
-		select {
-		case <-ctx.Done():
-			return found, fmt.Errorf("room %s exists, but no node serves it: %w", cfg.RoomID, room.ErrUnreachable)
-		case <-time.After(creationRetry):
-		}
-	}
+	get := func(ctx context.Context) (room.Room, error) { return r.Service.Get(ctx, cfg.RoomID) }
+	return ensure.Room(ctx, r.Service, ensure.Creation{Config: cfg, Check: r.Check}, get)
 }
 
 // keepTime is how long a room that a join has created is stored after a backend has changed it.
@@ -132,20 +98,6 @@ func (r Rooms) Keep(ctx context.Context, changed room.Room) error {
 		return nil
 	}
 	return room.Moderate(ctx, r.Service, changed.ID, room.Retain{Until: time.Now().Add(keepTime)})
-}
-
-func (r Rooms) create(ctx context.Context, cfg room.Config) error {
-	if r.Check == nil {
-		r.Check = func(context.Context) error { return nil }
-	}
-	if cluster, ok := r.Service.(clustered); ok {
-		return cluster.CreateForToken(ctx, cfg, r.Check)
-	}
-	err := r.Check(ctx)
-	if err == nil {
-		_, err = r.Service.Create(ctx, cfg)
-	}
-	return err
 }
 
 func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {

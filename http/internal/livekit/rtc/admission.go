@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
@@ -78,8 +79,7 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 	if err = a.checkRevocations(j); err != nil {
 		return peer, err
 	}
-	// A search for an unknown room would fail while any node is frozen.
-	if cluster, ok := a.Rooms.Service.(interface{ Knows(room.ID) bool }); !ok || cluster.Knows(j.room) || !a.mayCreate(j) {
+	if !a.mayCreate(j) || !ensure.CreateFirst(a.Rooms.Service, j.room) {
 		if peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer); !errors.Is(err, room.ErrNotFound) || !a.mayCreate(j) {
 			return peer, err
 		}
