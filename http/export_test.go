@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 )
 
 // RoutesForTest lists the routes of an API as "METHOD /path/{param}".
@@ -14,11 +16,7 @@ func RoutesForTest(opts Options) []string {
 	return list
 }
 
-// FieldWarnings are those of a body on a route.
-func FieldWarnings(method, route string, body map[string]any) []string {
-	known := fieldsOf(method, route, params{body: body})
-	if known == nil {
-		return nil
-	}
-	return known.Warnings(body)
+// FieldNames are the top-level fields that a route knows; nil if it checks none.
+func FieldNames(method, route string) []string {
+	return slices.Sorted(maps.Keys(fieldsOf(method, route, params{})))
 }

@@ -74,7 +74,9 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("validSeconds", "permanent", "host", "chat", "viewer")
 	case "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
 		return fields.Of("validSeconds")
-	case "DELETE /recording/:recording_id", "DELETE " + localRecordingPath:
+	case "DELETE /recording/:recording_id":
+		return fields.Of("force", "node")
+	case "DELETE " + localRecordingPath:
 		return fields.Of("force")
 	}
 	return nil

@@ -3,9 +3,11 @@ package httpapi_test
 import (
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,10 +96,12 @@ func TestUnknownFieldsWarn(t *testing.T) {
 	}
 }
 
-// Each route with a JSON body in the OpenAPI document knows exactly the fields of that body.
+// Each route with a JSON body in the OpenAPI document, and each other route that checks its fields, knows
+// exactly the documented fields of its body and its query.
 func TestEveryBodyIsChecked(t *testing.T) {
 	var d struct {
 		Paths map[string]map[string]struct {
+			Parameters  []struct{ In, Name string }
 			RequestBody struct {
 				Content map[string]struct{ Schema schema }
 			}
@@ -110,8 +114,11 @@ func TestEveryBodyIsChecked(t *testing.T) {
 	schemas, checked := readDescription(t).Components.Schemas, 0
 	for path, operations := range d.Paths {
 		for method, o := range operations {
+			route := regexp.MustCompile(`\{(\w+)\}`).ReplaceAllString(path, ":$1")
+			route = strings.NewReplacer(":peer_id", ":id", "/component/:component_id", "/component/:id").Replace(route)
+			known := httpapi.FieldNames(strings.ToUpper(method), route)
 			content, ok := o.RequestBody.Content[jsonContent]
-			if !ok || strings.HasPrefix(path, "/call/") {
+			if !ok && known == nil || strings.HasPrefix(path, "/call/") {
 				continue
 			}
 			s := content.Schema
@@ -121,15 +128,19 @@ func TestEveryBodyIsChecked(t *testing.T) {
 			if len(s.OneOf) > 0 { // the alternatives have the same fields
 				s = schemas[strings.TrimPrefix(s.OneOf[0].Ref, "#/components/schemas/")]
 			}
-			body := map[string]any{"unheardOf": nil}
-			for name := range s.Properties {
-				body[name] = nil
+			documented := slices.Collect(maps.Keys(s.Properties))
+			for _, p := range o.Parameters {
+				if p.In == "query" {
+					documented = append(documented, p.Name)
+				}
 			}
-			route := regexp.MustCompile(`\{(\w+)\}`).ReplaceAllString(path, ":$1")
-			route = strings.NewReplacer(":peer_id", ":id", "/component/:component_id", "/component/:id").Replace(route)
-			got := httpapi.FieldWarnings(strings.ToUpper(method), route, body)
-			if checked++; len(got) != 1 || !strings.Contains(got[0], "unheardOf") {
-				t.Errorf("%s %s: %q", method, path, got)
+			if method == "patch" && strings.HasSuffix(route, "/peer/:id") { // it also takes its fields among the options, as POST does
+				documented = append(documented, "options")
+			}
+			slices.Sort(documented)
+			checked++
+			if !slices.Equal(known, slices.Compact(documented)) {
+				t.Errorf("%s %s knows %q, and the document has %q", method, path, known, documented)
 			}
 		}
 	}
