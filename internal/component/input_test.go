@@ -77,7 +77,7 @@ func FuzzPhoneNumber(f *testing.F) {
 
 // FuzzAnnexB: the reader returns each NAL unit of the input once, in order.
 func FuzzAnnexB(f *testing.F) {
-	black, err := os.ReadFile("roomvideo/black.h264")
+	black, err := os.ReadFile("media/roomvideo/black.h264")
 	if err != nil {
 		f.Fatal(err)
 	}
