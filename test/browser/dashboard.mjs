@@ -70,6 +70,9 @@ const operations = {
     if (path) await on(page).screenshot({ path, fullPage: true });
     else await on(page).evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done())))"); // resize handlers run
   },
+  async shootElement({ page, path, selector }) {
+    await on(page).locator(selector).screenshot({ path });
+  },
   async scan({ page, selector }) { // reads a canvas with a QR code, a pixel for each module
     const red = await on(page).evaluate((selector) => {
       const canvas = document.querySelector(selector);
