@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -47,14 +46,16 @@ func writeArchive(s source, b binary, texts map[string][]byte, out string) error
 	}
 	name := strings.Join([]string{"fjord", s.plain(), b.system, b.arch}, "_")
 	entries := []entry{{name: name + "/", mode: 0o755}, {name: name + "/fjord", content: program, mode: 0o755}}
-	folders := map[string]bool{".": true}
+	folders := map[string]bool{}
 	for _, file := range slices.Sorted(maps.Keys(texts)) {
 		if b.system != "linux" && strings.HasPrefix(file, "systemd/") {
 			continue
 		}
-		if dir := path.Dir(file); !folders[dir] {
-			folders[dir] = true
-			entries = append(entries, entry{name: name + "/" + dir + "/", mode: 0o755})
+		for i, c := range file {
+			if dir := file[:i]; c == '/' && !folders[dir] {
+				folders[dir] = true
+				entries = append(entries, entry{name: name + "/" + dir + "/", mode: 0o755})
+			}
 		}
 		entries = append(entries, entry{name: name + "/" + file, content: texts[file], mode: 0o644})
 	}

@@ -90,7 +90,11 @@ func companions(s source, parts []part, work string) (map[string][]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	files := map[string][]byte{"THIRD_PARTY_LICENSES": licences(parts)}
+	files, err := manual(s)
+	if err != nil {
+		return nil, err
+	}
+	files["THIRD_PARTY_LICENSES"] = licences(parts)
 	for name, args := range map[string][]string{
 		"fjord.1":                {"man"},
 		"completions/fjord.bash": {"completion", "bash"},
@@ -106,7 +110,7 @@ func companions(s source, parts []part, work string) (map[string][]byte, error) 
 		files[name] = out.Bytes()
 	}
 	for name, path := range map[string]string{
-		"LICENSE": "LICENSE", "README.md": "README.md", "CHANGELOG.md": "CHANGELOG.md",
+		"LICENSE":                    "LICENSE",
 		"systemd/fjord.service":      "release/systemd/fjord.service",
 		"systemd/fjord-epmd.service": "release/systemd/fjord-epmd.service",
 		"systemd/fjord.env":          "release/systemd/fjord.env",

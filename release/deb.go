@@ -2,8 +2,10 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 
@@ -12,7 +14,7 @@ import (
 	"github.com/goreleaser/nfpm/v2/files"
 )
 
-// debianFiles says where the texts go in a Debian system.
+// debianFiles says where the texts go in a Debian system. All others keep their names below /usr/share/doc/fjord.
 var debianFiles = map[string]string{
 	"fjord.1":                    "/usr/share/man/man1/fjord.1.gz",
 	"completions/fjord.bash":     "/usr/share/bash-completion/completions/fjord",
@@ -22,9 +24,6 @@ var debianFiles = map[string]string{
 	"systemd/fjord-epmd.service": "/usr/lib/systemd/system/fjord-epmd.service",
 	"systemd/fjord.env":          "/etc/fjord/fjord.env",
 	"LICENSE":                    "/usr/share/doc/fjord/copyright",
-	"THIRD_PARTY_LICENSES":       "/usr/share/doc/fjord/THIRD_PARTY_LICENSES",
-	"README.md":                  "/usr/share/doc/fjord/README.md",
-	"CHANGELOG.md":               "/usr/share/doc/fjord/CHANGELOG.md",
 }
 
 // writeDebian makes the package for one architecture.
@@ -36,7 +35,7 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 	defer os.RemoveAll(dir)
 	info := nfpm.WithDefaults(&nfpm.Info{
 		Name: "fjord", Arch: b.arch, Platform: "linux", Version: s.debian(), VersionSchema: "none", MTime: s.time,
-		Section: "net", Priority: "optional", Homepage: "https://github.com/fjord-media/fjord", License: "Apache-2.0",
+		Section: "net", Priority: "optional", Homepage: repository, License: "Apache-2.0",
 		Maintainer: "The Fjord project <https://github.com/fjord-media/fjord>",
 		Description: "WebRTC media server cluster over Erlang distribution\n" +
 			"Serves group calls, on one node or on a cluster that needs no database.\nTakes the place of Fishjam Media Server 0.6.",
@@ -58,8 +57,8 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 		})
 	}
 	add(b.path, "/usr/bin/fjord", files.TypeFile, 0o755)
-	for name, to := range debianFiles {
-		text := texts[name]
+	for name, text := range texts {
+		to := cmp.Or(debianFiles[name], "/usr/share/doc/fjord/"+name)
 		if filepath.Ext(to) == ".gz" {
 			var packed bytes.Buffer
 			z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)
@@ -67,7 +66,7 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 			_ = z.Close()
 			text = packed.Bytes()
 		}
-		path := filepath.Join(dir, filepath.Base(filepath.Dir(to))+"-"+filepath.Base(to))
+		path := filepath.Join(dir, url.PathEscape(name))
 		if err := os.WriteFile(path, text, 0o644); err != nil {
 			return err
 		}
