@@ -7,6 +7,7 @@ VERSION    ?= $(shell [ -e .git ] && git describe --tags --always --dirty 2>/dev
 BIN        := $(CURDIR)/bin/fjord
 IMAGE      ?= fjord
 FUZZTIME   ?= 10s
+SITE_BASE  ?= /
 
 export FJORD_CACHE ?= $(HOME)/.cache/fjord
 export FJORD_BIN   := $(BIN)
@@ -21,7 +22,7 @@ LESS_GC := GOGC=400 GOMEMLIMIT=768MiB
 SUITES := $(GO) run ./internal/testkit/suites
 
 .DEFAULT_GOAL := help
-.PHONY: help build client demo run test verify race fuzz bench bench-quality bench-fleet bench-latency interop e2e soak lint lint-web lint-elixir lint-go deps tidy generate install release image image-ffmpeg clean
+.PHONY: help build client site demo run test verify race fuzz bench bench-quality bench-fleet bench-latency interop e2e soak lint lint-web lint-elixir lint-go deps tidy generate install release image image-ffmpeg clean
 
 help: ## show this list
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -31,6 +32,10 @@ build: ## build the static binary bin/fjord
 
 client: ## build the browser packages in client/, and the copy that the server serves (needs Node)
 	scripts/client.sh embed
+
+site: ## build the manual as a website in build/site, for the path SITE_BASE (/)
+	@scripts/deps.sh site
+	scripts/site.sh --base '$(SITE_BASE)'
 
 demo: build ## start two nodes that form a cluster, and a call with a test picture to open in a browser, until Ctrl-C
 	@$(GO) build -tags $(TAGS) -ldflags '-s -w' -o bin/testpicture ./internal/testkit/testpicture

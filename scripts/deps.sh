@@ -2,7 +2,7 @@
 # Installs what the tests need, and says what for. Quick when nothing is missing. Without root,
 # or without Debian's package manager, it lists the missing packages and installs the rest.
 #
-#   scripts/deps.sh TARGET    for make compat, test, lint-web or lint-elixir
+#   scripts/deps.sh TARGET    for make compat, test, lint-web, lint-elixir or site
 #   scripts/deps.sh           for everything but make soak
 #   scripts/deps.sh soak      for everything
 set -euo pipefail
@@ -33,7 +33,7 @@ has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
 
 # Node may come from elsewhere than Debian.
 if ! has node || ! has npm; then
-  needs+=("test compat lint-web|Node, which drives the browser|nodejs npm|node npm")
+  needs+=("test compat lint-web site|Node, which drives the browser and builds the site|nodejs npm|node npm")
 fi
 
 # npm_packages installs those of a folder of test/, outside the repository.
@@ -168,8 +168,8 @@ select_missing() {
 
 scope=${1:-all}
 case $scope in
-  all | compat | test | lint-web | lint-elixir | soak) ;;
-  *) echo "usage: scripts/deps.sh [compat | test | lint-web | lint-elixir | soak]" >&2; exit 2 ;;
+  all | compat | test | lint-web | lint-elixir | site | soak) ;;
+  *) echo "usage: scripts/deps.sh [compat | test | lint-web | lint-elixir | site | soak]" >&2; exit 2 ;;
 esac
 debian=yes
 has dpkg-query && has apt-get || debian=no
@@ -193,7 +193,7 @@ else
   install=(apt-get install -y -q --no-install-recommends "${missing[@]}")
   "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
 fi
-[[ $scope != lint-* ]] || exit 0
+[[ $scope != lint-* && $scope != site ]] || exit 0
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
