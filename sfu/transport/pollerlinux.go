@@ -14,6 +14,10 @@ import (
 	"github.com/fjord-media/fjord/internal/base/rawio"
 )
 
+// readable is edge-triggered for takeEvents. gVisor keeps a level-triggered event while datagrams are
+// waiting, and then reports no further one.
+const readable = unix.EPOLLIN | unix.EPOLLET
+
 // poller wakes the reader of the UDP socket: for each datagram, or by a timer while datagrams are
 // frequent. The runtime's poller cannot ignore a socket, and also wakes a thread whenever a sent
 // packet has left. So it watches only an epoll instance of ours, which watches socket and timer.
@@ -57,8 +61,8 @@ func (p *poller) open(conn *net.UDPConn) error {
 		return err
 	}
 	return errors.Join(
-		unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, p.timerFD, &unix.EpollEvent{Events: unix.EPOLLIN}),
-		unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, p.socketFD, &unix.EpollEvent{Events: unix.EPOLLIN}),
+		unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, p.timerFD, &unix.EpollEvent{Events: readable}),
+		unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, p.socketFD, &unix.EpollEvent{Events: readable}),
 		unix.SetNonblock(p.epollFD, true),
 		unix.SetNonblock(p.socketFD, false),
 	)
@@ -68,7 +72,7 @@ func (p *poller) open(conn *net.UDPConn) error {
 func (p *poller) watchSocket(on bool) {
 	var event unix.EpollEvent
 	if on {
-		event.Events = unix.EPOLLIN
+		event.Events = readable
 	}
 	_ = unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_MOD, p.socketFD, &event) // it fails only for wrong arguments
 }
