@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,8 +31,13 @@ func TestEachBudgetHasItsBurstAndRate(t *testing.T) {
 				t.Errorf("%v: took %v, with %v and the log %s", k, time.Since(began), counts, &log)
 			}
 			time.Sleep(time.Hour)
-			if l.Client("r", "cem").Charge(k, 1); len(l.accounts) != 1 {
-				t.Errorf("%v: %d clients are remembered", k, len(l.accounts))
+			l.Client("r", "cem").Charge(k, 1)
+			remembered := 0
+			for range l.accounts.Range {
+				remembered++
+			}
+			if remembered != 1 {
+				t.Errorf("%v: %d clients are remembered", k, remembered)
 			}
 		})
 	}
@@ -64,6 +71,28 @@ func TestRoomWaitsAtMostTwoSeconds(t *testing.T) {
 		room.Charge(RoomUpdates, 100*budgets[RoomUpdates].Rate)
 		if got := room.Delay(RoomUpdates); got != 2*time.Second {
 			t.Errorf("waits %v", got)
+		}
+	})
+}
+
+func TestClientsShareNoLock(t *testing.T) {
+	l := NewLedger(slog.New(slog.DiscardHandler))
+	defer l.lockAccount(key{"r", "ana"}, time.Now()).mu.Unlock()
+	if !l.Client("r", "ben").Take(Messages) {
+		t.Error("a full budget refuses a message")
+	}
+}
+
+func BenchmarkPongs(b *testing.B) {
+	l := NewLedger(slog.New(slog.DiscardHandler))
+	clients := make([]Client, 12_000)
+	for i := range clients {
+		clients[i] = l.Client("r", strconv.Itoa(i))
+	}
+	b.ReportAllocs()
+	b.RunParallel(func(pb *testing.PB) {
+		for i := rand.IntN(len(clients)); pb.Next(); i++ {
+			clients[i%len(clients)].Spend(Messages, 1, nil)
 		}
 	})
 }

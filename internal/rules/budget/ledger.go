@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,50 +21,70 @@ const (
 var ErrExceeded = errors.New("too many requests of this client")
 
 // Ledger has the budgets of a node's clients. They outlast connections, so reconnecting refills none.
-// Its lock is the last in every order.
+// Every pong of every client is charged, so clients share no lock.
 type Ledger struct {
-	log *slog.Logger
-
-	mu       sync.Mutex
-	accounts map[key]*account
-	sweptAt  time.Time
-	limited  [kinds]int64
+	log      *slog.Logger
+	began    time.Time
+	accounts sync.Map     // of *account, by key
+	sweptAt  atomic.Int64 // since began
+	limited  [kinds]atomic.Int64
 }
 
 type key struct{ room, client string }
 
+// account has a lock that is the last in every order.
 type account struct {
+	mu      sync.Mutex
+	swept   bool // the ledger no longer has it
 	buckets [kinds]Bucket
 	logged  [kinds]bool
 }
 
 // NewLedger returns one in which all budgets are full.
-func NewLedger(log *slog.Logger) *Ledger { return &Ledger{log: log, accounts: map[key]*account{}} }
+func NewLedger(log *slog.Logger) *Ledger { return &Ledger{log: log, began: time.Now()} }
 
 // AddCounts adds how often each budget has slowed a client, by name. l may be nil.
 func (l *Ledger) AddCounts(counts map[string]int64) {
 	if l == nil {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for k, n := range l.limited {
-		counts[Kind(k).String()] += n
+	for k := range kinds {
+		counts[k.String()] += l.limited[k].Load()
 	}
 }
 
-// account finds or makes one. l.mu is held.
-func (l *Ledger) account(k key, now time.Time) *account {
-	if now.Sub(l.sweptAt) > sweepPeriod {
-		maps.DeleteFunc(l.accounts, func(_ key, a *account) bool { return a.isFull(now) })
-		l.sweptAt = now
+// lockAccount finds or makes one. The caller unlocks it.
+func (l *Ledger) lockAccount(k key, now time.Time) *account {
+	l.sweep(now)
+	for {
+		found, ok := l.accounts.Load(k)
+		if !ok {
+			found, _ = l.accounts.LoadOrStore(k, &account{})
+		}
+		a := found.(*account)
+		a.mu.Lock()
+		if !a.swept {
+			return a
+		}
+		a.mu.Unlock()
 	}
-	a := l.accounts[k]
-	if a == nil {
-		a = &account{}
-		l.accounts[k] = a
+}
+
+// sweep forgets the full accounts, once in each sweepPeriod.
+func (l *Ledger) sweep(now time.Time) {
+	last, age := l.sweptAt.Load(), int64(now.Sub(l.began))
+	if age-last <= int64(sweepPeriod) || !l.sweptAt.CompareAndSwap(last, age) {
+		return
 	}
-	return a
+	for k, found := range l.accounts.Range {
+		a := found.(*account)
+		a.mu.Lock()
+		if a.isFull(now) {
+			a.swept = true
+			l.accounts.CompareAndDelete(k, a)
+		}
+		a.mu.Unlock()
+	}
 }
 
 func (a *account) isFull(now time.Time) bool {
@@ -91,10 +111,10 @@ func (l *Ledger) Room(room string) Client { return l.Client(room, "") }
 
 // Charge takes an amount, even from an overdrawn budget.
 func (c Client) Charge(k Kind, n int) {
-	l, now := c.ledger, time.Now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	bucket := &l.account(c.key, now).buckets[k]
+	now := time.Now()
+	a := c.ledger.lockAccount(c.key, now)
+	defer a.mu.Unlock()
+	bucket := &a.buckets[k]
 	bucket.Charge(budgets[k].Limit, n, now)
 	if budgets[k].ofRoom {
 		bucket.Forgive(budgets[k].Limit, maxWait, now)
@@ -104,15 +124,14 @@ func (c Client) Charge(k Kind, n int) {
 // Delay is how long the caller must hold the client back. It counts and logs a result above zero.
 func (c Client) Delay(k Kind) time.Duration {
 	l, now := c.ledger, time.Now()
-	l.mu.Lock()
-	a := l.account(c.key, now)
+	a := l.lockAccount(c.key, now)
 	delay := a.buckets[k].Delay(budgets[k].Limit, now)
 	first := delay > 0 && !a.logged[k]
 	if delay > 0 {
-		l.limited[k]++
+		l.limited[k].Add(1)
 		a.logged[k], delay = true, max(delay, minDelay)
 	}
-	l.mu.Unlock()
+	a.mu.Unlock()
 	if first && budgets[k].ofRoom {
 		l.log.Warn("a room exceeds its budget", "budget", k.String(), "room_id", c.key.room)
 	} else if first {
