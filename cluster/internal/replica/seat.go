@@ -125,13 +125,14 @@ func (r *Replica) Observe(peer string, e room.Event, source string) {
 
 // Seated is the record of a peer, and whether it is to keep the connection that it has here. A peer
 // that only a timer has removed does: the home could not know of it.
-func (r *Replica) Seated(id room.ID, peer string) (p Peer, stays bool) {
+// The record is not a copy, so it is valid only until the next change.
+func (r *Replica) Seated(id room.ID, peer string) (p *roomrecord.PeerState, stays bool) {
 	s := r.rooms[id]
 	if s == nil || s.Entry(peer) == nil {
-		return Peer{}, false
+		return &roomrecord.PeerState{}, false
 	}
-	own, p := s.seated[peer], s.Entry(peer).Peer
-	return p, own.Connected && !own.Interrupted && !s.Dismisses(&p) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
+	own, p := s.seated[peer], s.Entry(peer)
+	return p, own.Connected && !own.Interrupted && !s.Dismisses(&p.Peer) && p.Removed.Value == nil && own.Generation.Compare(p.Presence.Generation) >= 0
 }
 
 // LeaveReason is why the records say that a peer is not connected. It is empty if they do not have the peer.

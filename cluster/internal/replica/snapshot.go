@@ -76,6 +76,7 @@ func (r *Replica) Nodes(id room.ID) []Node {
 func (r *Replica) ConnectedPeers(id room.ID) map[string]bool {
 	peers := map[string]bool{}
 	if s := r.rooms[id]; s != nil {
+		peers = make(map[string]bool, len(s.Peers()))
 		for _, p := range s.Peers() {
 			if p.Presence.Interrupted && p.Presence.Signaling == room.SignalingHTTP {
 				continue // a WHIP encoder may never retry, and its video would stay frozen

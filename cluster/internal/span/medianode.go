@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -62,30 +63,41 @@ var errPartEnded = fmt.Errorf("the room's part on this node has just ended: %w",
 type plan struct {
 	replica.Duties
 	componentPlan
-	peers     map[string]replica.Peer
-	reasons   map[string]string // for peers that were removed
-	others    []string          // nodes in the room
-	connected map[string]bool   // on any node
-	needed    bool              // even without peers
+	changed   map[string]plannedPeer // those that the local room lacks, or may have with other rules
+	gone      []string               // that the local room has to remove
+	reasons   map[string]string      // for peers that were removed
+	others    []string               // nodes in the room
+	connected map[string]bool        // on any node
+	needed    bool                   // even without peers
+}
+
+// plannedPeer is a copy of a record. With a zero revision, the next plan copies it again.
+type plannedPeer struct {
+	replica.Peer
+	revision roomrecord.Revision
 }
 
 // plan reads the replica, and closes connections that a later one has replaced. False: the part is
-// not in use any more.
+// not in use any more. p.work is held.
 func (s *mediaNode) plan(p *part) (plan, bool) {
 	s.mu.Lock()
 	defer s.unlock()
 	p.scheduled = false
-	w := plan{Duties: s.replica.Duties(p.id), peers: map[string]replica.Peer{}, reasons: map[string]string{}}
+	w := plan{Duties: s.replica.Duties(p.id), changed: map[string]plannedPeer{}, reasons: map[string]string{}}
 	w.connected = s.replica.ConnectedPeers(p.id)
 	for _, c := range w.Components.List {
 		w.connected[c.ID] = true
 	}
 	w.needed, w.componentPlan = w.Home && (w.InUse || p.requests > 0), p.components.plan(w.Duties)
+	unchanged := 0
 	for peer, c := range p.connections {
 		record, stays := s.replica.Seated(p.id, peer)
 		switch {
+		case stays && p.peers[peer].revision == record.Revision():
+			unchanged++
+			continue
 		case stays:
-			w.peers[peer] = record
+			w.changed[peer] = plannedPeer{record.Peer, record.Revision()}
 			continue
 		case record.Removed.Value != nil:
 			w.reasons[peer] = record.Removed.Value.Reason
@@ -104,7 +116,14 @@ func (s *mediaNode) plan(p *part) (plan, bool) {
 	}
 	for peer := range p.joining {
 		if record, err := s.replica.Peer(p.id, peer); err == nil {
-			w.peers[peer] = record
+			w.changed[peer] = plannedPeer{Peer: record}
+		}
+	}
+	if unchanged < len(p.peers) {
+		for peer := range p.peers {
+			if _, stays := w.changed[peer]; !stays && p.connections[peer] == nil {
+				w.gone = append(w.gone, peer)
+			}
 		}
 	}
 	for _, n := range s.replica.Nodes(p.id) {
@@ -113,6 +132,17 @@ func (s *mediaNode) plan(p *part) (plan, bool) {
 		}
 	}
 	return w, s.parts[p.id] == p
+}
+
+// planAllPeers completes a plan for a local room that is new, and so has none of the unchanged peers.
+func (s *mediaNode) planAllPeers(p *part, w plan) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for peer := range p.connections {
+		if record, stays := s.replica.Seated(p.id, peer); stays {
+			w.changed[peer] = plannedPeer{record.Peer, record.Revision()}
+		}
+	}
 }
 
 // expect tells the media which peers are connected, and why the others have left. p.work is held.
@@ -149,13 +179,11 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 	if s.mover != nil {
 		s.expect(p, w.connected)
 	}
-	for peer := range p.peers {
-		if _, stays := w.peers[peer]; !stays {
-			_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
-			delete(p.peers, peer)
-		}
+	for _, peer := range w.gone {
+		_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
+		delete(p.peers, peer)
 	}
-	if overlaps := p.components.yield(ctx, w); !overlaps && !w.needed && len(w.peers) == 0 {
+	if overlaps := p.components.yield(ctx, w); !overlaps && !w.needed && len(p.peers)+len(w.changed) == 0 {
 		s.dissolve(ctx, p)
 		return nil
 	}
@@ -165,6 +193,7 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 			return err
 		}
 		p.peers = map[string]rules{}
+		s.planAllPeers(p, w)
 		p.components.reset()
 	}
 	p.life = w.Life
@@ -174,9 +203,12 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 		errs = append(errs, local.StartMedia(p.id))
 	}
 	s.opts.Relay.Share(string(p.id), w.others)
+	for _, peer := range w.changed {
+		errs = append(errs, s.putPeer(ctx, p, peer))
+	}
 	var viewers int64
-	for id, peer := range w.peers {
-		if errs = append(errs, s.putPeer(ctx, p, peer)); p.peers[id].config.Identity.Hidden {
+	for _, peer := range p.peers {
+		if peer.config.Identity.Hidden {
 			viewers++
 		}
 	}
@@ -200,12 +232,13 @@ func putAttributes(ctx context.Context, local *room.Local, id room.ID, want map[
 }
 
 // putPeer gives the local room a peer, or its changed rules. p.work is held.
-func (s *mediaNode) putPeer(ctx context.Context, p *part, peer replica.Peer) error {
-	want := rules{peer.Config(), peer.Muted.Value}
-	if have, ok := p.peers[peer.ID]; ok && reflect.DeepEqual(have, want) {
+func (s *mediaNode) putPeer(ctx context.Context, p *part, peer plannedPeer) error {
+	want := rules{peer.Config(), peer.Muted.Value, peer.revision}
+	have, known := p.peers[peer.ID]
+	p.peers[peer.ID], have.revision = want, want.revision
+	if known && reflect.DeepEqual(have, want) {
 		return nil
 	}
-	p.peers[peer.ID] = want
 	return s.opts.Local.PutPeer(ctx, p.id, peer.ID, want.config, want.muted)
 }
 

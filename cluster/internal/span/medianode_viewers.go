@@ -7,7 +7,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 )
 
-// Reconciling a part reads all its peers, and each join would do that several times. So in a part with
+// Reconciling a part visits all its peers, and each join would do that several times. So in a part with
 // an audience, a hidden viewer is added by itself, and the reconciliations are gathered.
 const (
 	minAudience    = 100
@@ -24,5 +24,5 @@ func (s *mediaNode) addViewer(ctx context.Context, p *part, peer string) bool {
 		record, _ := s.replica.Peer(p.id, peer) // zero if it was removed meanwhile
 		return record
 	})
-	return record.Config().Identity.Hidden && record.Life == p.life && s.putPeer(ctx, p, record) == nil
+	return record.Config().Identity.Hidden && record.Life == p.life && s.putPeer(ctx, p, plannedPeer{Peer: record}) == nil
 }

@@ -96,6 +96,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 		p = &PeerState{Peer: in, Since: now}
 		s.put(p)
 	default:
+		p.changes++
 		if before = p.Peer; !p.Merge(in) {
 			return false
 		}

@@ -44,7 +44,17 @@ type PeerState struct {
 	suspended  bool // it was connected when the last node stopped
 	stripped   bool // since its last change
 	class      class
+	changes    uint64 // of Peer
 }
+
+// Revision identifies one version of a peer in one copy of a record. The zero value identifies none.
+type Revision struct {
+	peer    *PeerState
+	changes uint64
+}
+
+// Revision differs after each change of p.Peer, so that a reader need not copy and compare it.
+func (p *PeerState) Revision() Revision { return Revision{p, p.changes} }
 
 // Watch is what the owner knows of a connection whose media node may be lost.
 type Watch struct {

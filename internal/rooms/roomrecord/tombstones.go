@@ -36,6 +36,7 @@ func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 			continue
 		default:
 			p.Peer, p.stripped = p.strip(revocation), true
+			p.changes++
 			e.reindex(p)
 		}
 		e.changed(p.ID)
