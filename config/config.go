@@ -46,6 +46,7 @@ type Config struct {
 	GitCommit         string // shown by /health and at start
 
 	MetricsRoomLabels  bool          // series of single rooms are among the metrics
+	MetricsPprof       bool          // the metrics port serves /debug/pprof/
 	MaxRooms           int           // rooms on this node; 0: no limit
 	MaxForwardedTracks int           // forwarded tracks on this node from which it takes no rooms; 0: no limit
 	DrainTimeout       time.Duration // how long SIGTERM lets rooms end by themselves; 0: not at all

@@ -28,6 +28,12 @@ func limitVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.MetricsRoomLabels) },
 		},
 		{
+			Name: "FJ_METRICS_PPROF", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Serve Go's [profiles](../operate/monitoring.md#profiles) at `/debug/pprof/` on the metrics port, without authentication.",
+			read: boolean("FJ_METRICS_PPROF", func(c *Config) *bool { return &c.MetricsPprof }),
+			show: func(c Config) string { return strconv.FormatBool(c.MetricsPprof) },
+		},
+		{
 			Name: "FJ_REPORT_MEMORY", Ancestor: noAncestor, Type: "MiB", Default: "64",
 			Doc:  "MiB of memory for [call reports](reports.md#memory). With 0, a node serves none after a participant has left, but the event log still has them.",
 			read: mebibytes(0, maxReportMemory, func(c *Config) *int { return &c.ReportMemory }),

@@ -112,6 +112,9 @@ func (f *Listeners) RTMP() net.Listener { return f.rtmp }
 // Serve answers on both ports.
 func (f *Listeners) Serve(api, metrics http.Handler) {
 	f.answer("api", f.api, api, f.cfg.TLS(), f.limits.open)
+	if f.cfg.MetricsPprof {
+		metrics = withProfiles(metrics)
+	}
 	f.answer("metrics", f.metrics, metrics, false, min(f.limits.open, maxScrapes))
 }
 
