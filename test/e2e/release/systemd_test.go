@@ -19,6 +19,8 @@ const boot = `set -e
 root=$1 group=$2
 mount --bind $root $root # systemd wants its root to be one
 mount -t proc proc $root/proc
+mount --bind $root/proc/sys $root/proc/sys # its units must not change the settings of this machine's kernel
+mount -o remount,bind,ro $root/proc/sys
 mount -t sysfs sysfs $root/sys
 mount -t cgroup2 cgroup2 $root/sys/fs/cgroup
 mkdir $root/sys/fs/cgroup/$group
@@ -26,7 +28,7 @@ echo 0 >$root/sys/fs/cgroup/$group/cgroup.procs
 umount $root/sys/fs/cgroup
 mount -t tmpfs tmpfs $root/run
 mount -t tmpfs tmpfs $root/tmp
-mount -t tmpfs tmpfs $root/dev
+mount -t tmpfs -o mode=755 tmpfs $root/dev
 for device in null zero full random urandom tty; do
   touch $root/dev/$device
   mount --bind /dev/$device $root/dev/$device
@@ -64,6 +66,7 @@ const trial = `
 active() { echo "$1 $(systemctl is-active fjord)/$(systemctl is-active fjord-epmd)"; }
 until fjord check >/dev/null 2>&1; do sleep 0.1; done
 active started:
+echo "writable kernel settings: $(for setting in net/core/rmem_max net/core/wmem_max kernel/pid_max; do /usr/bin/test -w /proc/sys/$setting && echo $setting; done | wc -l)"
 room=$(curl -s -X POST -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
 systemctl --no-block stop fjord
 until [ "$(curl -s -o /dev/null -w '%{http_code}' http://localhost:8080/readyz)" = 503 ]; do sleep 0.1; done
@@ -102,6 +105,7 @@ func TestUnits(t *testing.T) {
 	d.run(t, "systemctl enable trial 2>&1")
 	system := d.start(t)
 	const want = `started: active/active
+writable kernel settings: 0
 stopped with a room: deactivating/active
 its room has ended: inactive/active
 result: success, 0 restarts
