@@ -46,7 +46,7 @@ func checkCommand() command {
 			switchFlag("peers", "also list the other nodes; status 1 while one is missing", &a.peers),
 			numberFlag("expect", "number", "members that the cluster should have (default FJ_DIST_EXPECTED_NODES); no node is missing while that many are connected", &a.expect, 0),
 			valueFlag("changing", "variables", "variables that a rolling restart is changing, separated by commas; their errors become warnings", a.setChanging),
-			switchFlag("strict", "status 1 after a warning too, unless --changing names its variable", &a.strict),
+			switchFlag("strict", "status 1 after a warning too, unless it is about UDP buffers or --changing names its variable", &a.strict),
 			switchFlag("json", "print the response of GET /cluster/view", &a.json),
 			valueFlag("ports", "URL", "test the ports of the server at this URL from here; without a URL, the same as fjord ports", func(value string) error {
 				a.ports, a.from = true, value
@@ -73,9 +73,9 @@ func causedByRooms(p overview.Problem) bool {
 	return p.Kind == overview.KindUpload && p.Setting == "" || p.Kind == overview.KindNoMedia || p.Kind == overview.KindOverload
 }
 
-// fails reports whether a problem gives status 1.
+// fails reports whether a problem gives status 1. Small buffers never do, because a container cannot change them.
 func (a checkArgs) fails(p overview.Problem) bool {
-	return (a.strict || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
+	return (a.strict && p.Kind != overview.KindSocketBuffers || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
 }
 
 // excuse makes warnings of the errors that are not faults of the installation: those that rooms cause, those

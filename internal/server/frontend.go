@@ -23,6 +23,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/listener"
@@ -169,7 +170,7 @@ func (f *frontend) count(e room.Event) {
 func (f *frontend) collectors() []prometheus.Collector {
 	list := []prometheus.Collector{f.meter, f.traffic, budgetMetrics{f.sockets, f.media}}
 	if f.monitor != nil {
-		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read))
+		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read), diagnostics.SocketMetrics(f.monitor))
 	}
 	return append(list, f.counts.collectors()...)
 }

@@ -39,6 +39,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "5 % of the packets to {{ $labels.instance }} are lost. Its dashboard shows the affected peers."
+      - alert: FjordKernelDrops
+        # With this short range, the drops of one stall have passed before the alert fires.
+        expr: rate(fjord_sfu_kernel_dropped_packets_total[2m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The kernel keeps dropping media packets to {{ $labels.instance }}: it lacks CPU, or is flooded. fjord check reports whether its UDP buffers are too small."
       - alert: FjordWebhooksDropped
         expr: increase(fjord_webhook_dropped_total[5m]) + increase(fjord_webhook_failed_total[5m]) > 0
         labels: {severity: warning}

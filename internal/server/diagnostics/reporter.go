@@ -69,6 +69,9 @@ func New(in Inputs) *Reporter {
 
 // Run samples the node's load and its peers' connection quality, and watches its links, until ctx ends.
 func (s *Reporter) Run(ctx context.Context) error {
+	for _, p := range bufferProblems(ctx, s) {
+		s.in.Logger.Warn(p.Text + " " + p.Fix)
+	}
 	if s.in.Node != nil {
 		cancel := s.in.Node.Subscribe(s.conflicts.note)
 		defer cancel()

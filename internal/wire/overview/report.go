@@ -127,6 +127,7 @@ const (
 	KindNoMedia       = "no_media"
 	KindBadLine       = "bad_line"
 	KindOverload      = "overload"
+	KindSocketBuffers = "socket_buffers"
 	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
 	KindUpload        = "upload"
