@@ -9,7 +9,10 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/cpuload"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/saturation"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -108,12 +111,24 @@ func (o Options) region() string {
 	return o.Region
 }
 
+// mediaLoad is nil for a node without media.
+type mediaLoad = unexported.Value[mediaload.Source]
+
 // measureResources returns a function that reads this node's.
-func (c *Cluster) measureResources(limits Limits) func() placement.Resources {
+func (c *Cluster) measureResources(opts Options) func() placement.Resources {
 	var cpu cpuload.Meter
 	cpu.Start(c.group)
+	busy := func() bool { return placement.Resources{CPUPercent: cpu.Percent()}.Busy() }
+	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts), BusyCPU: busy, Log: c.log}
+	if watcher.Media != nil {
+		c.group.Go("saturation", watcher.Run)
+	}
 	return func() placement.Resources {
-		return placement.Resources{MaxTracks: limits.ForwardedTracks, MilliCPUs: cpu.MilliCPUs(), CPUPercent: cpu.Percent()}
+		r := placement.Resources{MaxTracks: opts.Limits.ForwardedTracks, MilliCPUs: cpu.MilliCPUs(), CPUPercent: cpu.Percent()}
+		if watcher.Saturated() {
+			r.CPUPercent = 100 // which earlier releases understand too
+		}
+		return r
 	}
 }
 

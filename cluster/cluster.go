@@ -25,6 +25,8 @@ import (
 
 // Options of Start. System, Local and Rooms are required.
 type Options struct {
+	mediaLoad
+
 	// Dialects are those of sfu.Engine. Other nodes send this one no clients that need another.
 	Dialects []string
 	// OwnCalls, if set, names the kind and the room of each call that the program itself carries, for WaitsFor.
@@ -231,7 +233,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	})
 	parts.members.MeasureWith(func(name string) time.Duration { return c.node.LinkPath(name).BaseRTT() })
 	c.others = newOtherRooms(parts.members, opts.Grace, c.bus, c.afterChange)
-	resources := c.measureResources(opts.Limits)
+	resources := c.measureResources(opts)
 	if opts.Spanning == nil {
 		c.local = hostedRooms(opts.Local, opts)
 	} else if parts.spanning, err = c.startSpanning(opts, parts.members, resources); err != nil {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -29,6 +31,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
 	if s.frontend.media != nil {
+		unexported.Set(&opts, unexported.Of[mediaload.Source](s.frontend.monitor))
 		opts.Dialects, opts.OwnCalls = append(s.frontend.media.Dialects(), endpoint.Dialect), s.frontend.participants.Each
 	}
 	if s.revokesTokens() {

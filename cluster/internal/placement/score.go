@@ -19,7 +19,7 @@ const (
 type Resources struct {
 	MaxTracks  int `json:",omitzero"` // FJ_MAX_FORWARDED_TRACKS
 	MilliCPUs  int `json:",omitzero"` // that the process may use
-	CPUPercent int `json:",omitzero"` // the used part of those; 100 while it is throttled
+	CPUPercent int `json:",omitzero"` // the used part of those; 100 while it is throttled, or cannot keep up
 	// AtRoomLimit is set in heartbeats while a node owns FJ_MAX_ROOMS. It still accepts peers.
 	AtRoomLimit bool `json:",omitzero"`
 }

@@ -1,0 +1,136 @@
+// Package saturation decides whether a node cannot keep up with its media, because it lacks CPU time or
+// its link is full. The process's own CPU use shows neither a busy neighbour nor the link.
+package saturation
+
+import (
+	"time"
+
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
+)
+
+// cause is why a node did not keep up in one period.
+type cause string
+
+const (
+	none     cause = ""
+	lacksCPU cause = "cpu"
+	fullLink cause = "link"
+)
+
+const (
+	// minPackets is the number of drops in a period below which they are ignored.
+	minPackets = 10
+	// minViewers, and minRooms where the kernel shows nothing, exclude the network of one client or one meeting.
+	minViewers = 3
+	minRooms   = 3
+	// A viewer is lossy from this share of its packets.
+	lossyShare = 0.05
+	// A viewer whose estimate is below its tracks' bitrate is limited if it gets less than this share.
+	limitedShare = 0.7
+	// longQueue is the time that the bytes in the kernel's send queue take at the current rate.
+	longQueue = 20 * time.Millisecond
+
+	// These generous rates, in datagrams per second, add up to more than a node's regular input.
+	videoRate, audioRate, clientRate = 1500, 150, 100
+)
+
+// reading has the counters of one moment.
+type reading struct {
+	at     time.Time
+	media  mediaload.Counters
+	udp    udpCounters
+	queued int64 // bytes of the media port that wait in the kernel for the interface
+
+	// The rest is read only after a sign of trouble.
+	census  *mediaload.Census
+	cpu     cpuTimes
+	busyCPU bool // the process uses most of its CPUs, or is throttled
+}
+
+// suspicious reports whether the next periods need a census.
+func suspicious(before, now reading) bool {
+	a, b := before.media, now.media
+	lost := b.KernelDropped - a.KernelDropped + b.Dropped - a.Dropped + b.Unsent - a.Unsent + b.ReportedLost - a.ReportedLost
+	return lost >= minPackets || now.udp.refused > before.udp.refused || now.queued > 0
+}
+
+// judge examines the period between two readings.
+func judge(before, now reading) cause {
+	if before.census == nil || now.census == nil {
+		return none
+	}
+	viewers := compareViewers(before, now)
+	switch {
+	case isShortOfCPU(before, now, viewers):
+		return lacksCPU
+	case isLinkFull(before, now, viewers):
+		return fullLink
+	}
+	return none
+}
+
+// audience summarizes the viewers in a period.
+type audience struct {
+	count, lossy, impaired, silent int // impaired: lossy or limited; silent: without receiver reports
+	lossyRooms                     int
+	packets, bytes                 int64
+	mostPackets                    int64 // to one viewer
+}
+
+func compareViewers(before, now reading) (a audience) {
+	seconds, lossyRooms := now.at.Sub(before.at).Seconds(), map[string]bool{}
+	for id, v := range now.census.Viewers {
+		was, known := before.census.Viewers[id]
+		packets, bytes, lost := v.Packets-was.Packets, v.Bytes-was.Bytes, v.Lost-was.Lost
+		if !known || packets < 0 || bytes < 0 || v.Offered == 0 {
+			continue
+		}
+		a.count++
+		a.packets, a.bytes, a.mostPackets = a.packets+packets, a.bytes+bytes, max(a.mostPackets, packets)
+		switch {
+		case lost > 0 && float64(lost) >= lossyShare*float64(packets):
+			a.lossy++
+			a.impaired++
+			lossyRooms[id.Room] = true
+		case v.Estimate < v.Offered && float64(8*bytes) < limitedShare*float64(v.Offered)*seconds:
+			a.impaired++
+		case !v.Reports:
+			a.silent++
+		}
+	}
+	a.lossyRooms = len(lossyRooms)
+	return a
+}
+
+// most reports whether a number of viewers is at least two thirds of all.
+func (a audience) most(n int) bool { return n >= minViewers && 3*n >= 2*a.count }
+
+// isShortOfCPU needs more than drops, because a flood causes those too.
+func isShortOfCPU(before, now reading, viewers audience) bool {
+	dropped := now.media.Dropped - before.media.Dropped + now.media.KernelDropped - before.media.KernelDropped
+	c := now.census
+	regular := float64(videoRate*c.VideoTracks+audioRate*c.AudioTracks+clientRate*c.Clients) * now.at.Sub(before.at).Seconds()
+	// The kernel's count includes what clients on the same machine receive.
+	flooded := float64(now.udp.arrived-before.udp.arrived-viewers.packets) > regular
+	return dropped >= minPackets && !flooded && (now.busyCPU || now.cpu.starvedSince(before.cpu))
+}
+
+// isLinkFull needs the viewers to confirm what the kernel shows, because a burst that is only delayed also
+// fills the queue and the send buffer. Limited viewers alone mean nothing, since many have slow networks.
+func isLinkFull(before, now reading, viewers audience) bool {
+	unsent := now.media.Unsent - before.media.Unsent
+	if unsent >= minPackets && unsent > 2*viewers.mostPackets && 20*unsent >= viewers.packets {
+		return true // the errors of one viewer's route cannot explain that many
+	}
+	refused := now.udp.refused - before.udp.refused
+	refuses := refused >= minPackets && 100*refused >= viewers.packets
+	queues := now.queued > 0 && float64(now.queued) >= float64(viewers.bytes)*longQueue.Seconds()/now.at.Sub(before.at).Seconds()
+	switch {
+	case refuses && now.queued > 0 && viewers.most(viewers.impaired+viewers.silent):
+		return true
+	case refuses || queues:
+		// Congestion control pauses some viewers, and the others then get all their video.
+		return viewers.impaired > 1 && 4*viewers.impaired >= viewers.count
+	}
+	return viewers.most(viewers.lossy) && viewers.lossyRooms >= minRooms // a limit beyond the machine
+}
