@@ -130,6 +130,9 @@ func (in *Input) Track() *sfu.Track { return in.tap.Track() }
 // RequestKeyFrame asks the publisher for a keyframe, at most twice a second.
 func (in *Input) RequestKeyFrame() { in.tap.RequestKeyFrame() }
 
+// Absorb is timeline.Track.Absorb.
+func (in *Input) Absorb(jitter time.Duration) { in.clock.Absorb(jitter) }
+
 // Stop makes Read return what has arrived, without waiting for retransmissions, and then io.EOF.
 // Any goroutine may call it.
 func (in *Input) Stop() { in.tap.Ended() }

@@ -23,6 +23,8 @@ type Progress struct {
 	Egress    string // the option's text
 	Component string
 	Stage     Stage
+	// Began is the time of the first sample of an Active output, in Unix nanoseconds; 0: now.
+	Began int64
 	// Err is why an output has Ended incomplete, or why it is still Ending.
 	Err     error
 	NoMedia bool

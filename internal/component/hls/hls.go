@@ -190,12 +190,14 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 	encoded := int64(0) // frame of what the encoder gives next
 	expected := int64(0)
 	heard := false // an audio track
-	period := roommix.Deferred
+	mix := roommix.Broadcast(roommix.Deferred)
 	if o.lowLatency {
-		period = roommix.Batched
+		mix = roommix.Stream(roommix.Batched)
 	}
-	s.Go("mixer", func(context.Context) error {
-		return roommix.Mix(ctx, s, roommix.Stream(period), func(pcm []byte, frame int64) error {
+	audioEnded := make(chan struct{})
+	mixing := s.Go("mixer", func(context.Context) error {
+		defer close(audioEnded)
+		return roommix.Mix(ctx, s, mix, func(pcm []byte, frame int64) error {
 			if expected == 0 {
 				encoded = frame - int64(encoder.Delay())
 			} else {
@@ -219,6 +221,9 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 		})
 	})
 	<-videoEnded // after ctx is done, it emits the frames that it has delayed
+	if mixing {
+		<-audioEnded
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	if s.Suspended() {

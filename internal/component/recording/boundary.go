@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -19,7 +20,7 @@ import (
 const (
 	minOverlap = 500 * time.Millisecond // covers the difference between the nodes' latencies
 	maxOverlap = component.MaxOverlap - 500*time.Millisecond
-	// maxLinger is how long a part that ends waits for keyframes and for the audio mix.
+	// maxLinger is how long a part that ends waits for keyframes.
 	maxLinger = 900 * time.Millisecond
 	// markWait is how long a track waits for its mark, which may need a retransmission.
 	markWait = 1200 * time.Millisecond
@@ -202,7 +203,10 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 // linger returns when the tracks and the composed file have reached the end of the part.
 func (b *boundary) linger(ctx context.Context, composed func() bool) {
 	b.end.Store(b.seat.Now())
-	await(ctx, maxLinger, func() bool { return composed() && !slices.ContainsFunc(b.all(), (*gate).lingers) })
+	began := time.Now()
+	await(ctx, roommix.FileDelay, func() bool {
+		return composed() && (time.Since(began) >= maxLinger || !slices.ContainsFunc(b.all(), (*gate).lingers))
+	})
 }
 
 // ending is valid after linger, once the writers have ended.

@@ -89,7 +89,7 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 			return nil
 		})
 	}
-	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, c.addAudio) })
+	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, roommix.File(), c.addAudio) })
 	r.start(ctx, "composed flush", func() error {
 		tick := time.NewTicker(mediafile.FlushPeriod)
 		defer tick.Stop()
@@ -200,18 +200,19 @@ func (c *composed) ready() bool {
 }
 
 // complete reports whether the mix has reached the end of the part, or there is no composed file.
-// It then stops the video, which may need most of component.Grace to catch up.
+// It stops the video without waiting for late audio, because the video may need most of component.Grace to catch up.
 func (c *composed) complete() bool {
 	if c == nil {
 		return true
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.audioAt < c.recording.boundary.end.Load() {
+	end := c.recording.boundary.end.Load()
+	if c.recording.seat.Now() < end+int64(roommix.Delay) {
 		return false
 	}
 	c.drawing.Stop()
-	return true
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.audioAt >= end
 }
 
 func (c *composed) writeSample(s composedSample) error {
@@ -224,12 +225,13 @@ func (c *composed) writeSample(s composedSample) error {
 		return err
 	}
 	if c.audio == nil {
-		c.recording.sequence.report(component.Active)
 		encoding := "AAC"
 		if strings.EqualFold(sound.PlayerCodec, "opus") {
 			encoding = "OPUS"
 		}
 		c.audio = c.describe(sfu.Audio, encoding, sound.Rate, s.At)
+		q := c.recording.sequence
+		q.kind.Progress.Report(q.options, component.Progress{Component: q.seat.ID(), Stage: component.Active, Began: c.audio.Wallclock})
 	}
 	if err := c.writer.AddAudio(s.At, s.Data, s.duration, false); !errors.Is(err, mediafile.ErrLate) {
 		return err

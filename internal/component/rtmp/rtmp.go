@@ -99,7 +99,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	for _, d := range st.destinations {
 		s.Go("destination", d.run)
 	}
-	s.Go("audio", func(ctx context.Context) error { return mix.Run(ctx, s, st.addAudio) })
+	s.Go("audio", func(ctx context.Context) error { return mix.Run(ctx, s, roommix.Broadcast(roommix.Paced), st.addAudio) })
 	s.Go("first connection", st.awaitFirst)
 	return roomvideo.Run(ctx, s, roomvideo.Options{
 		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Format: roomvideo.FormatOf(o), Emit: st.addVideo,

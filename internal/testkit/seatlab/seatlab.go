@@ -148,6 +148,12 @@ func (s *Source) Audio(from, to time.Duration) {
 	}
 }
 
+// Speak sends an Opus packet that was sampled at a time.
+func (s *Source) Speak(at time.Duration, packet []byte) {
+	s.t.Helper()
+	s.check(s.audio.Write(packet, uint32(at.Milliseconds()*48), false))
+}
+
 // Keyframe is an access unit of 640x360 whose parameter sets are valid. Its slice is not.
 func Keyframe() [][]byte {
 	sps := []byte{0x67, 0x42, 0xc0, 0x1e, 0xdc, 0x0a, 0x02, 0xff, 0x97, 0x01, 0x10, 0x00, 0x00, 0x03, 0x00, 0x10, 0x00, 0x00, 0x03, 0x00, 0x40, 0xf1, 0x62, 0xf8}

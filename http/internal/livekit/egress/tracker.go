@@ -6,6 +6,7 @@
 package egress
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -80,7 +81,7 @@ func (t *Tracker) Report(p component.Progress) {
 		o.Faults = append(o.Faults, textOf(fault))
 	}
 	if p.Stage == component.Active {
-		o.Began = o.Updated
+		o.Began = cmp.Or(p.Began, o.Updated)
 	} else if p.Stage > component.Active {
 		o.Left = o.Updated
 	}

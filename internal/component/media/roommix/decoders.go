@@ -82,6 +82,9 @@ func (l listener) close() {
 // receive does nothing, because decodePiece reads the track.
 func (listener) receive() {}
 
+// lacks is false, because a phone does not wait.
+func (listener) lacks(int64) bool { return false }
+
 // mix adds one piece, which is the period of a phone.
 func (l listener) mix(until int64) error {
 	d, frame := l.from, l.mixer.Position()
@@ -109,9 +112,6 @@ func (d *decoded) decodePiece() {
 	r := d.reader
 	until := position(r.mixer) + int64(Paced)
 	r.receive()
-	for r.input.SkipMissing(until) {
-		r.receive()
-	}
 	d.err = r.mix(until)
 	if d.err == nil {
 		r.concealUntil(until)

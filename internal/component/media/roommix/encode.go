@@ -26,14 +26,14 @@ func NewEncoded(o component.Options, opus bool) (Encoded, error) {
 }
 
 // Run emits each unit with its time on the room's clock, until ctx is done. emit may keep the unit.
-func (e Encoded) Run(ctx context.Context, s *component.Seat, emit func(unit []byte, at int64, duration time.Duration) error) error {
+func (e Encoded) Run(ctx context.Context, s *component.Seat, o Output, emit func(unit []byte, at int64, duration time.Duration) error) error {
 	var expected, encoded int64 // in samples
 	add := func(unit []byte, samples int) error {
 		at := Time(encoded)
 		encoded += int64(samples)
 		return emit(bytes.Clone(unit), at, time.Duration(samples)*time.Second/sound.Rate)
 	}
-	return Mix(ctx, s, Stream(Paced), func(pcm []byte, position int64) error {
+	return Mix(ctx, s, o, func(pcm []byte, position int64) error {
 		if expected == 0 {
 			expected, encoded = position, position-int64(e.Delay())
 		}

@@ -18,8 +18,15 @@ const (
 	Deferred = 8 * Paced
 )
 
-// Delay is how long a Stream waits for audio.
-const Delay = 200 * time.Millisecond
+// How long outputs wait for audio.
+const (
+	// Delay is the wait of a Stream, and the shortest one of a Broadcast and a File.
+	Delay = 200 * time.Millisecond
+	// BroadcastDelay lets audio leave its encoder just before the composed video of the same time.
+	BroadcastDelay = 1020 * time.Millisecond
+	// FileDelay is the longest wait of a File.
+	FileDelay = 2 * time.Second
+)
 
 // PhoneRate is the sample rate of a Phone.
 const PhoneRate = 8000
@@ -27,12 +34,18 @@ const PhoneRate = 8000
 // phoneWait covers the jitter of timeline.Conversation, and the error of timeline.Audio.
 const phoneWait = 15 * time.Millisecond
 
-// liveBacklog is the longest stall of the process whose audio a live output still gets.
-const liveBacklog = 2500 * time.Millisecond
+const (
+	// The longest stalls of the process after which a live output and a file still get their audio.
+	liveBacklog = 2500 * time.Millisecond
+	fileBacklog = 30 * time.Second
+	// retransmissionWait is how long a node asks for a lost packet.
+	retransmissionWait = time.Second
+)
 
 // Output says how long the mix waits for audio, and which format it has.
 type Output struct {
 	wait    time.Duration // from the end of a piece until it is mixed
+	grace   time.Duration // is added to wait while a track lacks its audio
 	period  time.Duration
 	backlog time.Duration // how far the mix may fall behind before it skips
 	repair  time.Duration // the longest wait for a missing packet
@@ -43,6 +56,20 @@ type Output struct {
 // Stream is stereo at sound.Rate, with a fixed wait of Delay.
 func Stream(period time.Duration) Output {
 	return Output{wait: Delay, period: period, backlog: liveBacklog, repair: component.LiveAudioWait, clock: timeline.Live}
+}
+
+// Broadcast is a Stream that waits up to BroadcastDelay while a track is late.
+func Broadcast(period time.Duration) Output {
+	o := Stream(period)
+	o.grace, o.repair = BroadcastDelay-Delay, retransmissionWait
+	return o
+}
+
+// File is a Stream that waits up to FileDelay while a track is late.
+func File() Output {
+	o := Broadcast(Paced)
+	o.grace, o.backlog = FileDelay-Delay, fileBacklog
+	return o
 }
 
 // Phone is mono at PhoneRate. It waits for 15 ms, and for each track as much longer as its jitter requires.

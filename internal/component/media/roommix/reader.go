@@ -25,11 +25,16 @@ type reader struct {
 	input   *component.Input
 	log     *slog.Logger
 	waiting []component.Frame
+	newest  int64 // the time of the newest packet; 0: none has arrived
 	err     error // of the input
 }
 
 func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
-	return &reader{voice: v, input: s.OpenWaiting(t, o.clock, o.repair), log: s.Log()}
+	input := s.OpenWaiting(t, o.clock, o.repair)
+	if o.grace > 0 {
+		input.Absorb(o.wait + o.grace - Paced)
+	}
+	return &reader{voice: v, input: input, log: s.Log()}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
@@ -40,9 +45,20 @@ func (r *reader) receive() {
 	var frames []component.Frame
 	frames, r.err = r.input.Poll()
 	r.waiting = append(r.waiting, frames...)
+	if len(frames) > 0 {
+		r.newest = frames[len(frames)-1].At
+	}
+}
+
+// lacks cannot tell a stalled connection from a publisher that pauses without muting its track.
+func (r *reader) lacks(until int64) bool {
+	return r.newest != 0 && r.newest < until && r.err == nil && r.track().MutedBy() == ""
 }
 
 func (r *reader) mix(until int64) error {
+	for r.input.SkipMissing(until) {
+		r.receive()
+	}
 	done := 0
 	for ; done < len(r.waiting) && (r.waiting[done].At < until+lookahead || len(r.waiting)-done > maxWaiting); done++ {
 		switch failure := r.add(r.waiting[done].At, r.waiting[done].Data); {

@@ -35,6 +35,7 @@ func position(m *sound.Mixer) int64 { return Time(m.Position() * int64(sound.Rat
 // Mix gives the audio of an endpoint's tracks to emit, in pieces of 20 ms: 16-bit little-endian
 // samples, silence if there is none. frame is that of the first sample, at the output's rate; it
 // jumps when this process did not run for a while. Mix returns when ctx is done, or with emit's error.
+// A Broadcast and a File first get the audio that has arrived until then.
 func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte, frame int64) error) error {
 	mixer, pcm := o.newMixer(s.Now())
 	sources := newSources(s, o, mixer)
@@ -51,6 +52,15 @@ func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte,
 		}
 		return ctx.Err() == nil
 	}
+	mix := func(length time.Duration) error {
+		err := sources.decode(position(mixer) + int64(length))
+		for ; err == nil && length > 0; length -= Paced {
+			frame := mixer.Position()
+			mixer.Read(pcm)
+			err = emit(pcm, frame)
+		}
+		return err
+	}
 	overdue := func() time.Duration { return time.Duration(s.Now()-position(mixer)) - o.period - o.wait }
 	for stalled := false; sleep(min(-overdue(), o.period)); {
 		if err := sources.receive(); err != nil { // also before the first piece, because video follows the clock of its audio
@@ -60,25 +70,28 @@ func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte,
 		switch {
 		case behind < 0:
 			continue
-		case behind > o.backlog:
+		case behind < o.grace && sources.lack(position(mixer)+int64(o.period)):
+			sleep(min(Paced, o.grace-behind))
+			continue
+		case behind > o.grace+o.backlog:
 			s.Log().Warn("the audio mix has a gap because the server stalled", "seconds", behind.Seconds())
-			mixer.Skip(mixer.Position() + int64(behind/Paced)*int64(mixer.Rate()/50))
-		case behind > minStall && !stalled:
+			mixer.Skip(mixer.Position() + int64((behind-o.grace)/Paced)*int64(mixer.Rate()/50))
+		case behind > o.grace+minStall && !stalled:
 			stalled = true
 			sleep(stallWait)
 			continue
 		}
-		stalled = behind > minStall
-		if err := sources.decode(position(mixer) + int64(o.period)); err != nil {
+		stalled = behind > o.grace+minStall
+		if err := mix(o.period); err != nil {
 			return err
 		}
-		for range o.period / Paced {
-			frame := mixer.Position()
-			mixer.Read(pcm)
-			if err := emit(pcm, frame); err != nil {
-				return err
-			}
-		}
 	}
-	return nil
+	if o.grace == 0 {
+		return nil
+	}
+	err := sources.receive()
+	for end := min(s.Now(), position(mixer)+int64(o.wait+o.grace+o.backlog)); err == nil && position(mixer) < end; {
+		err = mix(Paced)
+	}
+	return err
 }

@@ -27,6 +27,8 @@ type source interface {
 	track() *sfu.Track
 	// receive takes the packets that have arrived, without waiting.
 	receive()
+	// lacks reports whether audio from before a time may still arrive.
+	lacks(until int64) bool
 	// mix adds the audio before a time. It returns io.EOF after the last.
 	mix(until int64) error
 	close()
@@ -49,6 +51,10 @@ func (s *sources) receive() (err error) {
 		from.receive()
 	}
 	return err
+}
+
+func (s *sources) lack(until int64) bool {
+	return slices.ContainsFunc(s.open, func(from source) bool { return from.lacks(until) })
 }
 
 // decode adds the audio before a time to the mixer.

@@ -85,7 +85,8 @@ type Track struct {
 	rate   int64
 
 	// guarded by source.mu
-	opened    int64 // the first arrival, which a restart keeps
+	jitter    time.Duration // see Mode
+	opened    int64         // the first arrival, which a restart keeps
 	begun     bool
 	timestamp uint32 // of the newest packet
 	ticks     int64  // the same since the first packet, without wrap-around
@@ -101,7 +102,7 @@ type Track struct {
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
 func (s *Source) NewTrack(audio bool, rate int) *Track {
-	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1))}
+	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1)), jitter: s.mode.jitter}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if audio {
@@ -116,6 +117,14 @@ func (t *Track) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.audio = slices.DeleteFunc(s.audio, func(o *Track) bool { return o == t })
+}
+
+// Absorb raises the jitter of a Live audio track, for an output that waits longer. The track and its
+// video then keep their place through stalls and retransmissions of that length.
+func (t *Track) Absorb(jitter time.Duration) {
+	t.source.mu.Lock()
+	defer t.source.mu.Unlock()
+	t.jitter = max(t.jitter, jitter)
 }
 
 // Restart says that the next packet has unrelated timestamps, as after a simulcast layer switch.
@@ -175,7 +184,7 @@ func (t *Track) largeRise() time.Duration {
 	if audio := t.leader(); audio != nil && !audio.delay.hasRisen(t.arrival) {
 		return jump
 	}
-	return cmp.Or(t.source.mode.spike, t.source.mode.jitter, jump)
+	return cmp.Or(t.source.mode.spike, t.jitter, jump)
 }
 
 // leader is the audio track that a video track follows, or nil.
@@ -218,7 +227,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 
 // goal is the right offset. follows says that it comes from the source's audio.
 func (t *Track) goal() (offset int64, follows bool) {
-	if jitter := int64(t.source.mode.jitter); t.audio && jitter > 0 {
+	if jitter := int64(t.jitter); t.audio && jitter > 0 {
 		variation := max(t.delay.peak-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
 		return t.delay.floor + min(max(0, variation-jitter), int64(jump)), false
 	}

@@ -1,0 +1,99 @@
+package roommix
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit/sounds"
+)
+
+// stalls is a network that holds its packets back every five seconds, and then delivers them all.
+func stalls(length time.Duration) func(int) time.Duration {
+	return func(n int) time.Duration {
+		if since := time.Duration(n)*Paced%(5*time.Second) - time.Second; since >= 0 {
+			return max(0, length-since)
+		}
+		return 0
+	}
+}
+
+// checkComplete fails unless a recorder has each packet once, at its place.
+func (l *lab) checkComplete(name string, r *recorder, packets int) {
+	l.Helper()
+	notes := r.notes()
+	if len(notes) != packets {
+		l.Fatalf("%s has %d of %d packets", name, len(notes), packets)
+	}
+	for _, n := range notes {
+		if shift := time.Duration(n.Sample-notes[0].Sample)*time.Second/time.Duration(r.rate) - time.Duration(n.Packet)*Paced; shift.Abs() > Paced {
+			l.Fatalf("%s: packet %d is %v off its place", name, n.Packet, shift)
+		}
+	}
+}
+
+func TestLateSpeechKeepsItsPlace(t *testing.T) {
+	packets := scale(t, 9*time.Second)
+	retransmitted := func(n int) time.Duration { return time.Duration(n%70/69) * 400 * ms }
+	for name, c := range map[string]struct {
+		output  Output
+		network func(int) time.Duration
+	}{
+		"a file after stalls":          {File(), stalls(2 * time.Second)},
+		"a file after retransmissions": {File(), retransmitted},
+		"a file on a slow link": {File(), func(n int) time.Duration { // it catches up at three times the pace
+			if n < 50 {
+				return 0
+			}
+			return max(0, 1500*ms-time.Duration(n-50)*Paced*2/3)
+		}},
+		"RTMP": {Broadcast(Paced), stalls(time.Second)},
+		"HLS":  {Broadcast(Deferred), stalls(time.Second)},
+	} {
+		simulate(t, func(l *lab) {
+			r := l.listen("output", c.output)
+			l.speak("ana", packets, c.network)
+			time.Sleep(12 * time.Second)
+			l.checkComplete(name, r, len(packets))
+		})
+	}
+}
+
+func TestOutputsWaitOnlyForLateTracks(t *testing.T) {
+	packets := scale(t, 5*time.Second)
+	simulate(t, func(l *lab) {
+		limits := map[*recorder]time.Duration{
+			l.listen("file", File()): FileDelay, l.listen("broadcast", Broadcast(Paced)): BroadcastDelay, l.listen("stream", Stream(Paced)): Delay,
+		}
+		l.speak("ben", sounds.Clip(make([]float32, sounds.Rate)).Opus(t), clean) // and then nothing
+		s := l.speak("ana", packets, clean)
+		time.Sleep(8 * time.Second)
+		for r, limit := range limits {
+			notes := r.notes()
+			if before, after := r.delay(s, notes, 0, 900*ms), r.delay(s, notes, time.Second, time.Hour); before > Delay+2*Paced || after < limit || after > limit+2*Paced {
+				l.Errorf("an output with a limit of %v waits %v, and %v for a late track", limit, before, after)
+			}
+		}
+	})
+}
+
+func TestFileGetsWhatWaitsAtItsEnd(t *testing.T) {
+	packets := scale(t, 3*time.Second)
+	simulate(t, func(l *lab) {
+		r := l.listen("file", File())
+		l.speak("ana", packets, clean)
+		time.Sleep(3*time.Second + Paced)
+		l.checkComplete("the file", r, len(packets))
+	})
+}
+
+func TestFileCatchesUp(t *testing.T) {
+	packets := scale(t, 9*time.Second)
+	simulate(t, func(l *lab) {
+		r := l.listen("file", File())
+		l.speak("ana", packets, clean)
+		time.Sleep(time.Second)
+		r.stall <- 7 * time.Second
+		time.Sleep(9 * time.Second)
+		l.checkComplete("the file", r, len(packets))
+	})
+}
