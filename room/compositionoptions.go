@@ -23,6 +23,7 @@ func encodingOptions() []option {
 		{name: "layout", sparse: true, check: oneOf("grid", "speaker", "single-speaker"), allowed: "'grid', 'speaker' or 'single-speaker'"},
 		sparseRange("width", 240, 3840), sparseRange("height", 136, 3840), sparseRange("framerate", 1, 120),
 		sparseRange("videoBitrate", 100, 50000), sparseRange("audioBitrate", 16, 320), sparseFlag("videoOnly"),
+		{name: "audioMixing", sparse: true, check: oneOf("default", "dual-channel-agent"), allowed: "'default' or 'dual-channel-agent'"},
 		{name: "keyFrameInterval", sparse: true, check: keyFrameInterval, allowed: "a number of seconds from 0.5 to 30"},
 	}
 }

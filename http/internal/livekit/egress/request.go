@@ -53,7 +53,7 @@ func (r request) check() error {
 		return found && slices.Contains([]string{"srt", "ws", "wss", "twitch", "mux"}, scheme)
 	}
 	unsupported := map[string]bool{
-		"custom_base_url": r.CustomBaseUrl != "", "audio_mixing": r.AudioMixing != 0,
+		"custom_base_url": r.CustomBaseUrl != "", "audio_mixing " + r.AudioMixing.String(): r.AudioMixing != 0 && r.AudioMixing != lkpb.AudioMixing_DUAL_CHANNEL_AGENT,
 		"segments": r.GetSegments() != nil, "segment_outputs": len(r.SegmentOutputs) > 0,
 		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
 		"file_type " + r.file.GetFileType().String():           r.file.GetFileType() > lkpb.EncodedFileType_OGG,
@@ -98,6 +98,9 @@ func (r request) encoding() map[string]any {
 		if r.GetPreset()&portrait != 0 {
 			a.Width, a.Height = a.Height, a.Width
 		}
+	}
+	if r.AudioMixing == lkpb.AudioMixing_DUAL_CHANNEL_AGENT {
+		o["audioMixing"] = "dual-channel-agent"
 	}
 	setNumbers(o, map[string]float64{"audioBitrate": float64(a.AudioBitrate)})
 	if !r.AudioOnly {

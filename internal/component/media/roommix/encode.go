@@ -16,13 +16,13 @@ const maxSilence = 60 * sound.Rate
 // Encoded is the mix as the audio track of a file or a stream.
 type Encoded struct {
 	sound.MixEncoder
-	silent bool
+	silent, dualChannel bool
 }
 
-// NewEncoded reads a component's options audioBitrate and videoOnly. With the latter, the track is silent.
+// NewEncoded reads a component's options audioBitrate, audioMixing and videoOnly. With the last, the track is silent.
 func NewEncoded(o component.Options, opus bool) (Encoded, error) {
 	encoder, err := sound.NewMixEncoder(opus, o.Or("audioBitrate", 0)*1000)
-	return Encoded{encoder, o.Is("videoOnly")}, err
+	return Encoded{encoder, o.Is("videoOnly"), o.Text("audioMixing") == "dual-channel-agent"}, err
 }
 
 // Run emits each unit with its time on the room's clock, until ctx is done. emit may keep the unit.
@@ -33,6 +33,7 @@ func (e Encoded) Run(ctx context.Context, s *component.Seat, o Output, emit func
 		encoded += int64(samples)
 		return emit(bytes.Clone(unit), at, time.Duration(samples)*time.Second/sound.Rate)
 	}
+	o.dualChannel = e.dualChannel
 	return Mix(ctx, s, o, func(pcm []byte, position int64) error {
 		if expected == 0 {
 			expected, encoded = position, position-int64(e.Delay())

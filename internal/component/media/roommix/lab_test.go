@@ -43,13 +43,14 @@ func simulate(t *testing.T, test func(*lab)) {
 
 // speaker publishes one audio track.
 type speaker struct {
-	id     string
-	member *sfu.Member
-	track  *sfu.Track
-	began  time.Time
+	id       string
+	identity sfu.Identity
+	member   *sfu.Member
+	track    *sfu.Track
+	began    time.Time
 }
 
-func (s *speaker) Info() sfu.EndpointInfo { return sfu.EndpointInfo{ID: s.id} }
+func (s *speaker) Info() sfu.EndpointInfo { return sfu.EndpointInfo{ID: s.id, Identity: s.identity} }
 func (s *speaker) Evicted(error)          {}
 
 func (s *speaker) Notify(n sfu.Notice) {
@@ -63,7 +64,12 @@ func clean(int) time.Duration { return 0 }
 // speak sends a packet every 20 ms from now on, through a network that gives the delay of each.
 func (l *lab) speak(id string, packets [][]byte, network func(n int) time.Duration) *speaker {
 	l.Helper()
-	s := &speaker{id: id, began: time.Now()}
+	return l.speakAs(id, sfu.Identity{}, packets, network)
+}
+
+func (l *lab) speakAs(id string, identity sfu.Identity, packets [][]byte, network func(n int) time.Duration) *speaker {
+	l.Helper()
+	s := &speaker{id: id, identity: identity, began: time.Now()}
 	if err := l.room.AddEndpoint(s); err != nil {
 		l.Fatal(err)
 	}

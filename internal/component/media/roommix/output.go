@@ -44,13 +44,14 @@ const (
 
 // Output says how long the mix waits for audio, and which format it has.
 type Output struct {
-	wait    time.Duration // from the end of a piece until it is mixed
-	grace   time.Duration // is added to wait while a track lacks its audio
-	period  time.Duration
-	backlog time.Duration // how far the mix may fall behind before it skips
-	repair  time.Duration // the longest wait for a missing packet
-	clock   timeline.Mode
-	shared  *Decoders // nil: stereo at sound.Rate, from decoders of its own
+	wait        time.Duration // from the end of a piece until it is mixed
+	grace       time.Duration // is added to wait while a track lacks its audio
+	period      time.Duration
+	backlog     time.Duration // how far the mix may fall behind before it skips
+	repair      time.Duration // the longest wait for a missing packet
+	clock       timeline.Mode
+	dualChannel bool      // agents are on the left, and all others on the right
+	shared      *Decoders // nil: stereo at sound.Rate, from decoders of its own
 }
 
 // Stream is stereo at sound.Rate, with a fixed wait of Delay.

@@ -105,7 +105,11 @@ func (s *sources) newSource(t *sfu.Track) (source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newReader(s.seat, t, s.output, voice{decoder: decoder, mixer: s.mixer}), nil
+	v := voice{decoder: decoder, mixer: s.mixer}
+	if s.output.dualChannel {
+		v.side = sideOf(s.seat.Identity(t.Owner()))
+	}
+	return newReader(s.seat, t, s.output, v), nil
 }
 
 func (s *sources) close() {

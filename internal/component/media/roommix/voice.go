@@ -30,6 +30,7 @@ var errLate = errors.New("too late for the mix")
 type voice struct {
 	decoder      *sound.Decoder
 	mixer        *sound.Mixer
+	side         side
 	conversation bool  // needless delay is removed also from audio without pauses
 	since        int64 // the track begins with its first packet from this time on
 
@@ -74,7 +75,7 @@ func (v *voice) add(at int64, packet []byte) error {
 	_, keep := v.placed.Place(at, duration, quiet && v.quiet || v.behind > pauseWait)
 	v.quiet, v.concealed = quiet, 0
 	if keep {
-		v.mixer.Add(frameOf(v.mixer, from), pcm)
+		v.play(from, pcm)
 		return nil
 	}
 	v.behind = 0
@@ -82,6 +83,11 @@ func (v *voice) add(at int64, packet []byte) error {
 		return errLate
 	}
 	return nil
+}
+
+func (v *voice) play(at int64, pcm []float32) {
+	v.side.pan(pcm)
+	v.mixer.Add(frameOf(v.mixer, at), pcm)
 }
 
 // concealUntil continues audio whose next packet has not arrived. If that packet is only late, it follows.
@@ -96,7 +102,7 @@ func (v *voice) conceal(from int64, gap time.Duration) {
 	for done := time.Duration(0); done < gap && v.concealed < maxConcealed && !v.quiet; done += timeline.Step {
 		v.concealed += timeline.Step
 		if pcm, err := v.decoder.Conceal(); err == nil {
-			v.mixer.Add(frameOf(v.mixer, from+int64(done)), pcm)
+			v.play(from+int64(done), pcm)
 		}
 	}
 }
