@@ -81,7 +81,8 @@ func (t *Tracker) Report(p component.Progress) {
 		o.Faults = append(o.Faults, textOf(fault))
 	}
 	if p.Stage == component.Active {
-		o.Began = cmp.Or(p.Began, o.Updated)
+		// An encoder begins a few milliseconds before its input, which may be before the request.
+		o.Began = max(cmp.Or(p.Began, o.Updated), min(given.Record.Outputs[given.Output].Updated, o.Updated))
 	} else if p.Stage > component.Active {
 		o.Left = o.Updated
 	}

@@ -231,3 +231,17 @@ func TestRecordsMergeInAnyOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestFileStartsWithItsFirstSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for sampled, want := range map[time.Duration]time.Duration{time.Second: time.Second, -time.Millisecond: 0} {
+			m, first, requested := newCluster().nodes[0], newRecord("recording"), time.Now()
+			text, _ := json.Marshal(tag{first, "recording"})
+			time.Sleep(3 * time.Second)
+			m.Report(component.Progress{Egress: string(text), Stage: component.Active, Began: requested.Add(sampled).UnixNano()})
+			if got := time.Unix(0, m.records.Put(first).Outputs["recording"].Began).Sub(requested); got != want {
+				t.Errorf("a file whose first sample is at %v starts at %v", sampled, got)
+			}
+		}
+	})
+}
