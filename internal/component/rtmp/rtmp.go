@@ -23,7 +23,7 @@ const (
 	// firstWait is how long a new stream may fail at all its destinations. Later it retries without
 	// a limit, because its settings have been right.
 	firstWait = 30 * time.Second
-	// maxLead bounds how long audio waits for the video of the same time.
+	// maxLead bounds how long audio waits for the video of the same time, and the reverse.
 	maxLead   = 5 * time.Second
 	checkTime = 1500 * time.Millisecond
 )
@@ -75,6 +75,8 @@ type stream struct {
 	state        state
 	destinations []*destination
 	audio        []unit // waits for the video, which is composed later
+	video        []unit // waits for late audio
+	audioAt      int64  // of the newest unit
 }
 
 // Run implements component.Kind. The run on the previous node has closed its connections, because
@@ -109,7 +111,8 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 func (st *stream) addAudio(data []byte, at int64, _ time.Duration) error {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.audio = append(st.audio, unit{at: at, audio: data})
+	st.audio, st.audioAt = append(st.audio, unit{at: at, audio: data}), at
+	st.sendVideo(at)
 	st.sendAudio(at - int64(maxLead))
 	return nil
 }
@@ -117,11 +120,20 @@ func (st *stream) addAudio(data []byte, at int64, _ time.Duration) error {
 func (st *stream) addVideo(nals [][]byte, at int64) (keyFrameDue bool, err error) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.sendAudio(at)
-	for _, d := range st.destinations {
-		d.offer(unit{at: at, video: nals, key: h264.IsRandomAccess(nals)})
-	}
+	st.video = append(st.video, unit{at: at, video: nals, key: h264.IsRandomAccess(nals)})
+	st.sendVideo(max(st.audioAt, at-int64(maxLead)))
 	return false, nil
+}
+
+// sendVideo sends each frame after the audio that precedes it, because a destination would have to
+// change the timestamps of later audio. st.mu is held.
+func (st *stream) sendVideo(until int64) {
+	for ; len(st.video) > 0 && st.video[0].at <= until; st.video = st.video[1:] {
+		st.sendAudio(st.video[0].at)
+		for _, d := range st.destinations {
+			d.offer(st.video[0])
+		}
+	}
 }
 
 // sendAudio is called with st.mu held.
