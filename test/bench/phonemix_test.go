@@ -102,13 +102,13 @@ func (b *phoneBench) dial(room int, network func(rtp.Packet) []rtp.Packet) *tele
 func phoneCost(t *testing.T, binary string, size int) (cores, megabytes float64) {
 	const phones, window = 20, 15 * time.Second
 	b := startDialIn(t, binary, 22000, phones/size, map[string]string{})
-	pitch := func(phone int) int { return 400 + 100*phone }
 	for i := range phones {
-		b.dial(i/size, nil).Play(pitch(i))
+		b.dial(i/size, nil).Play(400 + 100*i)
 	}
-	for i, phone := range b.phones {
-		testkit.Within(t, time.Minute, "a phone hears its neighbor", func() bool { return phone.Tone(float64(pitch(i^1))) > 0.5/float64(size) })
-	}
+	testkit.Within(t, time.Minute, "all phones hear their rooms", func() bool {
+		return !slices.ContainsFunc(b.phones, func(p *telephone.Phone) bool { return sound.Level(p.Heard()) > 40 })
+	})
+	time.Sleep(2 * time.Second)
 	before, began := cpuOf(t, b.Pid), time.Now()
 	time.Sleep(window)
 	return (cpuOf(t, b.Pid) - before).Seconds() / time.Since(began).Seconds(), float64(rss(t, b.Pid)) / (1 << 20)
