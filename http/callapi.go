@@ -40,7 +40,7 @@ func newCallAPI(o Options, errs errorWriter, urls urlSigner, recordings *archive
 		Tokens: o.Tokens, Admission: o.Admission, Archive: recordings, Recorder: o.Recorder, Events: o.Events, Logger: o.Logger,
 		warnings: errs.warnings, addresses: errs.addresses, urls: urls, errors: errs,
 	}
-	if invited := unexported.Of[room.Service](o); invited != nil {
+	if invited := unexported.Of[room.Service](o.invitedRooms); invited != nil {
 		a.Rooms = invited
 		a.Peers, _ = invited.(room.PeerService)
 		a.Components, _ = invited.(room.ComponentService)

@@ -33,7 +33,7 @@ func newWHIPAPI(o Options, warnings *logx.Repeats, addresses roomAddresses) *whi
 	return &whipAPI{
 		Rooms: o.Rooms, RoomElsewhere: o.RoomElsewhere, Sockets: o.Sockets, Admission: o.Admission, LiveKit: o.LiveKit,
 		Offers: o.Offers, EndOfferElsewhere: o.EndOfferElsewhere, EndSessionElsewhere: o.EndSessionElsewhere,
-		followsMerges: unexported.Of[room.Service](o) != nil, warnings: warnings, addresses: addresses,
+		followsMerges: unexported.Of[room.Service](o.invitedRooms) != nil, warnings: warnings, addresses: addresses,
 	}
 }
 
