@@ -54,8 +54,8 @@ func componentVariables() []Variable {
 			show: func(c Config) string { return c.RTMPAllow.String() },
 		},
 		{
-			Name: "FJ_SIP_IP", Type: "IP address", Default: "unset",
-			Doc:  "Address for SIP and SDP; required with the component `sip`.",
+			Name: "FJ_SIP_IP", Type: "IP address", Default: "the media address",
+			Doc:  "Address for SIP and SDP. The component `sip` requires it unless `FJ_WEBRTC_TURN_IP` or `FJ_DOMAIN` gives the node a media address.",
 			read: func(*reader, value) {}, // checked by finishComponents
 			show: func(c Config) string { return c.SIPIP },
 		},
@@ -188,7 +188,10 @@ func finishComponents(r *reader) {
 		}
 		return
 	}
-	v := r.seen["FJ_SIP_IP"]
+	v, given := r.seen["FJ_SIP_IP"]
+	if w := r.c.WebRTC; !given && w.Used && !w.TurnIP.IsLoopback() {
+		return // the server takes the media address, which may need a lookup
+	}
 	if _, ok := parseIP(v.text); !ok {
 		name := v.name
 		if name == "" {

@@ -72,7 +72,7 @@ type Config struct {
 	WebhookRetryTime time.Duration
 
 	ComponentsUsed []string // of hls, rtsp, file, sip, recording; no repetitions
-	SIPIP          string   // external address of SIP components; empty unless sip is used
+	SIPIP          string   // external address of SIP components; empty unless sip is used, or if it is the media address
 	SIPPort        int      // UDP
 	SIP            SIP
 	RTMPPort       int    // TCP, for encoders; 0: off

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -63,7 +64,7 @@ func (a *api) liveKitAPI() http.Handler {
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
 	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
 	roomservice.Register(mux, all)
-	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
+	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate, Warnings: logx.NewRepeats(a.Logger)}.Register(mux)
 	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
 	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}.Register(mux)
 	a.LiveKit.Ingress.Register(mux)

@@ -52,7 +52,8 @@ func fieldsOf(method, route string, p params) fields.Schema {
 	case "POST /sip/:room_id/:component_id/dtmf", "POST /telephony/call/:id/dtmf":
 		return fields.Of("digits")
 	case "POST /telephony/trunk", "PUT /telephony/trunk/:id":
-		return fields.Of("direction", "name", "metadata", "numbers", "username", "password", "allowedAddresses", "allowedCallers", "maxCallSeconds", "address", "transport", "headers")
+		return fields.Of("direction", "name", "metadata", "numbers", "username", "password", "allowedAddresses", "allowedCallers", "maxCallSeconds", "address", "transport", "headers",
+			"headersToAttributes", "includeHeaders")
 	case "POST /telephony/rule":
 		return fields.Of("name", "metadata", "trunkIds", "numbers", "callers", "pin", "roomId", "roomPrefix", "createRoom", "hidePhoneNumber", "attributes")
 	case "POST /telephony/call":

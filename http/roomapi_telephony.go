@@ -31,6 +31,9 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	}
 	putTrunk := withBody(func(ctx context.Context, c *gin.Context, t telephony.Trunk) (any, error) {
 		t.ID = c.Param("id")
+		for _, field := range t.Ignored() {
+			a.errors.warn(c, fmt.Sprintf("'%s' has no effect on this %s trunk", field, t.Direction))
+		}
 		t, err := s.PutTrunk(ctx, t)
 		return showTrunk(t), err
 	})

@@ -53,8 +53,9 @@ type frontend struct {
 	delivery       *delivery.Service
 	recordings     *recordings.Service
 	// The rooms and the cluster start later. cluster returns nil until then.
-	cluster  func() *cluster.Cluster
-	draining func() bool
+	cluster     func() *cluster.Cluster
+	draining    func() bool
+	awaitsAgent func(context.Context, room.ID) bool
 
 	pages        httpapi.Origins
 	sockets      *httpapi.Sockets
@@ -169,6 +170,9 @@ func (f *frontend) count(e room.Event) {
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
 	list := []prometheus.Collector{f.meter, f.traffic, budgetMetrics{f.sockets, f.media}}
+	if f.telephony != nil {
+		list = append(list, f.telephony.Collectors()...)
+	}
 	if f.monitor != nil {
 		list = append(list, httpapi.NewMediaMetrics(f.monitor.Read), diagnostics.SocketMetrics(f.monitor))
 	}

@@ -18,7 +18,8 @@ func (f *frontend) openTelephony() (err error) {
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
 		Records:  f.keys.RecordOptions(f.recordings.Uploads, log),
-		Draining: f.draining,
+		Draining: f.draining, AwaitsAgent: f.awaitsAgent,
+		Running: func(id room.ID) bool { return f.cluster().Owns(id) },
 	})
 	return err
 }

@@ -1,8 +1,11 @@
 package server
 
 import (
+	"context"
+
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/room"
 )
 
 // openAgents comes before the cluster, whose nodes send their workers at once.
@@ -17,4 +20,8 @@ func (s *server) startAgents() {
 	if s.agents != nil {
 		s.agents.Start(httpapi.LiveKitCluster{Nodes: &s.nodes, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
 	}
+}
+
+func (s *server) awaitsAgent(ctx context.Context, id room.ID) bool {
+	return s.agents != nil && s.agents.Expected(ctx, id)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/server/domain"
+	"github.com/fjord-media/fjord/room"
 )
 
 func lookupRecords(ctx context.Context, name string) ([]netip.Addr, error) {
@@ -19,6 +20,10 @@ func (s *server) resolveMedia(ctx context.Context) {
 	if s.cfg.WebRTC.Used {
 		s.mediaAddresses = domain.ResolveMedia(ctx, s.cfg, lookupRecords, s.log.Slog("domain"))
 		s.cfg.WebRTC.TurnIP = s.mediaAddresses.Advertised()[0]
+		if s.cfg.SIPIP == "" && slices.Contains(s.cfg.ComponentsUsed, room.ComponentSIP) {
+			advertised := s.mediaAddresses.Advertised()
+			s.cfg.SIPIP = advertised[max(0, slices.IndexFunc(advertised, netip.Addr.Is4))].String()
+		}
 	}
 }
 

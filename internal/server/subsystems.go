@@ -75,7 +75,8 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f := &frontend{
 		cfg: s.cfg, log: s.log, main: s.main, group: s.group, disk: s.disk, listeners: s.listeners, domain: s.domain, mediaAddresses: s.mediaAddresses,
 		keys: s.keys, tokens: s.keys.Signer(), admission: s.admission, revocations: s.revocations, delivery: s.delivery, recordings: s.recordings,
-		cluster: s.nodes.cluster.Load, draining: func() bool { return s.rooms.Draining() }, pages: origins(s.cfg).Told(s.log.Slog("http")),
+		awaitsAgent: s.awaitsAgent,
+		cluster:     s.nodes.cluster.Load, draining: func() bool { return s.rooms.Draining() }, pages: origins(s.cfg).Told(s.log.Slog("http")),
 		counts: newComponentMetrics(), meter: httpapi.NewMeter(), traffic: httpapi.NewTraffic(), reports: httpapi.NewReporter(nil),
 	}
 	var restartedAt int64 // see httpapi.SocketOptions

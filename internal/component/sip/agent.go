@@ -44,6 +44,12 @@ type Agent struct {
 	listener atomic.Pointer[answerer] // nil: it takes no calls
 	decoders roommix.Decoders
 
+	udp          datagrams
+	findSource   sync.Once
+	sourceIP     netip.Addr
+	unresponsive unresponsive
+	busy         atomic.Int32 // lines
+
 	// Tests replace the network.
 	socket net.PacketConn
 	dns    resolver
@@ -67,19 +73,18 @@ func (a *Agent) open() (err error) {
 		}
 		a.dns, a.dial = machineResolver{a.machine()}, a.dialTCP
 	}
+	a.udp = newDatagrams(a.socket, a.source())
 	a.providers, a.exchanges, a.contacted = map[account]*provider{}, map[string]*exchange{}, map[netip.Addr]time.Time{}
 	a.tasks = run.NewGroup(context.Background(), "sip", a.Logger)
 	a.tasks.Go("socket", func(context.Context) error {
 		buffer := make([]byte, 65535)
 		for {
-			n, from, err := a.socket.ReadFrom(buffer)
+			n, from, err := a.udp.read(buffer)
 			if err != nil {
 				return nil // closed
 			}
-			source := from.(*net.UDPAddr).AddrPort()
-			source = netip.AddrPortFrom(source.Addr().Unmap(), source.Port())
-			if a.listener.Load() != nil || a.admits(source.Addr(), buffer[:n]) {
-				a.receive(buffer[:n], link{hop: hop{transport: overUDP, address: source}})
+			if a.listener.Load() != nil || a.admits(from.address.Addr(), buffer[:n]) {
+				a.receive(buffer[:n], from)
 			}
 		}
 	})
@@ -169,6 +174,8 @@ func (a *Agent) receive(data []byte, from link) {
 			l.invite(a, m, from, len(data))
 		} else if e != nil && e.onRequest != nil {
 			e.offer(func() { e.onRequest(m, from) })
+		} else if l != nil && m.Method == sip.OPTIONS && tagOf(m.To().Params) == "" && !l.takesCalls(a) { // RFC 3261 §11.2
+			_ = a.send(from, encodeResponse(m, sip.StatusServiceUnavailable, nil))
 		} else if !m.IsAck() {
 			_ = a.send(from, encodeResponse(m, statusOutsideCall(m), nil)) // it retransmits
 		}
@@ -190,7 +197,8 @@ func statusOutsideCall(m *sip.Request) int {
 // link is a hop with the connection to it.
 type link struct {
 	hop
-	stream *stream // nil for UDP
+	stream *stream    // nil for UDP
+	local  netip.Addr // at which a datagram has arrived, if that is known
 }
 
 // isOpen is always true for UDP.
@@ -209,8 +217,7 @@ func (a *Agent) send(to link, data []byte) error {
 		return to.stream.write(data)
 	}
 	a.remember(to.address.Addr())
-	_, err := a.socket.WriteTo(data, net.UDPAddrFromAddrPort(to.address))
-	return err
+	return a.udp.write(data, to)
 }
 
 // localAddress is where the far end of a link reaches this node. For a stream that this node

@@ -50,11 +50,13 @@ type call struct {
 	acks    map[string]func()      // likewise; each resends the ACK of a 2xx
 	ringEnd *timer
 
+	answered Headers
 	dialog   *dialog // nil until it is answered
 	release  func()  // of the connection that it holds, or nil
 	session  session
 	server   server
 	transfer *transfer
+	overdue  bool // a transfer has timed out, and may still succeed
 	ended    bool
 }
 
@@ -142,6 +144,7 @@ func (c *call) dial(failure error) {
 			return
 		}
 		if failure = err; err != nil {
+			c.agent.unresponsive.add(c.targets[0].hop)
 			continue
 		}
 		var t *transaction
@@ -169,6 +172,7 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 			t.abandon()
 		}
 	case err != nil:
+		c.agent.unresponsive.add(t.link.hop)
 		c.targets = c.targets[1:]
 		c.dial(fmt.Errorf("%s: %w", t.link.address, err))
 	case r.IsProvisional():
@@ -226,6 +230,7 @@ func (c *call) onAnswer(t *transaction, r *sip.Response) {
 		c.end(component.CallFailed, fmt.Errorf("the phone's answer: %w", err))
 		return
 	}
+	c.answered = readHeaders(r.Headers())
 	c.line.setRemote(answer.remote)
 	c.line.answer()
 	c.report(component.CallStatus{State: component.CallAnswered})

@@ -310,3 +310,18 @@ func TestTCP(t *testing.T) {
 		l.call().reported("ended unreachable")
 	})
 }
+
+func TestSilentServerDelaysOnlyOneCall(t *testing.T) {
+	simulate(t, func(l *lab) {
+		l.srv["_sip._udp.pbx.example"] = []*net.SRV{{Target: "other.example", Port: 9}, {Target: "pbx.example", Port: 5060}}
+		for _, want := range []time.Duration{failoverTimeout, 0, failoverTimeout} {
+			began := time.Now()
+			l.call()
+			invite := l.Expect("INVITE")
+			if l.Reply(invite, "486 Busy Here", ""); invite.At.Sub(began) != want {
+				t.Errorf("the call waited %s, want %s", invite.At.Sub(began), want)
+			}
+			time.Sleep(unresponsiveFor / 2)
+		}
+	})
+}

@@ -62,7 +62,7 @@ func (c *call) connect(d *dialog) (err error) {
 	}
 	d.moved = false
 	for to := range c.hops(d) {
-		if open && d.link.stream != nil && d.link.address.Addr() == to.address.Addr() {
+		if open && (d.link.address == to.address || d.link.stream != nil && d.link.address.Addr() == to.address.Addr()) {
 			return nil
 		}
 		var l link

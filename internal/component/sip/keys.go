@@ -3,16 +3,18 @@ package sip
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/emiago/sipgo/sip"
 	"github.com/pion/rtp"
 )
 
 // Digits has the keys of a phone in the order of their codes (RFC 4733 §3.2).
 const Digits = "0123456789*#ABCD"
 
-// infoSignal is the key in an INFO request of the type application/dtmf-relay.
-var infoSignal = regexp.MustCompile(`(?im)^Signal *= *([0-9*#A-D])\s*$`)
+// infoSignal is a key or its code in an INFO request of the type application/dtmf-relay.
+var infoSignal = regexp.MustCompile(`(?im)^Signal *= *(1[0-5]|[0-9*#A-D])\s*$`)
 
 // keys finds the digits that the far end presses.
 type keys struct {
@@ -32,9 +34,19 @@ func (k *keys) receive(p *rtp.Packet, from remote) {
 	k.press(Digits[p.Payload[0]])
 }
 
-func (k *keys) receiveInfo(body []byte) {
-	if found := infoSignal.FindSubmatch(body); found != nil {
-		k.press(strings.ToUpper(string(found[1]))[0])
+func (k *keys) receiveInfo(m sip.Message) {
+	body := string(m.Body())
+	if slices.Contains(values(m, "Content-Type"), "application/dtmf") { // which has only the key
+		body = "Signal=" + body
+	}
+	found := infoSignal.FindStringSubmatch(body)
+	if found == nil {
+		return
+	}
+	if code, err := strconv.Atoi(found[1]); err == nil {
+		k.press(Digits[code])
+	} else {
+		k.press(strings.ToUpper(found[1])[0])
 	}
 }
 

@@ -37,6 +37,7 @@ type line struct {
 	rtp, rtcp    machine.UDPConn
 	negotiated   chan struct{} // closed with the first SDP of the far end
 	negotiateOne sync.Once
+	free         func() // ends its count in Agent.Busy
 
 	decoders *roommix.Decoders
 
@@ -70,6 +71,9 @@ func (a *Agent) Lines() int {
 	return (last - first + 1) / 2
 }
 
+// Busy is how many of the lines are in use.
+func (a *Agent) Busy() int { return int(a.busy.Load()) }
+
 // openLine begins at a random port, so that a call rarely gets the late packets of the one before it.
 func (a *Agent) openLine() (*line, error) {
 	firstPort, lastPort := a.ports()
@@ -78,10 +82,12 @@ func (a *Agent) openLine() (*line, error) {
 		l := newLine(firstPort + (first+i)%count*2)
 		l.decoders = &a.decoders
 		var err error
-		if l.rtp, err = a.listenUDP(netip.IPv4Unspecified(), l.port); err != nil {
+		if l.rtp, err = a.listenUDP(a.source(), l.port); err != nil {
 			continue
 		}
-		if l.rtcp, err = a.listenUDP(netip.IPv4Unspecified(), l.port+1); err == nil {
+		if l.rtcp, err = a.listenUDP(a.source(), l.port+1); err == nil {
+			a.busy.Add(1)
+			l.free = sync.OnceFunc(func() { a.busy.Add(-1) })
 			return l, nil
 		}
 		_ = l.rtp.Close()
@@ -90,7 +96,10 @@ func (a *Agent) openLine() (*line, error) {
 }
 
 // Close frees the ports.
-func (l *line) Close() error { return errors.Join(l.rtp.Close(), l.rtcp.Close()) }
+func (l *line) Close() error {
+	defer l.free()
+	return errors.Join(l.rtp.Close(), l.rtcp.Close())
+}
 
 func (l *line) setRemote(r remote) {
 	l.mu.Lock()

@@ -40,7 +40,7 @@ const (
 
 // answerer takes incoming calls.
 type answerer struct {
-	decide func(*Invite) (status int)
+	board  Switchboard
 	secret string       // of nonces
 	kept   atomic.Int32 // exchanges of calls
 	active atomic.Int32 // calls whose end the caller has not confirmed
@@ -64,10 +64,18 @@ type Invite struct {
 	link    link
 }
 
-// Listen takes calls on the agent's port, over UDP and TCP. decide runs on the goroutine of a socket,
-// and must not block. It returns 0 after Invite.Accept, or else the status of the refusal, where 407
-// asks for a password.
-func (a *Agent) Listen(decide func(*Invite) (status int)) error {
+// Switchboard decides about incoming calls. Its methods run on the goroutine of a socket, and must not block.
+type Switchboard interface {
+	// Decide returns 0 after Invite.Accept, or else the status of the refusal, where 407 asks for a password.
+	Decide(*Invite) (status int)
+	// Refused reports a call that the agent has refused by itself.
+	Refused(i *Invite, status int, cause string)
+	// Available is false while Decide would refuse every call with 503.
+	Available() bool
+}
+
+// Listen takes calls on the agent's port, over UDP and TCP.
+func (a *Agent) Listen(board Switchboard) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.open(); err != nil {
@@ -77,7 +85,7 @@ func (a *Agent) Listen(decide func(*Invite) (status int)) error {
 	if err != nil {
 		return fmt.Errorf("SIP port %d: %w", a.Port, err)
 	}
-	l := &answerer{decide: decide, secret: rand.Text()}
+	l := &answerer{board: board, secret: rand.Text()}
 	a.listener.Store(l)
 	a.tasks.Go("listener", func(ctx context.Context) error {
 		defer run.OnDone(ctx, run.LogPanic, func() { _ = socket.Close() })()
@@ -116,8 +124,7 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
 		}
 	})
 	l.strangers, l.streams = append(l.strangers, s), l.streams+1
-	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort()
-	to := link{hop{transport: overTCP, address: netip.AddrPortFrom(from.Addr().Unmap(), from.Port())}, s}
+	to := link{hop: hop{transport: overTCP, address: addressOf(conn.RemoteAddr())}, stream: s}
 	a.tasks.Go("keep-alive", s.keepAlive)
 	a.tasks.Go("stream", func(context.Context) error {
 		s.close(s.read(func(data []byte) { a.receive(data, to) }))
@@ -144,6 +151,12 @@ func (l *answerer) hold(s *stream) (release func()) {
 	}
 }
 
+func (l *answerer) overloaded(a *Agent) bool { return int(l.kept.Load()) >= lingerFactor*a.Lines() }
+
+func (l *answerer) takesCalls(a *Agent) bool {
+	return !l.overloaded(a) && a.Busy() < a.Lines() && l.board.Available()
+}
+
 // invite keeps no state for a call that it refuses.
 func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
 	i := &Invite{From: numberOf(m.From().Address), To: []string{numberOf(m.Recipient), numberOf(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
@@ -151,14 +164,17 @@ func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
 	r, unusable := refusalOfOffer(m)
 	switch {
 	case size > maxStreamPart:
-		r = reply{status: sip.StatusMessageTooLarge}
+		r = reply{status: sip.StatusMessageTooLarge, cause: "its INVITE is too large"}
 	case unusable:
-	case int(l.kept.Load()) >= lingerFactor*a.Lines():
-		r.status = sip.StatusServiceUnavailable
+	case l.overloaded(a):
+		r = reply{status: sip.StatusServiceUnavailable, cause: "too many calls have ended within the last 32 s"}
 	default:
-		if r.status = l.decide(i); r.status == 0 {
+		if r.status = l.board.Decide(i); r.status == 0 {
 			return
 		}
+	}
+	if r.cause != "" {
+		l.board.Refused(i, r.status, r.cause)
 	}
 	if r.status == sip.StatusProxyAuthRequired {
 		challenge := digest.Challenge{Realm: realm, Nonce: i.nonce(time.Now().Unix()), Algorithm: "MD5", QOP: []string{"auth"}}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/emiago/sipgo/sip"
 )
@@ -62,4 +64,36 @@ func FuzzPhoneSDP(f *testing.F) {
 			t.Errorf("%+v is answered with %+v: %v", offer, answer, err)
 		}
 	})
+}
+
+func FuzzHeaders(f *testing.F) {
+	f.Add([]byte(sampleHead + "X-A: b\x00\xff\r\nX-A: c\r\nProxy-Authorization: d\r\n\r\nSignal=11"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		m, ok := parseMessage(data).(*sip.Request)
+		if !ok {
+			return
+		}
+		for name, value := range readHeaders(m.Headers()) {
+			if strings.Contains(name, "authorization") && reserved.MatchString(name) || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+				t.Errorf("%q: %q", name, value)
+			}
+		}
+		isWithheld(m.From().Address)
+		new(keys).receiveInfo(m)
+	})
+}
+
+func TestKeysInInfo(t *testing.T) {
+	for text, want := range map[string]string{
+		"application/dtmf-relay\r\n\r\nSignal=5\r\nDuration=100": "5", "application/dtmf-relay\r\n\r\nSignal= 11\r\n": "#", "application/dtmf-relay\r\n\r\nsignal=a": "A",
+		"application/dtmf\r\n\r\n10\r\n": "*", "application/dtmf\r\n\r\n#": "#", "application/dtmf-relay\r\n\r\nSignal=16": "", "text/plain\r\n\r\n5": "",
+	} {
+		k, got := keys{pressed: make(chan byte, 1)}, ""
+		if k.receiveInfo(parseMessage([]byte(sampleHead + "Content-Type: " + text))); len(k.pressed) > 0 {
+			got = string(<-k.pressed)
+		}
+		if got != want {
+			t.Errorf("%q gives %q", text, got)
+		}
+	}
 }

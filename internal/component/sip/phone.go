@@ -142,13 +142,9 @@ func (a *Agent) Dial(o Outgoing) (*Phone, error) {
 	return p, nil
 }
 
-// Talk connects the call to a room until ctx is done. The track appears with the first audio.
+// Talk connects the call to a room until ctx is done. It publishes the track at once, so that
+// the room has subscribed by the time of the answer.
 func (p *Phone) Talk(ctx context.Context, s *component.Seat) error {
-	select {
-	case <-p.line.negotiated:
-	case <-ctx.Done():
-		return nil
-	}
 	p.Play(nil)
 	if err := p.line.connect(ctx, s, "microphone"); err != nil {
 		return err

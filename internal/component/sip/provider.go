@@ -104,9 +104,11 @@ func (p *provider) remove() {
 	}
 }
 
-// servers resolves the account's address. The server that has the registration comes first.
+// servers resolves the account's address. The server that has the registration comes first, and those
+// that have failed lately come last.
 func (p *provider) servers(ctx context.Context) ([]hop, error) {
 	hops, err := resolve(ctx, p.agent.dns, p.account.transport, p.account.host, p.account.port)
+	p.agent.unresponsive.moveBack(hops)
 	working := p.working.Load()
 	if working == nil {
 		return hops, err
@@ -126,7 +128,7 @@ func (p *provider) connect(ctx context.Context, to hop) (link, error) {
 		return link{}, ctx.Err()
 	}
 	if s := p.streams[to]; s != nil && s.ctx.Err() == nil {
-		return link{to, s}, nil
+		return link{hop: to, stream: s}, nil
 	}
 	s, err := p.agent.openStream(ctx, p.lifetime, to, p.account.fingerprint)
 	if err != nil {
@@ -134,5 +136,5 @@ func (p *provider) connect(ctx context.Context, to hop) (link, error) {
 		return link{}, err
 	}
 	p.streams[to] = s
-	return link{to, s}, nil
+	return link{hop: to, stream: s}, nil
 }

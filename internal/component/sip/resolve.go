@@ -4,14 +4,19 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 )
 
 const (
 	resolveTimeout = 10 * time.Second
 	maxHops        = 8
+	// unresponsiveFor is how long a server is tried last after it has failed.
+	unresponsiveFor = 10 * time.Minute
 )
 
 // hop is a server to which requests go.
@@ -61,4 +66,29 @@ func resolve(ctx context.Context, dns resolver, transport, host string, port int
 		return nil, fmt.Errorf("%s has no IPv4 address: %w", host, err)
 	}
 	return hops[:min(len(hops), maxHops)], nil
+}
+
+// unresponsive has the servers that have not responded to a call, so that they do not delay the next ones.
+type unresponsive struct {
+	mu    sync.Mutex
+	since map[hop]time.Time
+}
+
+func (u *unresponsive) add(h hop) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.since == nil {
+		u.since = map[hop]time.Time{}
+	}
+	maps.DeleteFunc(u.since, func(_ hop, at time.Time) bool { return time.Since(at) >= unresponsiveFor })
+	u.since[h] = time.Now()
+}
+
+// moveBack puts them after the other servers, the latest failure last.
+func (u *unresponsive) moveBack(hops []hop) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	now := time.Now()
+	age := func(h hop) time.Duration { return min(now.Sub(u.since[h]), unresponsiveFor) }
+	slices.SortStableFunc(hops, func(a, b hop) int { return cmp.Compare(age(b), age(a)) })
 }

@@ -35,6 +35,7 @@ type reply struct {
 	status  int
 	sdp     []byte
 	headers []sip.Header
+	cause   string // of a refusal, for the log
 }
 
 // serve handles a request with the call's Call-ID.
@@ -114,7 +115,7 @@ func (c *call) respond(m *sip.Request, from link) reply {
 	case sip.INVITE, sip.UPDATE:
 		return c.modify(m, from)
 	case sip.INFO:
-		c.line.keys.receiveInfo(m.Body())
+		c.line.keys.receiveInfo(m)
 	case sip.NOTIFY:
 		c.onNotify(m)
 	case sip.OPTIONS:
@@ -126,7 +127,7 @@ func (c *call) respond(m *sip.Request, from link) reply {
 
 func refusalOfExtensions(m *sip.Request) (_ reply, refused bool) {
 	unknown := slices.DeleteFunc(values(m, "Require"), func(option string) bool { return option == "timer" })
-	return reply{status: sip.StatusBadExtension, headers: []sip.Header{sip.NewHeader("Unsupported", strings.Join(unknown, ", "))}}, len(unknown) > 0
+	return reply{status: sip.StatusBadExtension, cause: "it requires an unsupported extension", headers: []sip.Header{sip.NewHeader("Unsupported", strings.Join(unknown, ", "))}}, len(unknown) > 0
 }
 
 // refusalOfOffer is for an INVITE or an UPDATE.
@@ -135,10 +136,10 @@ func refusalOfOffer(m *sip.Request) (_ reply, refused bool) {
 		return r, true
 	}
 	if _, err := parseDescription(sdpOf(m)); err != nil && !errors.Is(err, errNoSDP) {
-		return reply{status: sip.StatusNotAcceptableHere, headers: []sip.Header{sip.NewHeader("Warning", fmt.Sprintf("305 fjord %q", err))}}, true
+		return reply{status: sip.StatusNotAcceptableHere, cause: "its offer has " + err.Error(), headers: []sip.Header{sip.NewHeader("Warning", fmt.Sprintf("305 fjord %q", err))}}, true
 	}
 	if intervalTooSmall(m) {
-		return reply{status: statusIntervalTooSmall, headers: []sip.Header{sip.NewHeader("Min-SE", formatSeconds(minSessionInterval))}}, true
+		return reply{status: statusIntervalTooSmall, cause: "its session interval is below 90 s", headers: []sip.Header{sip.NewHeader("Min-SE", formatSeconds(minSessionInterval))}}, true
 	}
 	return reply{}, false
 }

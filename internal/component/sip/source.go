@@ -74,9 +74,10 @@ func (s *source) destination() netip.AddrPort {
 
 // destinations adds the given address while another port of its host sends. That may be a NAT's
 // mapping, but also an earlier call of a gateway that waits for this call's first packet.
+// A public address gets the audio also while another host sends, because that host need not listen.
 func (s *source) destinations() []netip.AddrPort {
 	to := s.destination()
-	if s.match(to) == 1 {
+	if s.match(to) == 1 || s.match(to) == 0 && isPublic(s.given.Addr()) {
 		return []netip.AddrPort{to, s.given}
 	}
 	return []netip.AddrPort{to}

@@ -66,3 +66,15 @@ func TestSourceMoves(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherHostSendsForAPublicAddress(t *testing.T) {
+	for given, want := range map[string]int{"192.0.2.1:4000": 2, "10.0.0.5:4000": 1} {
+		s := source{given: netip.MustParseAddrPort(given)}
+		for i := range uint16(enoughInOrder) {
+			s.accepts(netip.MustParseAddrPort("192.0.2.2:4000"), i, time.Now())
+		}
+		if len(s.destinations()) != want || s.destination() == s.given {
+			t.Errorf("%s: sends to %v", given, s.destinations())
+		}
+	}
+}

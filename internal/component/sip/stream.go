@@ -71,7 +71,7 @@ func (a *Agent) openStream(ctx, lifetime context.Context, to hop, fingerprint st
 	s.ctx, s.close = context.WithCancelCause(lifetime)
 	run.OnDone(s.ctx, run.LogPanic, func() { _ = raw.Close() })
 	a.tasks.Go("stream", func(context.Context) error {
-		err := s.read(func(data []byte) { a.receive(data, link{to, s}) })
+		err := s.read(func(data []byte) { a.receive(data, link{hop: to, stream: s}) })
 		s.close(fmt.Errorf("the connection to %s has closed: %w", to.address, err))
 		return nil
 	})

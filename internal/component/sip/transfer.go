@@ -66,6 +66,7 @@ func (c *call) refer(headers []sip.Header, limit time.Duration, done func(Transf
 	t := &transfer{done: done}
 	c.transfer = t
 	t.timeout = c.after(limit, func() {
+		c.overdue = true
 		c.endTransfer(TransferResult{fmt.Errorf("no result within %s", limit), sip.StatusRequestTimeout})
 	})
 	_ = c.connect(c.dialog) // else the transaction fails
@@ -87,9 +88,10 @@ func (c *call) refer(headers []sip.Header, limit time.Duration, done func(Transf
 // onNotify takes the status of the new call. The BYE follows the response to the NOTIFY.
 func (c *call) onNotify(m *sip.Request) {
 	found, event := statusFrag.FindSubmatch(m.Body()), values(m, "Event", "o")
-	if c.transfer == nil || found == nil || len(event) == 0 || !strings.HasPrefix(event[0], "refer") {
+	if c.transfer == nil && !c.overdue || found == nil || len(event) == 0 || !strings.HasPrefix(event[0], "refer") {
 		return
 	}
+	c.overdue = false
 	if status, _ := strconv.Atoi(string(found[1])); status >= 300 {
 		c.endTransfer(TransferResult{fmt.Errorf("%d %s", status, found[2]), status})
 		return

@@ -128,11 +128,16 @@ func CheckH264(r room.Room) error {
 }
 
 // Expect counts a participant that has no room yet, such as a caller who enters a PIN, until done is called.
-// It returns nil if as many as limit are counted already.
+// It returns nil if as many as limit are counted with that activity already.
 func (h *Host) Expect(activity string, limit int) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.outside) >= limit {
+	for other := range h.outside {
+		if *other == activity {
+			limit--
+		}
+	}
+	if limit <= 0 {
 		return nil
 	}
 	if h.outside == nil {

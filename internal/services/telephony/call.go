@@ -59,8 +59,10 @@ type call struct {
 
 	// Of its goroutine.
 	member            *participant.Participant // nil: it has no room yet
-	dtmf              string                   // to press after the answer
-	ringing, duration time.Duration            // limits; 0: none
+	mapping           HeaderMapping
+	hide              bool          // the phone's number
+	dtmf              string        // to press after the answer
+	ringing, duration time.Duration // limits; 0: none
 
 	mu     sync.Mutex
 	phone  *sip.Phone // nil before it is dialed
@@ -121,6 +123,9 @@ func (c *call) note(s component.CallStatus) Call {
 		if s.State == component.CallEnded && c.Transfer != nil && c.Transfer.State == TransferPending {
 			c.Transfer = &Transfer{State: TransferFailed, Detail: "the call has ended"}
 		}
+		if s.Reason == component.CallTransferred { // also after the transfer's timeout
+			c.Transfer = &Transfer{State: TransferSucceeded}
+		}
 	})
 }
 
@@ -129,6 +134,7 @@ func (c *call) end(status component.CallStatus) {
 	c.phone.Close()
 	final := c.note(status)
 	c.settle()
+	c.service.results.WithLabelValues(final.Direction, final.Reason).Inc()
 	c.log.Info("phone call has ended", "direction", final.Direction, "room_id", final.Room, "reason", final.Reason, "status", final.SIPStatus, "detail", final.Detail)
 	if c.member != nil {
 		c.member.SetAttributes(map[string]string{statusAttribute: "hangup"})
@@ -159,17 +165,30 @@ func disconnectReason(c Call) lkpb.DisconnectReason {
 }
 
 // describe has the attributes that LiveKit's agents read.
-func (c *call) describe(given map[string]string, status, trunkNumber string, hide bool) livekit.Profile {
+func (c *call) describe(given map[string]string, headers sip.Headers, status, trunkNumber string) livekit.Profile {
 	p := livekit.Profile{Name: "Phone " + c.status.PhoneNumber, Attributes: map[string]string{}}
 	maps.Copy(p.Attributes, given)
+	maps.Copy(p.Attributes, c.attributesOf(headers))
 	maps.Copy(p.Attributes, map[string]string{"sip.callID": c.status.ID, "sip.trunkID": c.status.TrunkID, statusAttribute: status})
-	if number := c.status.PhoneNumber; hide {
+	if number := c.status.PhoneNumber; c.hide {
 		p.Name = "Phone " + number[max(0, len(number)-4):]
 	} else {
 		p.Attributes["sip.phoneNumber"], p.Attributes["sip.trunkPhoneNumber"] = number, trunkNumber
 	}
 	maps.DeleteFunc(p.Attributes, func(_, value string) bool { return value == "" })
 	return p
+}
+
+func (c *call) attributesOf(headers sip.Headers) map[string]string {
+	status, hidden := c.read(), ""
+	if c.hide {
+		hidden = status.PhoneNumber
+	}
+	attributes, tooLarge := c.mapping.attributes(headers, hidden)
+	if tooLarge {
+		c.service.refusals.Log(slog.LevelWarn, "headers", "some headers of a call are too large to become attributes", "call_id", status.ID)
+	}
+	return attributes
 }
 
 func (c *call) join(ctx context.Context, o participant.Options) (err error) {
@@ -258,6 +277,9 @@ func (c *call) talk(before func(context.Context, *component.Seat)) component.Cal
 // onAnswer returns the ticks at which to check whether the first digits are sent, or nil.
 func (c *call) onAnswer() <-chan time.Time {
 	defer c.settle()
+	if headers := c.phone.Answered(); headers != nil {
+		c.member.SetAttributes(c.attributesOf(headers))
+	}
 	if c.dtmf != "" {
 		err := c.phone.Press(c.dtmf)
 		if err == nil {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -28,6 +29,14 @@ const (
 	waitingLimit = 10 * time.Minute
 	waitingRetry = time.Second
 	agentLimit   = time.Minute
+	// jobLimit is how long the phone rings for any other agent, and voiceLimit how long after that agent has joined.
+	jobLimit   = 15 * time.Second
+	voiceLimit = 2 * time.Second
+	jobPoll    = 250 * time.Millisecond
+	// pinPause without a key makes Fjord check a PIN that lacks its #.
+	pinPause = 4 * time.Second
+	// entryTime is how long the tone on entry lasts.
+	entryTime = 300 * time.Millisecond
 	// identityRace is how long after a join the nodes may find that another call has the same identity.
 	identityRace = 10 * time.Second
 	// toneTime is how long the tone of a refusal lasts before the call ends.
@@ -36,10 +45,13 @@ const (
 	maxRoomSuffix = 1 + 64 + 1 + 12
 )
 
+var errCrowded = errors.New("too many calls wait for a PIN or a host")
+
 // Fjord has no recorded speech, so its prompts are tones.
 func askTone() sip.Prompt     { return append(sip.Prompt{0, 0, 0, 660, 0, 880}, make(sip.Prompt, 44)...) }
 func wrongTone() sip.Prompt   { return append(sip.Prompt{330, 330, 330, 330, 330, 0}, askTone()...) }
 func waitingTone() sip.Prompt { return append(sip.Prompt{440, 440}, make(sip.Prompt, 38)...) }
+func entryTone() sip.Prompt   { return append(sip.Prompt{880, 1320}, make(sip.Prompt, 600)...) }
 func refusalTone() sip.Prompt { return sip.Prompt{480, 480, 0} }
 
 // caller is an incoming call until it is in its room.
@@ -49,48 +61,67 @@ type caller struct {
 	invite *sip.Invite
 	// namesakes counts the other calls from its number that it has met in the room.
 	namesakes int
+	waits     bool   // for a PIN or a host
 	entered   func() // ends its count among those that are not in a room yet
 }
 
-// accept lets calls without a room take half of the lines, so that they cannot keep the node from dialing.
+func hasPIN(rules []Rule) bool {
+	return slices.ContainsFunc(rules, func(r Rule) bool { return r.PIN != "" })
+}
+
 func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) {
-	rules := s.rulesOf(trunk.ID, i)
+	c, rules := &caller{trunk: trunk, invite: i}, s.rulesOf(trunk.ID, i)
+	if len(rules) > 0 && !hasPIN(rules) {
+		rules = rules[:1]
+	}
 	switch {
 	case len(rules) == 0:
 		return statusNotFound, "no rule matches it"
-	case s.options.Draining():
+	case !s.takesCallsOf(rules):
 		return statusUnavailable, "the node is draining"
 	}
-	entered := s.options.Participants.Expect("callers who wait for a PIN or a host", max(1, s.options.Agent.Lines()/2))
-	if entered == nil {
-		return statusUnavailable, "too many calls wait for a PIN or a host"
+	c.entered = s.options.Participants.Expect("callers who are joining a room", math.MaxInt)
+	if hasPIN(rules) && !s.wait(c) {
+		c.entered()
+		return statusUnavailable, errCrowded.Error()
 	}
 	phone, err := i.Accept(trunk.inbound())
 	if err != nil {
-		entered()
+		c.entered()
 		return statusUnavailable, err.Error()
 	}
-	c := &caller{call: s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging}), trunk: trunk, invite: i, entered: entered}
+	c.call = s.newCall(Call{Direction: Inbound, TrunkID: trunk.ID, PhoneNumber: cmp.Or(i.From, "anonymous"), State: component.CallRinging})
+	c.log, c.mapping = c.log.With("sip_call_id", i.CallID()), trunk.HeaderMapping
 	c.phone, c.ringing, c.duration = phone, agentLimit, seconds(float64(trunk.MaxCallSeconds))
 	if !c.start(func() component.CallStatus { return c.run(rules) }) {
-		entered()
+		c.entered()
 	}
 	return 0, ""
 }
 
+// wait counts a caller who waits for a PIN or a host. Such callers may take half of the lines, so that
+// they cannot keep the node from other calls.
+func (s *Service) wait(c *caller) (allowed bool) {
+	if c.waits {
+		return true
+	}
+	entered := s.options.Participants.Expect("callers who wait for a PIN or a host", max(1, s.options.Agent.Lines()/2))
+	if entered == nil {
+		return false
+	}
+	c.entered()
+	c.waits, c.entered = true, entered
+	return true
+}
+
 func (c *caller) run(rules []Rule) component.CallStatus {
+	defer func() { c.entered() }()
 	rule, end := c.enter(rules)
 	for end == nil {
+		c.entered()
+		c.waits = false
 		joined := time.Now()
-		status := c.talk(func(ctx context.Context, s *component.Seat) {
-			if rule.RoomPrefix != nil && rule.RoomConfig != nil {
-				c.phone.Ring()
-				awaitAudio(ctx, s)
-			}
-			if ctx.Err() == nil {
-				c.phone.Answer()
-			}
-		})
+		status := c.talk(func(ctx context.Context, s *component.Seat) { c.answer(ctx, s, rule) })
 		// Two nodes can give one identity to two calls at the same time. The room then keeps only one of them.
 		if status.Reason != component.CallRemoved || !errors.Is(context.Cause(c.member.Context()), room.ErrPeerConnected) || time.Since(joined) > identityRace {
 			return status
@@ -102,24 +133,61 @@ func (c *caller) run(rules []Rule) component.CallStatus {
 	return *end
 }
 
-// awaitAudio lets the phone ring until the room's agent can speak.
-func awaitAudio(ctx context.Context, s *component.Seat) {
+// answer precedes the room's audio. A caller who has waited hears a tone, because a quiet room sounds like a dead line.
+func (c *caller) answer(ctx context.Context, s *component.Seat, rule Rule) {
+	status := c.read()
+	if status.Answered {
+		c.phone.Play(entryTone())
+		select {
+		case <-ctx.Done():
+		case <-time.After(entryTime):
+		}
+	}
+	switch {
+	case rule.RoomPrefix != nil && rule.RoomConfig != nil:
+		c.phone.Ring()
+		awaitAudio(ctx, s, 2*agentLimit) // the call ends before that
+	case !status.Answered && c.service.options.AwaitsAgent(ctx, status.Room):
+		c.phone.Ring()
+		c.awaitAgent(ctx, s, status.Room)
+	}
+	if ctx.Err() == nil {
+		c.phone.Answer()
+	}
+}
+
+// awaitAgent also returns if the agent does not come or only listens, because the room may be a meeting.
+func (c *caller) awaitAgent(ctx context.Context, s *component.Seat, id room.ID) {
+	ctx, cancel := context.WithTimeout(ctx, jobLimit)
+	defer cancel()
+	for ctx.Err() == nil && c.service.options.AwaitsAgent(ctx, id) {
+		if awaitAudio(ctx, s, jobPoll) {
+			return
+		}
+	}
+	awaitAudio(ctx, s, voiceLimit)
+}
+
+// awaitAudio reports whether the room has an audio track within a limit.
+func awaitAudio(ctx context.Context, s *component.Seat, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	for ctx.Err() == nil {
 		tracks, changed := s.Tracks()
 		if slices.ContainsFunc(tracks, func(t *sfu.Track) bool { return t.Kind() == sfu.Audio }) {
-			return
+			return true
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		}
 	}
+	return false
 }
 
 // enter takes the caller into a room, or else returns the call's end.
 func (c *caller) enter(rules []Rule) (rule Rule, end *component.CallStatus) {
-	defer c.entered()
-	if rule = rules[0]; slices.ContainsFunc(rules, func(r Rule) bool { return r.PIN != "" }) {
+	if rule = rules[0]; hasPIN(rules) {
 		if rule, end = c.askPIN(); end != nil {
 			return rule, end
 		}
@@ -143,6 +211,8 @@ func (c *caller) joinRoom(rule Rule) (end *component.CallStatus) {
 			return nil
 		case errors.Is(err, room.ErrPeerConnected): // the phones of an office may share a number
 			c.namesakes, err = c.namesakes+1, nil
+		case errors.Is(err, admit.ErrWaiting) && !c.service.wait(c):
+			err = errCrowded
 		case errors.Is(err, admit.ErrWaiting) && time.Now().Before(limit):
 			if !waits {
 				c.phone.Answer()
@@ -172,11 +242,12 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	if c.invite.Withheld { // the room remembers identities for its lock, its waiting room, mutes and removals
 		identity += "_" + strings.TrimPrefix(c.status.ID, "SCL_")
 	}
+	c.hide = rule.HidePhoneNumber
 	name, rooms := rule.Room, c.service.options.Rooms
 	if rule.RoomPrefix != nil {
 		name = strings.Join([]string{*rule.RoomPrefix, label, rand.Text()[:12]}, "_")
 	}
-	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, "ringing", c.invite.To[0], rule.HidePhoneNumber)}
+	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, c.invite.Headers(), "ringing", c.invite.To[0])}
 	o.Profile.Metadata, o.Profile.Attributes["sip.ruleID"] = rule.Metadata, rule.ID
 	if rule.CreateRoom || rule.RoomPrefix != nil {
 		err = rooms.Ensure(c.life, name, rule.RoomConfig)
@@ -184,50 +255,68 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	return o, err
 }
 
-// askPIN answers, and reads keys up to #. An empty PIN chooses a rule without one, and * starts over.
+// askPIN answers, and reads keys up to # or a pause. An empty PIN chooses a rule without one, and * starts over.
 func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 	c.phone.Answer()
-	limit, pin := time.After(pinLimit), ""
+	limit, pin, unchecked := time.Now().Add(pinLimit), "", false
 	for attempts := 0; attempts < maxAttempts; {
-		key, end := c.next(limit, askTone())
+		wait := time.Until(limit)
+		if unchecked {
+			wait = min(wait, pinPause)
+		}
+		key, end := c.next(time.After(wait), askTone())
 		switch {
 		case end != nil:
 			return rule, end
-		case key == 0:
+		case key == 0 && !time.Now().Before(limit):
 			return rule, c.refuse(statusForbidden, "no PIN within "+pinLimit.String())
+		case key == 0: // the digits stay, because the caller may only be looking up the rest
+			rule, checked := c.tryPIN(pin)
+			if rule.ID != "" {
+				return rule, nil
+			}
+			unchecked = !checked
 		case key == '*':
-			pin = ""
+			pin, unchecked = "", false
 		case key != '#':
 			c.phone.Play(sip.Prompt{0})
-			pin = fmt.Sprintf("%.*s", maxPIN+1, pin+string(key))
+			pin, unchecked = fmt.Sprintf("%.*s", maxPIN+1, pin+string(key)), true
 		default:
 			if rule, end = c.checkPIN(pin); rule.ID != "" || end != nil {
 				return rule, end
 			}
 			c.phone.Play(wrongTone())
-			pin = ""
+			pin, unchecked = "", false
 			attempts++
 		}
 	}
 	return rule, c.refuse(statusForbidden, fmt.Sprintf("%d wrong PINs", maxAttempts))
 }
 
-// checkPIN waits while the trunk is at its limit of wrong PINs, also with a right one. A limit for each
+// tryPIN checks no PIN, not even a right one, while the trunk is at its limit of wrong ones. A limit for each
 // caller would not do, because callers choose their own numbers.
-func (c *caller) checkPIN(pin string) (rule Rule, end *component.CallStatus) {
-	check := func() (failed bool) {
+func (c *caller) tryPIN(pin string) (rule Rule, checked bool) {
+	checked = c.service.failures.attempt(c.trunk.ID, func() (failed bool) {
 		rules := c.service.rulesOf(c.trunk.ID, c.invite)
 		if at := slices.IndexFunc(rules, func(r Rule) bool { return r.PIN == pin }); at >= 0 {
 			rule = rules[at]
 		}
 		return rule.ID == ""
-	}
-	for limit := time.Now().Add(pinLimit); end == nil && !c.service.failures.attempt(c.trunk.ID, check); end = c.pause(failurePeriod / 4) {
+	})
+	return rule, checked
+}
+
+// checkPIN waits until tryPIN has checked it.
+func (c *caller) checkPIN(pin string) (_ Rule, end *component.CallStatus) {
+	for limit := time.Now().Add(pinLimit); end == nil; end = c.pause(failurePeriod / 4) {
+		if rule, checked := c.tryPIN(pin); checked {
+			return rule, nil
+		}
 		if time.Now().After(limit) {
-			return rule, c.refuse(statusUnavailable, "its trunk has had too many wrong PINs")
+			return Rule{}, c.refuse(statusUnavailable, "its trunk has had too many wrong PINs")
 		}
 	}
-	return rule, end
+	return Rule{}, end
 }
 
 // next waits for a key, for the limit, which gives 0, or for the call's end. It plays a prompt from the answer on.

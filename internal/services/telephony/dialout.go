@@ -37,6 +37,7 @@ type Dialing struct {
 	HidePhoneNumber bool              `json:"hidePhoneNumber"`
 
 	Headers        map[string]string `json:"headers"`
+	IncludeHeaders string            `json:"-"` // instead of the trunk's
 	Digits         string            `json:"digits"`
 	RingingSeconds float64           `json:"ringingSeconds"`
 	MaxCallSeconds float64           `json:"maxCallSeconds"`
@@ -63,18 +64,17 @@ func (d Dialed) Await(ctx context.Context) Call {
 	return d.call.read()
 }
 
-func (s *Service) outgoing(ctx context.Context, d Dialing) (o sip.Outgoing, err error) {
-	var trunk Trunk
+func (s *Service) trunkFor(ctx context.Context, d Dialing) (Trunk, error) {
 	switch {
 	case d.Trunk != nil:
-		trunk = *d.Trunk
+		return *d.Trunk, nil
 	case d.TrunkID == "":
-		return o, invalid("a call needs a trunk")
-	default:
-		if trunk, err = s.trunk(ctx, d.TrunkID, Outbound); err != nil {
-			return o, err
-		}
+		return Trunk{}, invalid("a call needs a trunk")
 	}
+	return s.Trunk(ctx, d.TrunkID, Outbound)
+}
+
+func (s *Service) outgoing(trunk Trunk, d Dialing) (o sip.Outgoing, err error) {
 	if d.CallerID == "" && len(trunk.Numbers) > 0 {
 		d.CallerID = trunk.Numbers[rand.N(len(trunk.Numbers))]
 	}
@@ -95,8 +95,12 @@ func (s *Service) outgoing(ctx context.Context, d Dialing) (o sip.Outgoing, err 
 
 // Dial returns when the phone is a participant and its call has begun.
 func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
-	o, err := s.outgoing(ctx, d)
-	if err == nil && s.options.Draining() {
+	trunk, err := s.trunkFor(ctx, d)
+	if err != nil {
+		return Dialed{}, err
+	}
+	o, err := s.outgoing(trunk, d)
+	if err == nil && !s.takesCalls(d.Room) {
 		err = room.ErrDraining
 	}
 	if err == nil && d.CreateRoom {
@@ -107,7 +111,9 @@ func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
 	}
 	c := s.newCall(Call{Direction: Outbound, TrunkID: d.TrunkID, PhoneNumber: o.To, State: component.CallDialing})
 	c.dtmf, c.ringing, c.duration = d.Digits, cmp.Or(seconds(d.RingingSeconds), DefaultRinging), seconds(d.MaxCallSeconds)
-	profile, identity := c.describe(d.Attributes, "dialing", o.From, d.HidePhoneNumber), "sip-"+o.To
+	c.hide, c.mapping = d.HidePhoneNumber, trunk.HeaderMapping
+	c.mapping.IncludeHeaders = cmp.Or(d.IncludeHeaders, trunk.IncludeHeaders)
+	profile, identity := c.describe(d.Attributes, nil, "dialing", o.From), "sip-"+o.To
 	if profile.Name, profile.Metadata = cmp.Or(d.Name, profile.Name), d.Metadata; d.HidePhoneNumber {
 		identity = "sip-" + c.status.ID
 	}
@@ -121,6 +127,8 @@ func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
 		c.member.Leave(lkpb.DisconnectReason_SIP_TRUNK_FAILURE)
 		return Dialed{}, err
 	}
+	c.log = c.log.With("sip_call_id", phone.CallID())
+	c.member.SetAttributes(c.attributesOf(sip.Headers{"call-id": phone.CallID()}))
 	dialed := Dialed{c.change(func(*Call) { c.phone = phone }), c.member.SID, c}
 	c.start(func() component.CallStatus { return c.talk(func(context.Context, *component.Seat) {}) })
 	return dialed, nil

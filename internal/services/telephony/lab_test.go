@@ -33,7 +33,7 @@ func simulate(t *testing.T, nodes int, env map[string]string, test func(lab)) {
 		var names []string
 		for range nodes {
 			n := l.AddNode(map[string]string{"FJ_COMPONENTS_USED": "sip", "FJ_SIP_DIAL_IN": "true", "FJ_PEER_HOST": ""})
-			n.Env["FJ_SIP_IP"], n.Env["FJ_RESOURCES_BASE_PATH"], names = n.Host.Addr(), t.TempDir(), append(names, n.Name)
+			n.Env["FJ_RESOURCES_BASE_PATH"], names = t.TempDir(), append(names, n.Name)
 			maps.Copy(n.Env, env)
 		}
 		for _, n := range l.Nodes {
@@ -144,6 +144,12 @@ func (l lab) hangUp(c *telephone.Caller) telephony.Call {
 	l.inRooms(0)
 	time.Sleep(time.Second) // its peer disconnects after the call's end
 	return call
+}
+
+// logs waits for a line of the first node.
+func (l lab) logs(pattern string) {
+	l.Helper()
+	l.Nodes[0].WaitLog(l, 2*time.Minute, pattern)
 }
 
 // office sends the calls to 100 into one room.

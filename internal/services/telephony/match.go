@@ -89,7 +89,7 @@ func calledNumber[R any](i *sip.Invite, records []R, numbers func(R) []string) (
 // trunkOf returns the trunk of a call, or the status and the cause of its refusal. A trunk without
 // numbers takes only those that no other has, so that it cannot replace another one's password.
 func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
-	trunks := slices.DeleteFunc(oldestFirst(s.trunks), func(t Trunk) bool { return t.Direction != Inbound })
+	trunks := slices.DeleteFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.Direction != Inbound })
 	called, named := calledNumber(i, trunks, func(t Trunk) []string { return t.Numbers })
 	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool { return named && len(t.Numbers) == 0 || !t.matches(i, called) })
 	if len(trunks) == 0 {
@@ -129,14 +129,30 @@ func (s *Service) rulesOf(trunk string, i *sip.Invite) []Rule {
 	return rules
 }
 
-// decide takes each INVITE. It reads only this node's records, and reserves nothing for one that it refuses.
-func (s *Service) decide(i *sip.Invite) int {
+// switchboard implements sip.Switchboard.
+type switchboard struct{ *Service }
+
+// Decide reads only this node's records, and reserves nothing for a call that it refuses.
+func (s switchboard) Decide(i *sip.Invite) int {
 	trunk, status, cause := s.trunkOf(i)
 	if status == 0 {
 		status, cause = s.accept(trunk, i)
 	}
 	if cause != "" {
-		s.refusals.Log(slog.LevelWarn, cause, "refused an incoming call", "reason", cause, "status", status, "remote", i.Source, "called", i.To[0])
+		s.Refused(i, status, cause)
 	}
 	return status
+}
+
+func (s switchboard) Refused(i *sip.Invite, status int, cause string) {
+	s.results.WithLabelValues(Inbound, refused).Inc()
+	s.refusals.Log(slog.LevelWarn, cause, "refused an incoming call", "reason", cause, "status", status, "remote", i.Source, "called", i.To[0], "sip_call_id", i.CallID())
+}
+
+func (s switchboard) Available() bool {
+	return !s.options.Draining() || s.takesCallsOf(s.rules.Values())
+}
+
+func (s *Service) takesCallsOf(rules []Rule) bool {
+	return slices.ContainsFunc(rules, func(r Rule) bool { return s.takesCalls(r.Room) })
 }

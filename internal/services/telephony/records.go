@@ -32,7 +32,7 @@ const (
 
 var pinForm = regexp.MustCompile(fmt.Sprintf(`^[0-9]{0,%d}$`, maxPIN))
 
-// Trunk is an account at a provider, for one direction. Its JSON is stored, and is that of REST.
+// Trunk is an account at a provider, for one direction. Its JSON is that of REST, and storedTrunk has its stored form.
 type Trunk struct {
 	ID        string `json:"id"`
 	Direction string `json:"direction"`
@@ -50,6 +50,13 @@ type Trunk struct {
 	Address   string            `json:"address,omitempty"`
 	Transport string            `json:"transport,omitempty"`
 	Headers   map[string]string `json:"headers,omitempty"`
+
+	Features
+}
+
+// Features are the fields that a trunk of release 0.5.0 lacks.
+type Features struct {
+	HeaderMapping
 }
 
 // Rule gives callers their room. Its JSON is stored, and is that of REST.
@@ -138,6 +145,8 @@ func (t Trunk) networks() (networks []netip.Prefix) {
 
 func (t Trunk) check() error {
 	switch {
+	case t.Headers[featuresKey] != "":
+		return invalid("the header %q is reserved", featuresKey)
 	case t.Direction == Outbound && len(t.Numbers) == 0:
 		return invalid("an outbound trunk needs a number")
 	case t.Direction == Outbound && len(t.AllowedAddresses)+len(t.AllowedCallers) > 0:
@@ -162,7 +171,21 @@ func (t Trunk) check() error {
 			return invalid("%.64q is not an IP address or a CIDR range", address)
 		}
 	}
-	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), checkSize(t))
+	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), t.HeaderMapping.check(), checkSize(t))
+}
+
+// Ignored names the fields that are set, but have no effect in the trunk's direction.
+func (t Trunk) Ignored() (fields []string) {
+	if t.Direction == Outbound && t.MaxCallSeconds != 0 {
+		fields = append(fields, "maxCallSeconds")
+	}
+	if t.Direction == Inbound && t.Transport != "" {
+		fields = append(fields, "transport")
+	}
+	if t.Direction == Inbound && len(t.Headers) > 0 {
+		fields = append(fields, "headers")
+	}
+	return fields
 }
 
 // conflicts reports whether a call could not choose between two valid trunks. One with numbers precedes one without.
@@ -188,14 +211,26 @@ func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	}
 	if t.ID == "" {
 		t.ID = newID("ST_")
-	} else if _, err := s.trunk(ctx, t.ID, t.Direction); err != nil {
+	} else if _, err := s.Trunk(ctx, t.ID, t.Direction); err != nil {
 		return t, err
 	}
 	trunks := s.Trunks(ctx)
 	if at := slices.IndexFunc(trunks, t.conflicts); at >= 0 {
 		return t, invalid("the trunk %s takes the same calls", trunks[at].ID)
 	}
-	return t, stored(s.trunks.Write(ctx, t.ID, t))
+	return t, stored(s.trunks.Write(ctx, t.ID, store(t)))
+}
+
+// UpdateTrunk is PutTrunk for the result of change.
+func (s *Service) UpdateTrunk(ctx context.Context, id, direction string, change func(Trunk) Trunk) (Trunk, error) {
+	s.trunks.Fetch(ctx, sharedrecord.Selection{ID: id}) // this node may have missed the latest change
+	t, err := s.Trunk(ctx, id, direction)
+	if err != nil {
+		return t, err
+	}
+	t = change(t)
+	t.ID = id
+	return s.PutTrunk(ctx, t)
 }
 
 func stored(err error) error {
@@ -220,16 +255,17 @@ func unlessSilent(missing error, silent []string) error {
 	return missing
 }
 
-func (s *Service) trunk(ctx context.Context, id, direction string) (Trunk, error) {
+// Trunk finds one of a direction. ErrNoTrunk.
+func (s *Service) Trunk(ctx context.Context, id, direction string) (Trunk, error) {
 	t, err := find(ctx, s.trunks, id, ErrNoTrunk)
 	if err == nil && t.Direction != direction {
 		err = ErrNoTrunk
 	}
-	return t, err
+	return t.Trunk, err
 }
 
 // Trunks lists those of the cluster.
-func (s *Service) Trunks(ctx context.Context) []Trunk { return s.trunks.List(ctx) }
+func (s *Service) Trunks(ctx context.Context) []Trunk { return opened(s.trunks.List(ctx)) }
 
 // DeleteTrunk ends no call.
 func (s *Service) DeleteTrunk(ctx context.Context, id string) error {
@@ -240,7 +276,7 @@ func (s *Service) DeleteTrunk(ctx context.Context, id string) error {
 // conflicts reports whether a call could not choose between two rules.
 func (r Rule) conflicts(o Rule) bool {
 	overlap := func(a, b []string) bool { return len(a)+len(b) == 0 || sharesNumber(a, b) }
-	return r.PIN == o.PIN && overlap(r.TrunkIDs, o.TrunkIDs) && overlap(r.Numbers, o.Numbers) && overlap(r.Callers, o.Callers)
+	return r.ID != o.ID && r.PIN == o.PIN && overlap(r.TrunkIDs, o.TrunkIDs) && overlap(r.Numbers, o.Numbers) && overlap(r.Callers, o.Callers)
 }
 
 func (s *Service) checkRule(r Rule) error {
@@ -263,7 +299,7 @@ func (s *Service) checkRule(r Rule) error {
 // CheckTrunks refuses a rule that no call can match, because it names another than an inbound trunk.
 func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
 	for _, id := range r.TrunkIDs {
-		if _, err := s.trunk(ctx, id, Inbound); errors.Is(err, ErrNoTrunk) {
+		if _, err := s.Trunk(ctx, id, Inbound); errors.Is(err, ErrNoTrunk) {
 			return invalid("%.64q is not the id of an inbound trunk", id)
 		} else if err != nil {
 			return err
@@ -275,10 +311,29 @@ func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
 // AddRule refuses a rule with the trunk, the numbers and the PIN of another. If two nodes accept such
 // rules at the same time, calls follow the older one.
 func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
+	r.ID, r.Salt = newID("SDR_"), rand.Text()
+	return s.putRule(ctx, r)
+}
+
+// UpdateRule is AddRule for the result of change. The rule keeps its id, and hidden numbers keep their identities.
+func (s *Service) UpdateRule(ctx context.Context, id string, change func(Rule) (Rule, error)) (Rule, error) {
+	s.rules.Fetch(ctx, sharedrecord.Selection{ID: id}) // this node may have missed the latest change
+	old, err := find(ctx, s.rules, id, ErrNoRule)
+	if err != nil {
+		return old, err
+	}
+	r, err := change(old)
+	if err != nil {
+		return r, err
+	}
+	r.ID, r.Salt = old.ID, old.Salt
+	return s.putRule(ctx, r)
+}
+
+func (s *Service) putRule(ctx context.Context, r Rule) (Rule, error) {
 	if err := s.checkRule(r); err != nil {
 		return r, err
 	}
-	r.ID, r.Salt = newID("SDR_"), rand.Text()
 	s.rules.List(ctx)
 	s.mu.Lock()
 	rules := append(s.rules.Values(), s.adding...)

@@ -10,6 +10,8 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/sip"
@@ -48,6 +50,10 @@ type Options struct {
 	Rooms        Rooms
 	Records      sharedrecord.Options
 	Draining     func() bool
+	// Running reports without waiting whether this node has a room.
+	Running func(room.ID) bool
+	// AwaitsAgent reports whether an agent is about to join a room.
+	AwaitsAgent func(context.Context, room.ID) bool
 	// Group runs the calls, which hang up when it stops.
 	Group  *run.Group
 	Logger *slog.Logger
@@ -56,10 +62,11 @@ type Options struct {
 // Service is that of one node.
 type Service struct {
 	options  Options
-	trunks   sharedrecord.Table[Trunk]
+	trunks   sharedrecord.Table[storedTrunk]
 	rules    sharedrecord.Table[Rule]
 	refusals *logx.Repeats
 	failures failures
+	results  *prometheus.CounterVec
 
 	mu     sync.Mutex
 	calls  map[string]*call
@@ -69,8 +76,8 @@ type Service struct {
 
 // Open reads the stored records.
 func Open(o Options) (s *Service, err error) {
-	s = &Service{options: o, calls: map[string]*call{}, refusals: logx.NewRepeats(o.Logger)}
-	if s.trunks, err = sharedrecord.OpenTable[Trunk]("sip_trunk", o.Records); err == nil {
+	s = &Service{options: o, calls: map[string]*call{}, refusals: logx.NewRepeats(o.Logger), results: newResults()}
+	if s.trunks, err = sharedrecord.OpenTable[storedTrunk]("sip_trunk", o.Records); err == nil {
 		s.rules, err = sharedrecord.OpenTable[Rule]("sip_rule", o.Records)
 	}
 	return s, err
@@ -86,5 +93,11 @@ func (s *Service) Start(dialIn bool) error {
 	if !dialIn {
 		return nil
 	}
-	return s.options.Agent.Listen(s.decide)
+	return s.options.Agent.Listen(switchboard{s})
+}
+
+// takesCalls reports whether the node connects a phone to a room, which may be "" for a new one. A draining
+// node leaves that to the others. Without any, it still serves the meetings that keep it running.
+func (s *Service) takesCalls(name string) bool {
+	return !s.options.Draining() || name != "" && len(s.options.Records.Nodes.Others()) == 0 && s.options.Running(s.options.Rooms.ID(name))
 }

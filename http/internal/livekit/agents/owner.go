@@ -72,11 +72,16 @@ func (o *owner) settle(offer dispatch.Offer) {
 }
 
 func (o *owner) deployed(ctx context.Context, agent, deployment string) bool {
+	return o.ask(ctx, func() bool { return o.dispatcher.Deployed(agent, deployment) })
+}
+
+// ask runs a query of the dispatcher in the loop. It returns false when ctx is done.
+func (o *owner) ask(ctx context.Context, query func() bool) bool {
 	result := make(chan bool, 1)
-	o.post(func() { result <- o.dispatcher.Deployed(agent, deployment) })
+	o.post(func() { result <- query() })
 	select {
-	case deployed := <-result:
-		return deployed
+	case yes := <-result:
+		return yes
 	case <-ctx.Done():
 		return false
 	}

@@ -89,6 +89,17 @@ func (s *Service) Notify(e room.Event) {
 	}
 }
 
+// Expected reports whether an agent is about to join a room. It is false if the room cannot be read.
+func (s *Service) Expected(ctx context.Context, id room.ID) bool {
+	hasWorkers := s.owner.ask(ctx, s.owner.dispatcher.HasWorkers) // which saves a request to the room's node
+	if !hasWorkers {
+		return false
+	}
+	r, err := s.cluster.Rooms.Get(ctx, id)
+	records := dispatch.Read(r)
+	return err == nil && s.owner.ask(ctx, func() bool { return s.owner.dispatcher.Expects(records) })
+}
+
 func (s *Service) write(ctx context.Context, id room.ID, changes dispatch.Changes) error {
 	return room.Moderate(ctx, s.cluster.Rooms, id, room.SetAttributes{Changes: changes})
 }

@@ -2,9 +2,11 @@ package dispatch
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -125,6 +127,17 @@ func (d *Dispatcher) SetRoster(node string, r Roster, now time.Time) (news bool)
 // Otherwise any worker of that name may get the job.
 func (d *Dispatcher) Deployed(agent, name string) bool {
 	return d.pool.isDeployed(deployment{agent, name})
+}
+
+// HasWorkers reports whether any node has a worker.
+func (d *Dispatcher) HasWorkers() bool { return d.pool.has(func(Worker) bool { return true }) }
+
+// Expects reports whether a job of a room is assigned, or a worker could take one.
+func (d *Dispatcher) Expects(r Records) bool {
+	return slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.State == Assigned }) ||
+		slices.ContainsFunc(r.Dispatches, func(waiting *lkpb.AgentDispatch) bool {
+			return r.Waits(waiting.Id, "") && d.pool.has(func(w Worker) bool { return w.Agent == waiting.AgentName })
+		})
 }
 
 // IsAgent reports whether a peer may be the participant of a job.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -22,6 +23,7 @@ import (
 type API struct {
 	Service    *telephony.Service // nil: phone calls are off
 	AutoCreate bool
+	Warnings   *logx.Repeats
 }
 
 // Register adds the methods to a mux.
@@ -33,8 +35,12 @@ func (a API) Register(mux *twirp.Mux[auth.Claims]) {
 	change(a, mux, "CreateSIPInboundTrunk", a.createInbound)
 	change(a, mux, "UpdateSIPInboundTrunk", a.updateInbound)
 	change(a, mux, "CreateSIPOutboundTrunk", a.createOutbound)
+	change(a, mux, "UpdateSIPOutboundTrunk", a.updateOutbound)
+	change(a, mux, "GetSIPInboundTrunk", a.getInbound)
+	change(a, mux, "GetSIPOutboundTrunk", a.getOutbound)
 	change(a, mux, "DeleteSIPTrunk", a.deleteTrunk)
 	change(a, mux, "CreateSIPDispatchRule", a.createRule)
+	change(a, mux, "UpdateSIPDispatchRule", a.updateRule)
 	change(a, mux, "DeleteSIPDispatchRule", a.deleteRule)
 	const limit = telephony.MaxRinging + 15*time.Second
 	twirp.HandleWithin(mux, "livekit.SIP/CreateSIPParticipant", limit, a.dial)
@@ -58,6 +64,7 @@ func list[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string
 func change[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) (Out, error)) {
 	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		if err = a.check(c.SIP.Admin, "sip.admin"); err == nil {
+			a.warn(in)
 			out, err = call(ctx, in)
 		}
 		return out, translate(err)

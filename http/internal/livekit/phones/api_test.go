@@ -13,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -29,6 +30,8 @@ func TestMethods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var log strings.Builder
+	warnings := logx.NewRepeats(slog.New(slog.NewTextHandler(&log, nil)))
 	id := "" // of the latest record
 	for _, c := range []struct {
 		service                    *telephony.Service
@@ -61,12 +64,30 @@ func TestMethods(t *testing.T) {
 		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"pin":"1"}}}}`, `200`},
 		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_individual":{"pin":"2"}},"room_config":{"agents":[{"deployment":"eu"}]}}`, `200`},
 		{on, admin, "ListSIPDispatchRule", `{}`, `200.*"deployment":"eu"`},
+		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"a","pin":"3"}},"attributes":{"a":"1","b":"2"},"room_preset":"p"}`, `200`},
+		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","update":{"name":"n","attributes":{"a":"","c":"3"}}}`, `200.*$ID.*"pin":"3".*"name":"n".*"attributes":{"b":"2","c":"3"}`},
+		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","replace":{"rule":{"dispatch_rule_direct":{"room_name":"b","pin":"3"}}}}`, `200.*$ID.*"room_name":"b".*"name":""`},
+		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","update":{"rule":{"dispatch_rule_direct":{"room_name":"b","pin":"1"}}}}`, `400.*thesametrunk`},
+		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"SDR_a","update":{}}`, `404`},
+		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID"}`, `400`},
+		{on, admin, "ListSIPDispatchRule", `{"page":{"limit":1}}`, `200{"items":\[{"sip_dispatch_rule_id":"SDR_\w+"[^R]*(R[^_][^R]*)*$`},
+		{on, admin, "ListSIPDispatchRule", `{"page":{"after_id":"$ID"},"dispatch_rule_ids":["$ID"]}`, `200{"items":\[\]}`},
+		{on, admin, "CreateSIPInboundTrunk", `{"trunk":{"numbers":["3","4"],"headers_to_attributes":{"X-A":"a"},"include_headers":1,"krisp_enabled":true}}`, `200`},
+		{on, admin, "UpdateSIPInboundTrunk", `{"sip_trunk_id":"$ID","update":{"numbers":{"add":["5"],"remove":["3"]},"name":"n"}}`, `200`},
+		{on, admin, "GetSIPInboundTrunk", `{"sip_trunk_id":"$ID"}`, `200.*"name":"n".*\["4","5"\].*"X-A":"a".*SIP_X_HEADERS`},
+		{on, admin, "ListSIPInboundTrunk", `{"page":{"after_id":"$ID"}}`, `200{"items":\[\]}`},
+		{on, admin, "GetSIPOutboundTrunk", `{"sip_trunk_id":"$ID"}`, `404`},
+		{on, caller, "GetSIPInboundTrunk", `{"sip_trunk_id":"$ID"}`, `401`},
+		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"auth_password":"old"}}`, `200`},
+		{on, admin, "UpdateSIPOutboundTrunk", `{"sip_trunk_id":"$ID","update":{"auth_password":"new","transport":2}}`, `200`},
+		{on, admin, "GetSIPOutboundTrunk", `{"sip_trunk_id":"$ID"}`, `200.*"a.example".*_TCP.*"new"`},
+		{on, admin, "UpdateSIPOutboundTrunk", `{"sip_trunk_id":"$ID","replace":{"address":"b.example","numbers":["2"]}}`, `200.*$ID.*"b.example".*_AUTO`},
 	} {
 		mux := twirp.New(func(*http.Request) (claims auth.Claims, err error) {
 			err = json.Unmarshal([]byte(c.claims), &claims)
 			return claims, err
 		}, slog.Default())
-		API{Service: c.service}.Register(mux)
+		API{Service: c.service, Warnings: warnings}.Register(mux)
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/livekit.SIP/"+c.method, strings.NewReader(strings.ReplaceAll(c.body, "$ID", id)))
 		request.Header.Set("Content-Type", "application/json")
 		response := httptest.NewRecorder()
@@ -78,5 +99,8 @@ func TestMethods(t *testing.T) {
 		if found := regexp.MustCompile(`(ST|SDR)_\w+`).FindString(got); found != "" {
 			id = found
 		}
+	}
+	if text := log.String(); !strings.Contains(text, "fields=room_preset") || !strings.Contains(text, "fields=trunk.krisp_enabled") {
+		t.Errorf("the log lacks an ignored field: %s", text)
 	}
 }

@@ -26,6 +26,7 @@ func (a API) dial(ctx context.Context, c auth.Claims, r *lkpb.CreateSIPParticipa
 	if err := cmp.Or(a.check(c.SIP.Call, "sip.call"), checkEncryption(r)); err != nil {
 		return nil, err
 	}
+	a.warn(r)
 	ringing := r.RingingTimeout.AsDuration()
 	if r.WaitUntilAnswered {
 		ringing = min(ringing, telephony.MaxRinging)
@@ -33,10 +34,11 @@ func (a API) dial(ctx context.Context, c auth.Claims, r *lkpb.CreateSIPParticipa
 	request := telephony.Dialing{
 		TrunkID: r.SipTrunkId, PhoneNumber: r.SipCallTo, CallerID: r.SipNumber, Room: r.RoomName, CreateRoom: a.AutoCreate,
 		Identity: r.ParticipantIdentity, Name: r.ParticipantName, Metadata: r.ParticipantMetadata, Attributes: r.ParticipantAttributes, HidePhoneNumber: r.HidePhoneNumber,
-		Headers: r.Headers, Digits: r.Dtmf, RingingSeconds: ringing.Seconds(), MaxCallSeconds: r.MaxCallDuration.AsDuration().Seconds(),
+		Headers: r.Headers, IncludeHeaders: headerOptionOf(r.IncludeHeaders), Digits: r.Dtmf, RingingSeconds: ringing.Seconds(), MaxCallSeconds: r.MaxCallDuration.AsDuration().Seconds(),
 	}
 	if t := r.Trunk; t != nil && r.SipTrunkId == "" {
 		request.Trunk = &telephony.Trunk{Address: t.Hostname, Transport: transportOf(t.Transport), Username: t.AuthUsername, Password: t.AuthPassword}
+		request.Trunk.HeadersToAttributes = t.HeadersToAttributes
 	}
 	dialed, err := a.Service.Dial(ctx, request)
 	if err != nil {
@@ -77,6 +79,7 @@ func (a API) transfer(ctx context.Context, c auth.Claims, r *lkpb.TransferSIPPar
 	if err := a.check(c.SIP.Call && c.Video.RoomAdmin && c.Video.Room == r.RoomName, "sip.call, and roomAdmin for the room"); err != nil {
 		return nil, err
 	}
+	a.warn(r)
 	call, err := a.Service.Do(ctx, telephony.Command{
 		Room: rooms.ID(r.RoomName), Identity: r.ParticipantIdentity,
 		Transfer: &telephony.Referral{To: r.TransferTo, Headers: r.Headers, RingingSeconds: r.RingingTimeout.AsDuration().Seconds()},

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/durationpb"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -24,21 +23,39 @@ func transportOf(t lkpb.SIPTransport) string {
 	return transports[t]
 }
 
-func (a API) putInbound(ctx context.Context, id string, t *lkpb.SIPInboundTrunkInfo) (*lkpb.SIPInboundTrunkInfo, error) {
-	if err := checkEncryption(t); err != nil {
-		return nil, err
+// headerOptions are in the order of lkpb.SIPHeaderOptions.
+var headerOptions = [...]string{"", telephony.XHeaders, telephony.AllHeaders}
+
+func headerOptionOf(o lkpb.SIPHeaderOptions) string {
+	if o < 0 || int(o) >= len(headerOptions) {
+		return o.String()
 	}
-	trunk, err := a.Service.PutTrunk(ctx, telephony.Trunk{
-		ID: id, Direction: telephony.Inbound, Name: t.GetName(), Metadata: t.GetMetadata(), Numbers: t.GetNumbers(), Username: t.GetAuthUsername(), Password: t.GetAuthPassword(),
-		AllowedAddresses: t.GetAllowedAddresses(), AllowedCallers: t.GetAllowedNumbers(), MaxCallSeconds: int(t.GetMaxCallDuration().GetSeconds()),
-	})
-	return inbound(trunk), err
+	return headerOptions[o]
+}
+
+// trunkInfo is what the messages of both directions share.
+type trunkInfo interface {
+	GetHeadersToAttributes() map[string]string
+	GetIncludeHeaders() lkpb.SIPHeaderOptions
+}
+
+func featuresOf(t trunkInfo) (f telephony.Features) {
+	f.HeadersToAttributes, f.IncludeHeaders = t.GetHeadersToAttributes(), headerOptionOf(t.GetIncludeHeaders())
+	return f
+}
+
+func inboundOf(t *lkpb.SIPInboundTrunkInfo) telephony.Trunk {
+	return telephony.Trunk{
+		Direction: telephony.Inbound, Name: t.GetName(), Metadata: t.GetMetadata(), Numbers: t.GetNumbers(), Username: t.GetAuthUsername(), Password: t.GetAuthPassword(),
+		AllowedAddresses: t.GetAllowedAddresses(), AllowedCallers: t.GetAllowedNumbers(), MaxCallSeconds: int(t.GetMaxCallDuration().GetSeconds()), Features: featuresOf(t),
+	}
 }
 
 func inbound(t telephony.Trunk) *lkpb.SIPInboundTrunkInfo {
 	info := &lkpb.SIPInboundTrunkInfo{
 		SipTrunkId: t.ID, Name: t.Name, Metadata: t.Metadata, Numbers: t.Numbers, AuthUsername: t.Username, AuthPassword: t.Password,
 		AllowedAddresses: t.AllowedAddresses, AllowedNumbers: t.AllowedCallers,
+		HeadersToAttributes: t.HeadersToAttributes, IncludeHeaders: lkpb.SIPHeaderOptions(slices.Index(headerOptions[:], t.IncludeHeaders)),
 	}
 	if t.MaxCallSeconds > 0 {
 		info.MaxCallDuration = durationpb.New(time.Duration(t.MaxCallSeconds) * time.Second)
@@ -47,36 +64,49 @@ func inbound(t telephony.Trunk) *lkpb.SIPInboundTrunkInfo {
 }
 
 func (a API) createInbound(ctx context.Context, r *lkpb.CreateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
-	return a.putInbound(ctx, "", r.Trunk)
-}
-
-func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
-	switch {
-	case r.SipTrunkId == "":
-		return nil, twirp.Errorf(twirp.InvalidArgument, "sip_trunk_id is required")
-	case r.GetReplace() == nil:
-		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord updates a trunk only with the action replace")
-	}
-	return a.putInbound(ctx, r.SipTrunkId, r.GetReplace())
-}
-
-func (a API) createOutbound(ctx context.Context, r *lkpb.CreateSIPOutboundTrunkRequest) (*lkpb.SIPOutboundTrunkInfo, error) {
-	t := r.Trunk
-	if err := checkEncryption(t); err != nil {
+	if err := checkEncryption(r.Trunk); err != nil {
 		return nil, err
 	}
-	trunk, err := a.Service.PutTrunk(ctx, telephony.Trunk{
+	trunk, err := a.Service.PutTrunk(ctx, inboundOf(r.Trunk))
+	return inbound(trunk), err
+}
+
+func (a API) getInbound(ctx context.Context, r *lkpb.GetSIPInboundTrunkRequest) (*lkpb.GetSIPInboundTrunkResponse, error) {
+	trunk, err := a.Service.Trunk(ctx, r.SipTrunkId, telephony.Inbound)
+	return &lkpb.GetSIPInboundTrunkResponse{Trunk: inbound(trunk)}, err
+}
+
+func outboundOf(t *lkpb.SIPOutboundTrunkInfo) telephony.Trunk {
+	return telephony.Trunk{
 		Direction: telephony.Outbound, Name: t.GetName(), Metadata: t.GetMetadata(), Numbers: t.GetNumbers(), Username: t.GetAuthUsername(), Password: t.GetAuthPassword(),
-		Address: t.GetAddress(), Transport: transportOf(t.GetTransport()), Headers: t.GetHeaders(),
-	})
-	return outbound(trunk), err
+		Address: t.GetAddress(), Transport: transportOf(t.GetTransport()), Headers: t.GetHeaders(), Features: featuresOf(t),
+	}
 }
 
 func outbound(t telephony.Trunk) *lkpb.SIPOutboundTrunkInfo {
 	return &lkpb.SIPOutboundTrunkInfo{
 		SipTrunkId: t.ID, Name: t.Name, Metadata: t.Metadata, Numbers: t.Numbers, AuthUsername: t.Username, AuthPassword: t.Password,
 		Address: t.Address, Transport: lkpb.SIPTransport(slices.Index(transports[:], t.Transport)), Headers: t.Headers,
+		HeadersToAttributes: t.HeadersToAttributes, IncludeHeaders: lkpb.SIPHeaderOptions(slices.Index(headerOptions[:], t.IncludeHeaders)),
 	}
+}
+
+func (a API) createOutbound(ctx context.Context, r *lkpb.CreateSIPOutboundTrunkRequest) (*lkpb.SIPOutboundTrunkInfo, error) {
+	if err := checkEncryption(r.Trunk); err != nil {
+		return nil, err
+	}
+	trunk, err := a.Service.PutTrunk(ctx, outboundOf(r.Trunk))
+	return outbound(trunk), err
+}
+
+func (a API) getOutbound(ctx context.Context, r *lkpb.GetSIPOutboundTrunkRequest) (*lkpb.GetSIPOutboundTrunkResponse, error) {
+	trunk, err := a.Service.Trunk(ctx, r.SipTrunkId, telephony.Outbound)
+	return &lkpb.GetSIPOutboundTrunkResponse{Trunk: outbound(trunk)}, err
+}
+
+// onPage reports whether a record follows so many items of a page. Records are listed in the order of their ids.
+func onPage(page *lkpb.Pagination, id string, items int) bool {
+	return id > page.GetAfterId() && (page.GetLimit() <= 0 || items < int(page.GetLimit()))
 }
 
 // passes reports whether a filter selects a record's list. An empty one of either matches all.
@@ -84,9 +114,9 @@ func passes(filter []string, values ...string) bool {
 	return len(filter) == 0 || len(values) == 0 || slices.ContainsFunc(values, func(v string) bool { return slices.Contains(filter, v) })
 }
 
-func trunks[Info any](ctx context.Context, a API, direction string, ids, numbers []string, describe func(telephony.Trunk) Info) (items []Info) {
+func trunks[Info any](ctx context.Context, a API, direction string, page *lkpb.Pagination, ids, numbers []string, describe func(telephony.Trunk) Info) (items []Info) {
 	for _, t := range a.Service.Trunks(ctx) {
-		if (direction == "" || t.Direction == direction) && passes(ids, t.ID) && (len(numbers) == 0 || t.HasNumber(numbers)) {
+		if (direction == "" || t.Direction == direction) && passes(ids, t.ID) && (len(numbers) == 0 || t.HasNumber(numbers)) && onPage(page, t.ID, len(items)) {
 			items = append(items, describe(t))
 		}
 	}
@@ -94,16 +124,16 @@ func trunks[Info any](ctx context.Context, a API, direction string, ids, numbers
 }
 
 func (a API) listInbound(ctx context.Context, r *lkpb.ListSIPInboundTrunkRequest) *lkpb.ListSIPInboundTrunkResponse {
-	return &lkpb.ListSIPInboundTrunkResponse{Items: trunks(ctx, a, telephony.Inbound, r.TrunkIds, r.Numbers, inbound)}
+	return &lkpb.ListSIPInboundTrunkResponse{Items: trunks(ctx, a, telephony.Inbound, r.Page, r.TrunkIds, r.Numbers, inbound)}
 }
 
 func (a API) listOutbound(ctx context.Context, r *lkpb.ListSIPOutboundTrunkRequest) *lkpb.ListSIPOutboundTrunkResponse {
-	return &lkpb.ListSIPOutboundTrunkResponse{Items: trunks(ctx, a, telephony.Outbound, r.TrunkIds, r.Numbers, outbound)}
+	return &lkpb.ListSIPOutboundTrunkResponse{Items: trunks(ctx, a, telephony.Outbound, r.Page, r.TrunkIds, r.Numbers, outbound)}
 }
 
 // listTrunks is deprecated, and has only the ids.
-func (a API) listTrunks(ctx context.Context, _ *emptypb.Empty) *lkpb.ListSIPTrunkResponse {
-	return &lkpb.ListSIPTrunkResponse{Items: trunks(ctx, a, "", nil, nil, func(t telephony.Trunk) *lkpb.SIPTrunkInfo { return &lkpb.SIPTrunkInfo{SipTrunkId: t.ID} })}
+func (a API) listTrunks(ctx context.Context, r *lkpb.ListSIPTrunkRequest) *lkpb.ListSIPTrunkResponse {
+	return &lkpb.ListSIPTrunkResponse{Items: trunks(ctx, a, "", r.Page, nil, nil, func(t telephony.Trunk) *lkpb.SIPTrunkInfo { return &lkpb.SIPTrunkInfo{SipTrunkId: t.ID} })}
 }
 
 func (a API) deleteTrunk(ctx context.Context, r *lkpb.DeleteSIPTrunkRequest) (*lkpb.SIPTrunkInfo, error) {
@@ -118,10 +148,18 @@ func (a API) createRule(ctx context.Context, r *lkpb.CreateSIPDispatchRuleReques
 			InboundNumbers: r.InboundNumbers, Attributes: r.Attributes, RoomConfig: r.RoomConfig,
 		}
 	}
+	rule, err := ruleOf(info, a.AutoCreate)
+	if err == nil {
+		rule, err = a.Service.AddRule(ctx, rule)
+	}
+	return describeRule(rule), err
+}
+
+func ruleOf(info *lkpb.SIPDispatchRuleInfo, createRoom bool) (telephony.Rule, error) {
 	direct := info.Rule.GetDispatchRuleDirect()
 	rule := telephony.Rule{
 		Name: info.Name, Metadata: info.Metadata, TrunkIDs: info.TrunkIds, Numbers: info.Numbers, Callers: info.InboundNumbers,
-		Room: direct.GetRoomName(), PIN: direct.GetPin(), CreateRoom: a.AutoCreate, HidePhoneNumber: info.HidePhoneNumber, Attributes: info.Attributes,
+		Room: direct.GetRoomName(), PIN: direct.GetPin(), CreateRoom: createRoom, HidePhoneNumber: info.HidePhoneNumber, Attributes: info.Attributes,
 	}
 	if individual := info.Rule.GetDispatchRuleIndividual(); individual != nil {
 		rule.RoomPrefix, rule.PIN = &individual.RoomPrefix, individual.Pin
@@ -133,10 +171,7 @@ func (a API) createRule(ctx context.Context, r *lkpb.CreateSIPDispatchRuleReques
 	if err == nil && info.RoomConfig != nil {
 		rule.RoomConfig, err = protojson.Marshal(info.RoomConfig)
 	}
-	if err == nil {
-		rule, err = a.Service.AddRule(ctx, rule)
-	}
-	return describeRule(rule), err
+	return rule, err
 }
 
 func describeRule(r telephony.Rule) *lkpb.SIPDispatchRuleInfo {
@@ -155,7 +190,7 @@ func describeRule(r telephony.Rule) *lkpb.SIPDispatchRuleInfo {
 func (a API) listRules(ctx context.Context, r *lkpb.ListSIPDispatchRuleRequest) *lkpb.ListSIPDispatchRuleResponse {
 	response := &lkpb.ListSIPDispatchRuleResponse{}
 	for _, rule := range a.Service.Rules(ctx) {
-		if passes(r.DispatchRuleIds, rule.ID) && passes(r.TrunkIds, rule.TrunkIDs...) {
+		if passes(r.DispatchRuleIds, rule.ID) && passes(r.TrunkIds, rule.TrunkIDs...) && onPage(r.Page, rule.ID, len(response.Items)) {
 			response.Items = append(response.Items, describeRule(rule))
 		}
 	}

@@ -123,11 +123,63 @@ func (SIPMediaEncryption) EnumDescriptor() ([]byte, []int) {
 	return file_lksip_proto_rawDescGZIP(), []int{1}
 }
 
+type SIPHeaderOptions int32
+
+const (
+	SIPHeaderOptions_SIP_NO_HEADERS  SIPHeaderOptions = 0
+	SIPHeaderOptions_SIP_X_HEADERS   SIPHeaderOptions = 1
+	SIPHeaderOptions_SIP_ALL_HEADERS SIPHeaderOptions = 2
+)
+
+// Enum value maps for SIPHeaderOptions.
+var (
+	SIPHeaderOptions_name = map[int32]string{
+		0: "SIP_NO_HEADERS",
+		1: "SIP_X_HEADERS",
+		2: "SIP_ALL_HEADERS",
+	}
+	SIPHeaderOptions_value = map[string]int32{
+		"SIP_NO_HEADERS":  0,
+		"SIP_X_HEADERS":   1,
+		"SIP_ALL_HEADERS": 2,
+	}
+)
+
+func (x SIPHeaderOptions) Enum() *SIPHeaderOptions {
+	p := new(SIPHeaderOptions)
+	*p = x
+	return p
+}
+
+func (x SIPHeaderOptions) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SIPHeaderOptions) Descriptor() protoreflect.EnumDescriptor {
+	return file_lksip_proto_enumTypes[2].Descriptor()
+}
+
+func (SIPHeaderOptions) Type() protoreflect.EnumType {
+	return &file_lksip_proto_enumTypes[2]
+}
+
+func (x SIPHeaderOptions) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SIPHeaderOptions.Descriptor instead.
+func (SIPHeaderOptions) EnumDescriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{2}
+}
+
 type SIPMediaConfig struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Encryption    *SIPMediaEncryption    `protobuf:"varint,3,opt,name=encryption,proto3,enum=fjord.livekit.SIPMediaEncryption,oneof" json:"encryption,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Encryption       *SIPMediaEncryption    `protobuf:"varint,3,opt,name=encryption,proto3,enum=fjord.livekit.SIPMediaEncryption,oneof" json:"encryption,omitempty"`
+	OnlyListedCodecs bool                   `protobuf:"varint,1,opt,name=only_listed_codecs,json=onlyListedCodecs,proto3" json:"only_listed_codecs,omitempty"`
+	Codecs           []*SIPCodec            `protobuf:"bytes,2,rep,name=codecs,proto3" json:"codecs,omitempty"`
+	MediaTimeout     *durationpb.Duration   `protobuf:"bytes,4,opt,name=media_timeout,json=mediaTimeout,proto3,oneof" json:"media_timeout,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SIPMediaConfig) Reset() {
@@ -165,6 +217,27 @@ func (x *SIPMediaConfig) GetEncryption() SIPMediaEncryption {
 		return *x.Encryption
 	}
 	return SIPMediaEncryption_SIP_MEDIA_ENCRYPT_DISABLE
+}
+
+func (x *SIPMediaConfig) GetOnlyListedCodecs() bool {
+	if x != nil {
+		return x.OnlyListedCodecs
+	}
+	return false
+}
+
+func (x *SIPMediaConfig) GetCodecs() []*SIPCodec {
+	if x != nil {
+		return x.Codecs
+	}
+	return nil
+}
+
+func (x *SIPMediaConfig) GetMediaTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.MediaTimeout
+	}
+	return nil
 }
 
 type SIPTrunkInfo struct {
@@ -300,20 +373,27 @@ func (x *DeleteSIPTrunkRequest) GetSipTrunkId() string {
 }
 
 type SIPInboundTrunkInfo struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	SipTrunkId       string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
-	Name             string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Metadata         string                 `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
-	Numbers          []string               `protobuf:"bytes,4,rep,name=numbers,proto3" json:"numbers,omitempty"`
-	AllowedAddresses []string               `protobuf:"bytes,5,rep,name=allowed_addresses,json=allowedAddresses,proto3" json:"allowed_addresses,omitempty"`
-	AllowedNumbers   []string               `protobuf:"bytes,6,rep,name=allowed_numbers,json=allowedNumbers,proto3" json:"allowed_numbers,omitempty"`
-	AuthUsername     string                 `protobuf:"bytes,7,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
-	AuthPassword     string                 `protobuf:"bytes,8,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
-	MaxCallDuration  *durationpb.Duration   `protobuf:"bytes,12,opt,name=max_call_duration,json=maxCallDuration,proto3" json:"max_call_duration,omitempty"`
-	MediaEncryption  SIPMediaEncryption     `protobuf:"varint,16,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption" json:"media_encryption,omitempty"`
-	Media            *SIPMediaConfig        `protobuf:"bytes,20,opt,name=media,proto3" json:"media,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	SipTrunkId          string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
+	Name                string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Metadata            string                 `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Numbers             []string               `protobuf:"bytes,4,rep,name=numbers,proto3" json:"numbers,omitempty"`
+	AllowedAddresses    []string               `protobuf:"bytes,5,rep,name=allowed_addresses,json=allowedAddresses,proto3" json:"allowed_addresses,omitempty"`
+	AllowedNumbers      []string               `protobuf:"bytes,6,rep,name=allowed_numbers,json=allowedNumbers,proto3" json:"allowed_numbers,omitempty"`
+	AuthUsername        string                 `protobuf:"bytes,7,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
+	AuthPassword        string                 `protobuf:"bytes,8,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
+	MaxCallDuration     *durationpb.Duration   `protobuf:"bytes,12,opt,name=max_call_duration,json=maxCallDuration,proto3" json:"max_call_duration,omitempty"`
+	MediaEncryption     SIPMediaEncryption     `protobuf:"varint,16,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption" json:"media_encryption,omitempty"`
+	Media               *SIPMediaConfig        `protobuf:"bytes,20,opt,name=media,proto3" json:"media,omitempty"`
+	Headers             map[string]string      `protobuf:"bytes,9,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	HeadersToAttributes map[string]string      `protobuf:"bytes,10,rep,name=headers_to_attributes,json=headersToAttributes,proto3" json:"headers_to_attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	RingingTimeout      *durationpb.Duration   `protobuf:"bytes,11,opt,name=ringing_timeout,json=ringingTimeout,proto3" json:"ringing_timeout,omitempty"`
+	KrispEnabled        bool                   `protobuf:"varint,13,opt,name=krisp_enabled,json=krispEnabled,proto3" json:"krisp_enabled,omitempty"`
+	AttributesToHeaders map[string]string      `protobuf:"bytes,14,rep,name=attributes_to_headers,json=attributesToHeaders,proto3" json:"attributes_to_headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	IncludeHeaders      SIPHeaderOptions       `protobuf:"varint,15,opt,name=include_headers,json=includeHeaders,proto3,enum=fjord.livekit.SIPHeaderOptions" json:"include_headers,omitempty"`
+	AuthRealm           string                 `protobuf:"bytes,19,opt,name=auth_realm,json=authRealm,proto3" json:"auth_realm,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SIPInboundTrunkInfo) Reset() {
@@ -423,21 +503,75 @@ func (x *SIPInboundTrunkInfo) GetMedia() *SIPMediaConfig {
 	return nil
 }
 
+func (x *SIPInboundTrunkInfo) GetHeaders() map[string]string {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkInfo) GetHeadersToAttributes() map[string]string {
+	if x != nil {
+		return x.HeadersToAttributes
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkInfo) GetRingingTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.RingingTimeout
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkInfo) GetKrispEnabled() bool {
+	if x != nil {
+		return x.KrispEnabled
+	}
+	return false
+}
+
+func (x *SIPInboundTrunkInfo) GetAttributesToHeaders() map[string]string {
+	if x != nil {
+		return x.AttributesToHeaders
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkInfo) GetIncludeHeaders() SIPHeaderOptions {
+	if x != nil {
+		return x.IncludeHeaders
+	}
+	return SIPHeaderOptions_SIP_NO_HEADERS
+}
+
+func (x *SIPInboundTrunkInfo) GetAuthRealm() string {
+	if x != nil {
+		return x.AuthRealm
+	}
+	return ""
+}
+
 type SIPOutboundTrunkInfo struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	SipTrunkId      string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
-	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Metadata        string                 `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
-	Address         string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	Transport       SIPTransport           `protobuf:"varint,5,opt,name=transport,proto3,enum=fjord.livekit.SIPTransport" json:"transport,omitempty"`
-	Numbers         []string               `protobuf:"bytes,6,rep,name=numbers,proto3" json:"numbers,omitempty"`
-	AuthUsername    string                 `protobuf:"bytes,7,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
-	AuthPassword    string                 `protobuf:"bytes,8,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
-	Headers         map[string]string      `protobuf:"bytes,9,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	MediaEncryption SIPMediaEncryption     `protobuf:"varint,13,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption" json:"media_encryption,omitempty"`
-	Media           *SIPMediaConfig        `protobuf:"bytes,18,opt,name=media,proto3" json:"media,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	SipTrunkId          string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
+	Name                string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Metadata            string                 `protobuf:"bytes,3,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Address             string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	Transport           SIPTransport           `protobuf:"varint,5,opt,name=transport,proto3,enum=fjord.livekit.SIPTransport" json:"transport,omitempty"`
+	Numbers             []string               `protobuf:"bytes,6,rep,name=numbers,proto3" json:"numbers,omitempty"`
+	AuthUsername        string                 `protobuf:"bytes,7,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
+	AuthPassword        string                 `protobuf:"bytes,8,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
+	Headers             map[string]string      `protobuf:"bytes,9,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	MediaEncryption     SIPMediaEncryption     `protobuf:"varint,13,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption" json:"media_encryption,omitempty"`
+	Media               *SIPMediaConfig        `protobuf:"bytes,18,opt,name=media,proto3" json:"media,omitempty"`
+	HeadersToAttributes map[string]string      `protobuf:"bytes,10,rep,name=headers_to_attributes,json=headersToAttributes,proto3" json:"headers_to_attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	AttributesToHeaders map[string]string      `protobuf:"bytes,11,rep,name=attributes_to_headers,json=attributesToHeaders,proto3" json:"attributes_to_headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	IncludeHeaders      SIPHeaderOptions       `protobuf:"varint,12,opt,name=include_headers,json=includeHeaders,proto3,enum=fjord.livekit.SIPHeaderOptions" json:"include_headers,omitempty"`
+	DestinationCountry  string                 `protobuf:"bytes,14,opt,name=destination_country,json=destinationCountry,proto3" json:"destination_country,omitempty"`
+	FromHost            string                 `protobuf:"bytes,15,opt,name=from_host,json=fromHost,proto3" json:"from_host,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SIPOutboundTrunkInfo) Reset() {
@@ -547,6 +681,41 @@ func (x *SIPOutboundTrunkInfo) GetMedia() *SIPMediaConfig {
 	return nil
 }
 
+func (x *SIPOutboundTrunkInfo) GetHeadersToAttributes() map[string]string {
+	if x != nil {
+		return x.HeadersToAttributes
+	}
+	return nil
+}
+
+func (x *SIPOutboundTrunkInfo) GetAttributesToHeaders() map[string]string {
+	if x != nil {
+		return x.AttributesToHeaders
+	}
+	return nil
+}
+
+func (x *SIPOutboundTrunkInfo) GetIncludeHeaders() SIPHeaderOptions {
+	if x != nil {
+		return x.IncludeHeaders
+	}
+	return SIPHeaderOptions_SIP_NO_HEADERS
+}
+
+func (x *SIPOutboundTrunkInfo) GetDestinationCountry() string {
+	if x != nil {
+		return x.DestinationCountry
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkInfo) GetFromHost() string {
+	if x != nil {
+		return x.FromHost
+	}
+	return ""
+}
+
 type CreateSIPInboundTrunkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Trunk         *SIPInboundTrunkInfo   `protobuf:"bytes,1,opt,name=trunk,proto3" json:"trunk,omitempty"`
@@ -595,6 +764,7 @@ type ListSIPInboundTrunkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TrunkIds      []string               `protobuf:"bytes,1,rep,name=trunk_ids,json=trunkIds,proto3" json:"trunk_ids,omitempty"`
 	Numbers       []string               `protobuf:"bytes,2,rep,name=numbers,proto3" json:"numbers,omitempty"`
+	Page          *Pagination            `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -639,6 +809,13 @@ func (x *ListSIPInboundTrunkRequest) GetTrunkIds() []string {
 func (x *ListSIPInboundTrunkRequest) GetNumbers() []string {
 	if x != nil {
 		return x.Numbers
+	}
+	return nil
+}
+
+func (x *ListSIPInboundTrunkRequest) GetPage() *Pagination {
+	if x != nil {
+		return x.Page
 	}
 	return nil
 }
@@ -735,6 +912,7 @@ type ListSIPOutboundTrunkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TrunkIds      []string               `protobuf:"bytes,1,rep,name=trunk_ids,json=trunkIds,proto3" json:"trunk_ids,omitempty"`
 	Numbers       []string               `protobuf:"bytes,2,rep,name=numbers,proto3" json:"numbers,omitempty"`
+	Page          *Pagination            `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -779,6 +957,13 @@ func (x *ListSIPOutboundTrunkRequest) GetTrunkIds() []string {
 func (x *ListSIPOutboundTrunkRequest) GetNumbers() []string {
 	if x != nil {
 		return x.Numbers
+	}
+	return nil
+}
+
+func (x *ListSIPOutboundTrunkRequest) GetPage() *Pagination {
+	if x != nil {
+		return x.Page
 	}
 	return nil
 }
@@ -833,6 +1018,7 @@ type UpdateSIPInboundTrunkRequest struct {
 	// Types that are valid to be assigned to Action:
 	//
 	//	*UpdateSIPInboundTrunkRequest_Replace
+	//	*UpdateSIPInboundTrunkRequest_Update
 	Action        isUpdateSIPInboundTrunkRequest_Action `protobuf_oneof:"action"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -891,6 +1077,15 @@ func (x *UpdateSIPInboundTrunkRequest) GetReplace() *SIPInboundTrunkInfo {
 	return nil
 }
 
+func (x *UpdateSIPInboundTrunkRequest) GetUpdate() *SIPInboundTrunkUpdate {
+	if x != nil {
+		if x, ok := x.Action.(*UpdateSIPInboundTrunkRequest_Update); ok {
+			return x.Update
+		}
+	}
+	return nil
+}
+
 type isUpdateSIPInboundTrunkRequest_Action interface {
 	isUpdateSIPInboundTrunkRequest_Action()
 }
@@ -899,7 +1094,13 @@ type UpdateSIPInboundTrunkRequest_Replace struct {
 	Replace *SIPInboundTrunkInfo `protobuf:"bytes,2,opt,name=replace,proto3,oneof"`
 }
 
+type UpdateSIPInboundTrunkRequest_Update struct {
+	Update *SIPInboundTrunkUpdate `protobuf:"bytes,3,opt,name=update,proto3,oneof"`
+}
+
 func (*UpdateSIPInboundTrunkRequest_Replace) isUpdateSIPInboundTrunkRequest_Action() {}
+
+func (*UpdateSIPInboundTrunkRequest_Update) isUpdateSIPInboundTrunkRequest_Action() {}
 
 type SIPDispatchRuleDirect struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -957,6 +1158,7 @@ type SIPDispatchRuleIndividual struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RoomPrefix    string                 `protobuf:"bytes,1,opt,name=room_prefix,json=roomPrefix,proto3" json:"room_prefix,omitempty"`
 	Pin           string                 `protobuf:"bytes,2,opt,name=pin,proto3" json:"pin,omitempty"`
+	NoRandomness  bool                   `protobuf:"varint,3,opt,name=no_randomness,json=noRandomness,proto3" json:"no_randomness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1003,6 +1205,13 @@ func (x *SIPDispatchRuleIndividual) GetPin() string {
 		return x.Pin
 	}
 	return ""
+}
+
+func (x *SIPDispatchRuleIndividual) GetNoRandomness() bool {
+	if x != nil {
+		return x.NoRandomness
+	}
+	return false
 }
 
 type SIPDispatchRuleCallee struct {
@@ -1153,6 +1362,8 @@ type SIPDispatchRuleInfo struct {
 	MediaEncryption   SIPMediaEncryption     `protobuf:"varint,12,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption" json:"media_encryption,omitempty"`
 	Numbers           []string               `protobuf:"bytes,13,rep,name=numbers,proto3" json:"numbers,omitempty"`
 	Media             *SIPMediaConfig        `protobuf:"bytes,16,opt,name=media,proto3" json:"media,omitempty"`
+	RoomPreset        string                 `protobuf:"bytes,9,opt,name=room_preset,json=roomPreset,proto3" json:"room_preset,omitempty"`
+	KrispEnabled      bool                   `protobuf:"varint,11,opt,name=krisp_enabled,json=krispEnabled,proto3" json:"krisp_enabled,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1271,6 +1482,20 @@ func (x *SIPDispatchRuleInfo) GetMedia() *SIPMediaConfig {
 	return nil
 }
 
+func (x *SIPDispatchRuleInfo) GetRoomPreset() string {
+	if x != nil {
+		return x.RoomPreset
+	}
+	return ""
+}
+
+func (x *SIPDispatchRuleInfo) GetKrispEnabled() bool {
+	if x != nil {
+		return x.KrispEnabled
+	}
+	return false
+}
+
 type CreateSIPDispatchRuleRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Rule            *SIPDispatchRule       `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`
@@ -1282,6 +1507,7 @@ type CreateSIPDispatchRuleRequest struct {
 	Attributes      map[string]string      `protobuf:"bytes,7,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	RoomConfig      *RoomConfiguration     `protobuf:"bytes,9,opt,name=room_config,json=roomConfig,proto3" json:"room_config,omitempty"`
 	DispatchRule    *SIPDispatchRuleInfo   `protobuf:"bytes,10,opt,name=dispatch_rule,json=dispatchRule,proto3" json:"dispatch_rule,omitempty"`
+	RoomPreset      string                 `protobuf:"bytes,8,opt,name=room_preset,json=roomPreset,proto3" json:"room_preset,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1379,10 +1605,18 @@ func (x *CreateSIPDispatchRuleRequest) GetDispatchRule() *SIPDispatchRuleInfo {
 	return nil
 }
 
+func (x *CreateSIPDispatchRuleRequest) GetRoomPreset() string {
+	if x != nil {
+		return x.RoomPreset
+	}
+	return ""
+}
+
 type ListSIPDispatchRuleRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	DispatchRuleIds []string               `protobuf:"bytes,1,rep,name=dispatch_rule_ids,json=dispatchRuleIds,proto3" json:"dispatch_rule_ids,omitempty"`
 	TrunkIds        []string               `protobuf:"bytes,2,rep,name=trunk_ids,json=trunkIds,proto3" json:"trunk_ids,omitempty"`
+	Page            *Pagination            `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1427,6 +1661,13 @@ func (x *ListSIPDispatchRuleRequest) GetDispatchRuleIds() []string {
 func (x *ListSIPDispatchRuleRequest) GetTrunkIds() []string {
 	if x != nil {
 		return x.TrunkIds
+	}
+	return nil
+}
+
+func (x *ListSIPDispatchRuleRequest) GetPage() *Pagination {
+	if x != nil {
+		return x.Page
 	}
 	return nil
 }
@@ -1520,13 +1761,17 @@ func (x *DeleteSIPDispatchRuleRequest) GetSipDispatchRuleId() string {
 }
 
 type SIPOutboundConfig struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hostname      string                 `protobuf:"bytes,1,opt,name=hostname,proto3" json:"hostname,omitempty"`
-	Transport     SIPTransport           `protobuf:"varint,2,opt,name=transport,proto3,enum=fjord.livekit.SIPTransport" json:"transport,omitempty"`
-	AuthUsername  string                 `protobuf:"bytes,3,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
-	AuthPassword  string                 `protobuf:"bytes,4,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Hostname            string                 `protobuf:"bytes,1,opt,name=hostname,proto3" json:"hostname,omitempty"`
+	Transport           SIPTransport           `protobuf:"varint,2,opt,name=transport,proto3,enum=fjord.livekit.SIPTransport" json:"transport,omitempty"`
+	AuthUsername        string                 `protobuf:"bytes,3,opt,name=auth_username,json=authUsername,proto3" json:"auth_username,omitempty"`
+	AuthPassword        string                 `protobuf:"bytes,4,opt,name=auth_password,json=authPassword,proto3" json:"auth_password,omitempty"`
+	HeadersToAttributes map[string]string      `protobuf:"bytes,5,rep,name=headers_to_attributes,json=headersToAttributes,proto3" json:"headers_to_attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	AttributesToHeaders map[string]string      `protobuf:"bytes,6,rep,name=attributes_to_headers,json=attributesToHeaders,proto3" json:"attributes_to_headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	DestinationCountry  string                 `protobuf:"bytes,7,opt,name=destination_country,json=destinationCountry,proto3" json:"destination_country,omitempty"`
+	FromHost            string                 `protobuf:"bytes,8,opt,name=from_host,json=fromHost,proto3" json:"from_host,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SIPOutboundConfig) Reset() {
@@ -1587,6 +1832,34 @@ func (x *SIPOutboundConfig) GetAuthPassword() string {
 	return ""
 }
 
+func (x *SIPOutboundConfig) GetHeadersToAttributes() map[string]string {
+	if x != nil {
+		return x.HeadersToAttributes
+	}
+	return nil
+}
+
+func (x *SIPOutboundConfig) GetAttributesToHeaders() map[string]string {
+	if x != nil {
+		return x.AttributesToHeaders
+	}
+	return nil
+}
+
+func (x *SIPOutboundConfig) GetDestinationCountry() string {
+	if x != nil {
+		return x.DestinationCountry
+	}
+	return ""
+}
+
+func (x *SIPOutboundConfig) GetFromHost() string {
+	if x != nil {
+		return x.FromHost
+	}
+	return ""
+}
+
 type CreateSIPParticipantRequest struct {
 	state                 protoimpl.MessageState `protogen:"open.v1"`
 	SipTrunkId            string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
@@ -1606,6 +1879,15 @@ type CreateSIPParticipantRequest struct {
 	WaitUntilAnswered     bool                   `protobuf:"varint,19,opt,name=wait_until_answered,json=waitUntilAnswered,proto3" json:"wait_until_answered,omitempty"`
 	Trunk                 *SIPOutboundConfig     `protobuf:"bytes,20,opt,name=trunk,proto3" json:"trunk,omitempty"`
 	Media                 *SIPMediaConfig        `protobuf:"bytes,23,opt,name=media,proto3" json:"media,omitempty"`
+	PlayRingtone          bool                   `protobuf:"varint,6,opt,name=play_ringtone,json=playRingtone,proto3" json:"play_ringtone,omitempty"`
+	PlayDialtone          bool                   `protobuf:"varint,13,opt,name=play_dialtone,json=playDialtone,proto3" json:"play_dialtone,omitempty"`
+	KrispEnabled          bool                   `protobuf:"varint,14,opt,name=krisp_enabled,json=krispEnabled,proto3" json:"krisp_enabled,omitempty"`
+	IncludeHeaders        SIPHeaderOptions       `protobuf:"varint,17,opt,name=include_headers,json=includeHeaders,proto3,enum=fjord.livekit.SIPHeaderOptions" json:"include_headers,omitempty"`
+	DisplayName           *string                `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
+	Destination           *Destination           `protobuf:"bytes,22,opt,name=destination,proto3,oneof" json:"destination,omitempty"`
+	SipRequestUri         *SIPRequestDest        `protobuf:"bytes,24,opt,name=sip_request_uri,json=sipRequestUri,proto3" json:"sip_request_uri,omitempty"`
+	SipToHeader           *SIPNamedDest          `protobuf:"bytes,25,opt,name=sip_to_header,json=sipToHeader,proto3" json:"sip_to_header,omitempty"`
+	SipFromHeader         *SIPNamedDest          `protobuf:"bytes,26,opt,name=sip_from_header,json=sipFromHeader,proto3" json:"sip_from_header,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -1759,6 +2041,69 @@ func (x *CreateSIPParticipantRequest) GetMedia() *SIPMediaConfig {
 	return nil
 }
 
+func (x *CreateSIPParticipantRequest) GetPlayRingtone() bool {
+	if x != nil {
+		return x.PlayRingtone
+	}
+	return false
+}
+
+func (x *CreateSIPParticipantRequest) GetPlayDialtone() bool {
+	if x != nil {
+		return x.PlayDialtone
+	}
+	return false
+}
+
+func (x *CreateSIPParticipantRequest) GetKrispEnabled() bool {
+	if x != nil {
+		return x.KrispEnabled
+	}
+	return false
+}
+
+func (x *CreateSIPParticipantRequest) GetIncludeHeaders() SIPHeaderOptions {
+	if x != nil {
+		return x.IncludeHeaders
+	}
+	return SIPHeaderOptions_SIP_NO_HEADERS
+}
+
+func (x *CreateSIPParticipantRequest) GetDisplayName() string {
+	if x != nil && x.DisplayName != nil {
+		return *x.DisplayName
+	}
+	return ""
+}
+
+func (x *CreateSIPParticipantRequest) GetDestination() *Destination {
+	if x != nil {
+		return x.Destination
+	}
+	return nil
+}
+
+func (x *CreateSIPParticipantRequest) GetSipRequestUri() *SIPRequestDest {
+	if x != nil {
+		return x.SipRequestUri
+	}
+	return nil
+}
+
+func (x *CreateSIPParticipantRequest) GetSipToHeader() *SIPNamedDest {
+	if x != nil {
+		return x.SipToHeader
+	}
+	return nil
+}
+
+func (x *CreateSIPParticipantRequest) GetSipFromHeader() *SIPNamedDest {
+	if x != nil {
+		return x.SipFromHeader
+	}
+	return nil
+}
+
 type SIPParticipantInfo struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	ParticipantId       string                 `protobuf:"bytes,1,opt,name=participant_id,json=participantId,proto3" json:"participant_id,omitempty"`
@@ -1834,6 +2179,7 @@ type TransferSIPParticipantRequest struct {
 	TransferTo          string                 `protobuf:"bytes,3,opt,name=transfer_to,json=transferTo,proto3" json:"transfer_to,omitempty"`
 	Headers             map[string]string      `protobuf:"bytes,5,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	RingingTimeout      *durationpb.Duration   `protobuf:"bytes,6,opt,name=ringing_timeout,json=ringingTimeout,proto3" json:"ringing_timeout,omitempty"`
+	PlayDialtone        bool                   `protobuf:"varint,4,opt,name=play_dialtone,json=playDialtone,proto3" json:"play_dialtone,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -1903,16 +2249,1023 @@ func (x *TransferSIPParticipantRequest) GetRingingTimeout() *durationpb.Duration
 	return nil
 }
 
+func (x *TransferSIPParticipantRequest) GetPlayDialtone() bool {
+	if x != nil {
+		return x.PlayDialtone
+	}
+	return false
+}
+
+type SIPCodec struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SIPCodec) Reset() {
+	*x = SIPCodec{}
+	mi := &file_lksip_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPCodec) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPCodec) ProtoMessage() {}
+
+func (x *SIPCodec) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPCodec.ProtoReflect.Descriptor instead.
+func (*SIPCodec) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{26}
+}
+
+type Destination struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Destination) Reset() {
+	*x = Destination{}
+	mi := &file_lksip_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Destination) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Destination) ProtoMessage() {}
+
+func (x *Destination) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Destination.ProtoReflect.Descriptor instead.
+func (*Destination) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{27}
+}
+
+type SIPRequestDest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SIPRequestDest) Reset() {
+	*x = SIPRequestDest{}
+	mi := &file_lksip_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPRequestDest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPRequestDest) ProtoMessage() {}
+
+func (x *SIPRequestDest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPRequestDest.ProtoReflect.Descriptor instead.
+func (*SIPRequestDest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{28}
+}
+
+type SIPNamedDest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SIPNamedDest) Reset() {
+	*x = SIPNamedDest{}
+	mi := &file_lksip_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPNamedDest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPNamedDest) ProtoMessage() {}
+
+func (x *SIPNamedDest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPNamedDest.ProtoReflect.Descriptor instead.
+func (*SIPNamedDest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{29}
+}
+
+type Pagination struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AfterId       string                 `protobuf:"bytes,1,opt,name=after_id,json=afterId,proto3" json:"after_id,omitempty"`
+	Limit         int32                  `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pagination) Reset() {
+	*x = Pagination{}
+	mi := &file_lksip_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pagination) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pagination) ProtoMessage() {}
+
+func (x *Pagination) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pagination.ProtoReflect.Descriptor instead.
+func (*Pagination) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Pagination) GetAfterId() string {
+	if x != nil {
+		return x.AfterId
+	}
+	return ""
+}
+
+func (x *Pagination) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListUpdate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Set           []string               `protobuf:"bytes,1,rep,name=set,proto3" json:"set,omitempty"`
+	Add           []string               `protobuf:"bytes,2,rep,name=add,proto3" json:"add,omitempty"`
+	Remove        []string               `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
+	Clear         bool                   `protobuf:"varint,4,opt,name=clear,proto3" json:"clear,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListUpdate) Reset() {
+	*x = ListUpdate{}
+	mi := &file_lksip_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListUpdate) ProtoMessage() {}
+
+func (x *ListUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListUpdate.ProtoReflect.Descriptor instead.
+func (*ListUpdate) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ListUpdate) GetSet() []string {
+	if x != nil {
+		return x.Set
+	}
+	return nil
+}
+
+func (x *ListUpdate) GetAdd() []string {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+func (x *ListUpdate) GetRemove() []string {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+func (x *ListUpdate) GetClear() bool {
+	if x != nil {
+		return x.Clear
+	}
+	return false
+}
+
+type ListSIPTrunkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Page          *Pagination            `protobuf:"bytes,1,opt,name=page,proto3" json:"page,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSIPTrunkRequest) Reset() {
+	*x = ListSIPTrunkRequest{}
+	mi := &file_lksip_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSIPTrunkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSIPTrunkRequest) ProtoMessage() {}
+
+func (x *ListSIPTrunkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSIPTrunkRequest.ProtoReflect.Descriptor instead.
+func (*ListSIPTrunkRequest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ListSIPTrunkRequest) GetPage() *Pagination {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+type GetSIPInboundTrunkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SipTrunkId    string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSIPInboundTrunkRequest) Reset() {
+	*x = GetSIPInboundTrunkRequest{}
+	mi := &file_lksip_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSIPInboundTrunkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSIPInboundTrunkRequest) ProtoMessage() {}
+
+func (x *GetSIPInboundTrunkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSIPInboundTrunkRequest.ProtoReflect.Descriptor instead.
+func (*GetSIPInboundTrunkRequest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *GetSIPInboundTrunkRequest) GetSipTrunkId() string {
+	if x != nil {
+		return x.SipTrunkId
+	}
+	return ""
+}
+
+type GetSIPInboundTrunkResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trunk         *SIPInboundTrunkInfo   `protobuf:"bytes,1,opt,name=trunk,proto3" json:"trunk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSIPInboundTrunkResponse) Reset() {
+	*x = GetSIPInboundTrunkResponse{}
+	mi := &file_lksip_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSIPInboundTrunkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSIPInboundTrunkResponse) ProtoMessage() {}
+
+func (x *GetSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSIPInboundTrunkResponse.ProtoReflect.Descriptor instead.
+func (*GetSIPInboundTrunkResponse) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *GetSIPInboundTrunkResponse) GetTrunk() *SIPInboundTrunkInfo {
+	if x != nil {
+		return x.Trunk
+	}
+	return nil
+}
+
+type GetSIPOutboundTrunkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SipTrunkId    string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSIPOutboundTrunkRequest) Reset() {
+	*x = GetSIPOutboundTrunkRequest{}
+	mi := &file_lksip_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSIPOutboundTrunkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSIPOutboundTrunkRequest) ProtoMessage() {}
+
+func (x *GetSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSIPOutboundTrunkRequest.ProtoReflect.Descriptor instead.
+func (*GetSIPOutboundTrunkRequest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *GetSIPOutboundTrunkRequest) GetSipTrunkId() string {
+	if x != nil {
+		return x.SipTrunkId
+	}
+	return ""
+}
+
+type GetSIPOutboundTrunkResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Trunk         *SIPOutboundTrunkInfo  `protobuf:"bytes,1,opt,name=trunk,proto3" json:"trunk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetSIPOutboundTrunkResponse) Reset() {
+	*x = GetSIPOutboundTrunkResponse{}
+	mi := &file_lksip_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetSIPOutboundTrunkResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetSIPOutboundTrunkResponse) ProtoMessage() {}
+
+func (x *GetSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetSIPOutboundTrunkResponse.ProtoReflect.Descriptor instead.
+func (*GetSIPOutboundTrunkResponse) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *GetSIPOutboundTrunkResponse) GetTrunk() *SIPOutboundTrunkInfo {
+	if x != nil {
+		return x.Trunk
+	}
+	return nil
+}
+
+type SIPInboundTrunkUpdate struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Numbers          *ListUpdate            `protobuf:"bytes,1,opt,name=numbers,proto3" json:"numbers,omitempty"`
+	AllowedAddresses *ListUpdate            `protobuf:"bytes,2,opt,name=allowed_addresses,json=allowedAddresses,proto3" json:"allowed_addresses,omitempty"`
+	AllowedNumbers   *ListUpdate            `protobuf:"bytes,3,opt,name=allowed_numbers,json=allowedNumbers,proto3" json:"allowed_numbers,omitempty"`
+	AuthUsername     *string                `protobuf:"bytes,4,opt,name=auth_username,json=authUsername,proto3,oneof" json:"auth_username,omitempty"`
+	AuthPassword     *string                `protobuf:"bytes,5,opt,name=auth_password,json=authPassword,proto3,oneof" json:"auth_password,omitempty"`
+	Name             *string                `protobuf:"bytes,6,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Metadata         *string                `protobuf:"bytes,7,opt,name=metadata,proto3,oneof" json:"metadata,omitempty"`
+	MediaEncryption  *SIPMediaEncryption    `protobuf:"varint,8,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption,oneof" json:"media_encryption,omitempty"`
+	AuthRealm        *string                `protobuf:"bytes,9,opt,name=auth_realm,json=authRealm,proto3,oneof" json:"auth_realm,omitempty"`
+	Media            *SIPMediaConfig        `protobuf:"bytes,10,opt,name=media,proto3" json:"media,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *SIPInboundTrunkUpdate) Reset() {
+	*x = SIPInboundTrunkUpdate{}
+	mi := &file_lksip_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPInboundTrunkUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPInboundTrunkUpdate) ProtoMessage() {}
+
+func (x *SIPInboundTrunkUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPInboundTrunkUpdate.ProtoReflect.Descriptor instead.
+func (*SIPInboundTrunkUpdate) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *SIPInboundTrunkUpdate) GetNumbers() *ListUpdate {
+	if x != nil {
+		return x.Numbers
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkUpdate) GetAllowedAddresses() *ListUpdate {
+	if x != nil {
+		return x.AllowedAddresses
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkUpdate) GetAllowedNumbers() *ListUpdate {
+	if x != nil {
+		return x.AllowedNumbers
+	}
+	return nil
+}
+
+func (x *SIPInboundTrunkUpdate) GetAuthUsername() string {
+	if x != nil && x.AuthUsername != nil {
+		return *x.AuthUsername
+	}
+	return ""
+}
+
+func (x *SIPInboundTrunkUpdate) GetAuthPassword() string {
+	if x != nil && x.AuthPassword != nil {
+		return *x.AuthPassword
+	}
+	return ""
+}
+
+func (x *SIPInboundTrunkUpdate) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *SIPInboundTrunkUpdate) GetMetadata() string {
+	if x != nil && x.Metadata != nil {
+		return *x.Metadata
+	}
+	return ""
+}
+
+func (x *SIPInboundTrunkUpdate) GetMediaEncryption() SIPMediaEncryption {
+	if x != nil && x.MediaEncryption != nil {
+		return *x.MediaEncryption
+	}
+	return SIPMediaEncryption_SIP_MEDIA_ENCRYPT_DISABLE
+}
+
+func (x *SIPInboundTrunkUpdate) GetAuthRealm() string {
+	if x != nil && x.AuthRealm != nil {
+		return *x.AuthRealm
+	}
+	return ""
+}
+
+func (x *SIPInboundTrunkUpdate) GetMedia() *SIPMediaConfig {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+type SIPOutboundTrunkUpdate struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Address            *string                `protobuf:"bytes,1,opt,name=address,proto3,oneof" json:"address,omitempty"`
+	Transport          *SIPTransport          `protobuf:"varint,2,opt,name=transport,proto3,enum=fjord.livekit.SIPTransport,oneof" json:"transport,omitempty"`
+	Numbers            *ListUpdate            `protobuf:"bytes,3,opt,name=numbers,proto3" json:"numbers,omitempty"`
+	AuthUsername       *string                `protobuf:"bytes,4,opt,name=auth_username,json=authUsername,proto3,oneof" json:"auth_username,omitempty"`
+	AuthPassword       *string                `protobuf:"bytes,5,opt,name=auth_password,json=authPassword,proto3,oneof" json:"auth_password,omitempty"`
+	Name               *string                `protobuf:"bytes,6,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Metadata           *string                `protobuf:"bytes,7,opt,name=metadata,proto3,oneof" json:"metadata,omitempty"`
+	MediaEncryption    *SIPMediaEncryption    `protobuf:"varint,8,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption,oneof" json:"media_encryption,omitempty"`
+	DestinationCountry *string                `protobuf:"bytes,9,opt,name=destination_country,json=destinationCountry,proto3,oneof" json:"destination_country,omitempty"`
+	FromHost           *string                `protobuf:"bytes,10,opt,name=from_host,json=fromHost,proto3,oneof" json:"from_host,omitempty"`
+	Media              *SIPMediaConfig        `protobuf:"bytes,11,opt,name=media,proto3" json:"media,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *SIPOutboundTrunkUpdate) Reset() {
+	*x = SIPOutboundTrunkUpdate{}
+	mi := &file_lksip_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPOutboundTrunkUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPOutboundTrunkUpdate) ProtoMessage() {}
+
+func (x *SIPOutboundTrunkUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPOutboundTrunkUpdate.ProtoReflect.Descriptor instead.
+func (*SIPOutboundTrunkUpdate) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *SIPOutboundTrunkUpdate) GetAddress() string {
+	if x != nil && x.Address != nil {
+		return *x.Address
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetTransport() SIPTransport {
+	if x != nil && x.Transport != nil {
+		return *x.Transport
+	}
+	return SIPTransport_SIP_TRANSPORT_AUTO
+}
+
+func (x *SIPOutboundTrunkUpdate) GetNumbers() *ListUpdate {
+	if x != nil {
+		return x.Numbers
+	}
+	return nil
+}
+
+func (x *SIPOutboundTrunkUpdate) GetAuthUsername() string {
+	if x != nil && x.AuthUsername != nil {
+		return *x.AuthUsername
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetAuthPassword() string {
+	if x != nil && x.AuthPassword != nil {
+		return *x.AuthPassword
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetMetadata() string {
+	if x != nil && x.Metadata != nil {
+		return *x.Metadata
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetMediaEncryption() SIPMediaEncryption {
+	if x != nil && x.MediaEncryption != nil {
+		return *x.MediaEncryption
+	}
+	return SIPMediaEncryption_SIP_MEDIA_ENCRYPT_DISABLE
+}
+
+func (x *SIPOutboundTrunkUpdate) GetDestinationCountry() string {
+	if x != nil && x.DestinationCountry != nil {
+		return *x.DestinationCountry
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetFromHost() string {
+	if x != nil && x.FromHost != nil {
+		return *x.FromHost
+	}
+	return ""
+}
+
+func (x *SIPOutboundTrunkUpdate) GetMedia() *SIPMediaConfig {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+type UpdateSIPOutboundTrunkRequest struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	SipTrunkId string                 `protobuf:"bytes,1,opt,name=sip_trunk_id,json=sipTrunkId,proto3" json:"sip_trunk_id,omitempty"`
+	// Types that are valid to be assigned to Action:
+	//
+	//	*UpdateSIPOutboundTrunkRequest_Replace
+	//	*UpdateSIPOutboundTrunkRequest_Update
+	Action        isUpdateSIPOutboundTrunkRequest_Action `protobuf_oneof:"action"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) Reset() {
+	*x = UpdateSIPOutboundTrunkRequest{}
+	mi := &file_lksip_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateSIPOutboundTrunkRequest) ProtoMessage() {}
+
+func (x *UpdateSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateSIPOutboundTrunkRequest.ProtoReflect.Descriptor instead.
+func (*UpdateSIPOutboundTrunkRequest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) GetSipTrunkId() string {
+	if x != nil {
+		return x.SipTrunkId
+	}
+	return ""
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) GetAction() isUpdateSIPOutboundTrunkRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) GetReplace() *SIPOutboundTrunkInfo {
+	if x != nil {
+		if x, ok := x.Action.(*UpdateSIPOutboundTrunkRequest_Replace); ok {
+			return x.Replace
+		}
+	}
+	return nil
+}
+
+func (x *UpdateSIPOutboundTrunkRequest) GetUpdate() *SIPOutboundTrunkUpdate {
+	if x != nil {
+		if x, ok := x.Action.(*UpdateSIPOutboundTrunkRequest_Update); ok {
+			return x.Update
+		}
+	}
+	return nil
+}
+
+type isUpdateSIPOutboundTrunkRequest_Action interface {
+	isUpdateSIPOutboundTrunkRequest_Action()
+}
+
+type UpdateSIPOutboundTrunkRequest_Replace struct {
+	Replace *SIPOutboundTrunkInfo `protobuf:"bytes,2,opt,name=replace,proto3,oneof"`
+}
+
+type UpdateSIPOutboundTrunkRequest_Update struct {
+	Update *SIPOutboundTrunkUpdate `protobuf:"bytes,3,opt,name=update,proto3,oneof"`
+}
+
+func (*UpdateSIPOutboundTrunkRequest_Replace) isUpdateSIPOutboundTrunkRequest_Action() {}
+
+func (*UpdateSIPOutboundTrunkRequest_Update) isUpdateSIPOutboundTrunkRequest_Action() {}
+
+type SIPDispatchRuleUpdate struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	TrunkIds        *ListUpdate            `protobuf:"bytes,1,opt,name=trunk_ids,json=trunkIds,proto3" json:"trunk_ids,omitempty"`
+	Rule            *SIPDispatchRule       `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"`
+	Name            *string                `protobuf:"bytes,3,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Metadata        *string                `protobuf:"bytes,4,opt,name=metadata,proto3,oneof" json:"metadata,omitempty"`
+	Attributes      map[string]string      `protobuf:"bytes,5,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	MediaEncryption *SIPMediaEncryption    `protobuf:"varint,6,opt,name=media_encryption,json=mediaEncryption,proto3,enum=fjord.livekit.SIPMediaEncryption,oneof" json:"media_encryption,omitempty"`
+	Media           *SIPMediaConfig        `protobuf:"bytes,7,opt,name=media,proto3" json:"media,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *SIPDispatchRuleUpdate) Reset() {
+	*x = SIPDispatchRuleUpdate{}
+	mi := &file_lksip_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SIPDispatchRuleUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SIPDispatchRuleUpdate) ProtoMessage() {}
+
+func (x *SIPDispatchRuleUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SIPDispatchRuleUpdate.ProtoReflect.Descriptor instead.
+func (*SIPDispatchRuleUpdate) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *SIPDispatchRuleUpdate) GetTrunkIds() *ListUpdate {
+	if x != nil {
+		return x.TrunkIds
+	}
+	return nil
+}
+
+func (x *SIPDispatchRuleUpdate) GetRule() *SIPDispatchRule {
+	if x != nil {
+		return x.Rule
+	}
+	return nil
+}
+
+func (x *SIPDispatchRuleUpdate) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *SIPDispatchRuleUpdate) GetMetadata() string {
+	if x != nil && x.Metadata != nil {
+		return *x.Metadata
+	}
+	return ""
+}
+
+func (x *SIPDispatchRuleUpdate) GetAttributes() map[string]string {
+	if x != nil {
+		return x.Attributes
+	}
+	return nil
+}
+
+func (x *SIPDispatchRuleUpdate) GetMediaEncryption() SIPMediaEncryption {
+	if x != nil && x.MediaEncryption != nil {
+		return *x.MediaEncryption
+	}
+	return SIPMediaEncryption_SIP_MEDIA_ENCRYPT_DISABLE
+}
+
+func (x *SIPDispatchRuleUpdate) GetMedia() *SIPMediaConfig {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+type UpdateSIPDispatchRuleRequest struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	SipDispatchRuleId string                 `protobuf:"bytes,1,opt,name=sip_dispatch_rule_id,json=sipDispatchRuleId,proto3" json:"sip_dispatch_rule_id,omitempty"`
+	// Types that are valid to be assigned to Action:
+	//
+	//	*UpdateSIPDispatchRuleRequest_Replace
+	//	*UpdateSIPDispatchRuleRequest_Update
+	Action        isUpdateSIPDispatchRuleRequest_Action `protobuf_oneof:"action"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateSIPDispatchRuleRequest) Reset() {
+	*x = UpdateSIPDispatchRuleRequest{}
+	mi := &file_lksip_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateSIPDispatchRuleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateSIPDispatchRuleRequest) ProtoMessage() {}
+
+func (x *UpdateSIPDispatchRuleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateSIPDispatchRuleRequest.ProtoReflect.Descriptor instead.
+func (*UpdateSIPDispatchRuleRequest) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *UpdateSIPDispatchRuleRequest) GetSipDispatchRuleId() string {
+	if x != nil {
+		return x.SipDispatchRuleId
+	}
+	return ""
+}
+
+func (x *UpdateSIPDispatchRuleRequest) GetAction() isUpdateSIPDispatchRuleRequest_Action {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *UpdateSIPDispatchRuleRequest) GetReplace() *SIPDispatchRuleInfo {
+	if x != nil {
+		if x, ok := x.Action.(*UpdateSIPDispatchRuleRequest_Replace); ok {
+			return x.Replace
+		}
+	}
+	return nil
+}
+
+func (x *UpdateSIPDispatchRuleRequest) GetUpdate() *SIPDispatchRuleUpdate {
+	if x != nil {
+		if x, ok := x.Action.(*UpdateSIPDispatchRuleRequest_Update); ok {
+			return x.Update
+		}
+	}
+	return nil
+}
+
+type isUpdateSIPDispatchRuleRequest_Action interface {
+	isUpdateSIPDispatchRuleRequest_Action()
+}
+
+type UpdateSIPDispatchRuleRequest_Replace struct {
+	Replace *SIPDispatchRuleInfo `protobuf:"bytes,2,opt,name=replace,proto3,oneof"`
+}
+
+type UpdateSIPDispatchRuleRequest_Update struct {
+	Update *SIPDispatchRuleUpdate `protobuf:"bytes,3,opt,name=update,proto3,oneof"`
+}
+
+func (*UpdateSIPDispatchRuleRequest_Replace) isUpdateSIPDispatchRuleRequest_Action() {}
+
+func (*UpdateSIPDispatchRuleRequest_Update) isUpdateSIPDispatchRuleRequest_Action() {}
+
 var File_lksip_proto protoreflect.FileDescriptor
 
 const file_lksip_proto_rawDesc = "" +
 	"\n" +
-	"\vlksip.proto\x12\rfjord.livekit\x1a\x1egoogle/protobuf/duration.proto\x1a\x0elkmodels.proto\"g\n" +
+	"\vlksip.proto\x12\rfjord.livekit\x1a\x1egoogle/protobuf/duration.proto\x1a\x0elkmodels.proto\"\x9d\x02\n" +
 	"\x0eSIPMediaConfig\x12F\n" +
 	"\n" +
 	"encryption\x18\x03 \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionH\x00R\n" +
-	"encryption\x88\x01\x01B\r\n" +
-	"\v_encryption\"0\n" +
+	"encryption\x88\x01\x01\x12,\n" +
+	"\x12only_listed_codecs\x18\x01 \x01(\bR\x10onlyListedCodecs\x12/\n" +
+	"\x06codecs\x18\x02 \x03(\v2\x17.fjord.livekit.SIPCodecR\x06codecs\x12C\n" +
+	"\rmedia_timeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationH\x01R\fmediaTimeout\x88\x01\x01B\r\n" +
+	"\v_encryptionB\x10\n" +
+	"\x0e_media_timeout\"0\n" +
 	"\fSIPTrunkInfo\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
 	"sipTrunkId\"I\n" +
@@ -1920,7 +3273,7 @@ const file_lksip_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x1b.fjord.livekit.SIPTrunkInfoR\x05items\"9\n" +
 	"\x15DeleteSIPTrunkRequest\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
-	"sipTrunkId\"\xeb\x03\n" +
+	"sipTrunkId\"\xb6\t\n" +
 	"\x13SIPInboundTrunkInfo\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
 	"sipTrunkId\x12\x12\n" +
@@ -1933,7 +3286,25 @@ const file_lksip_proto_rawDesc = "" +
 	"\rauth_password\x18\b \x01(\tR\fauthPassword\x12E\n" +
 	"\x11max_call_duration\x18\f \x01(\v2\x19.google.protobuf.DurationR\x0fmaxCallDuration\x12L\n" +
 	"\x10media_encryption\x18\x10 \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionR\x0fmediaEncryption\x123\n" +
-	"\x05media\x18\x14 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\"\xac\x04\n" +
+	"\x05media\x18\x14 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x12I\n" +
+	"\aheaders\x18\t \x03(\v2/.fjord.livekit.SIPInboundTrunkInfo.HeadersEntryR\aheaders\x12o\n" +
+	"\x15headers_to_attributes\x18\n" +
+	" \x03(\v2;.fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntryR\x13headersToAttributes\x12B\n" +
+	"\x0fringing_timeout\x18\v \x01(\v2\x19.google.protobuf.DurationR\x0eringingTimeout\x12#\n" +
+	"\rkrisp_enabled\x18\r \x01(\bR\fkrispEnabled\x12o\n" +
+	"\x15attributes_to_headers\x18\x0e \x03(\v2;.fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntryR\x13attributesToHeaders\x12H\n" +
+	"\x0finclude_headers\x18\x0f \x01(\x0e2\x1f.fjord.livekit.SIPHeaderOptionsR\x0eincludeHeaders\x12\x1d\n" +
+	"\n" +
+	"auth_realm\x18\x13 \x01(\tR\tauthRealm\x1a:\n" +
+	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aF\n" +
+	"\x18HeadersToAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aF\n" +
+	"\x18AttributesToHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb8\b\n" +
 	"\x14SIPOutboundTrunkInfo\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
 	"sipTrunkId\x12\x12\n" +
@@ -1946,42 +3317,58 @@ const file_lksip_proto_rawDesc = "" +
 	"\rauth_password\x18\b \x01(\tR\fauthPassword\x12J\n" +
 	"\aheaders\x18\t \x03(\v20.fjord.livekit.SIPOutboundTrunkInfo.HeadersEntryR\aheaders\x12L\n" +
 	"\x10media_encryption\x18\r \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionR\x0fmediaEncryption\x123\n" +
-	"\x05media\x18\x12 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x1a:\n" +
+	"\x05media\x18\x12 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x12p\n" +
+	"\x15headers_to_attributes\x18\n" +
+	" \x03(\v2<.fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntryR\x13headersToAttributes\x12p\n" +
+	"\x15attributes_to_headers\x18\v \x03(\v2<.fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntryR\x13attributesToHeaders\x12H\n" +
+	"\x0finclude_headers\x18\f \x01(\x0e2\x1f.fjord.livekit.SIPHeaderOptionsR\x0eincludeHeaders\x12/\n" +
+	"\x13destination_country\x18\x0e \x01(\tR\x12destinationCountry\x12\x1b\n" +
+	"\tfrom_host\x18\x0f \x01(\tR\bfromHost\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aF\n" +
+	"\x18HeadersToAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aF\n" +
+	"\x18AttributesToHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"X\n" +
 	"\x1cCreateSIPInboundTrunkRequest\x128\n" +
-	"\x05trunk\x18\x01 \x01(\v2\".fjord.livekit.SIPInboundTrunkInfoR\x05trunk\"S\n" +
+	"\x05trunk\x18\x01 \x01(\v2\".fjord.livekit.SIPInboundTrunkInfoR\x05trunk\"\x82\x01\n" +
 	"\x1aListSIPInboundTrunkRequest\x12\x1b\n" +
 	"\ttrunk_ids\x18\x01 \x03(\tR\btrunkIds\x12\x18\n" +
-	"\anumbers\x18\x02 \x03(\tR\anumbers\"W\n" +
+	"\anumbers\x18\x02 \x03(\tR\anumbers\x12-\n" +
+	"\x04page\x18\x03 \x01(\v2\x19.fjord.livekit.PaginationR\x04page\"W\n" +
 	"\x1bListSIPInboundTrunkResponse\x128\n" +
 	"\x05items\x18\x01 \x03(\v2\".fjord.livekit.SIPInboundTrunkInfoR\x05items\"Z\n" +
 	"\x1dCreateSIPOutboundTrunkRequest\x129\n" +
-	"\x05trunk\x18\x01 \x01(\v2#.fjord.livekit.SIPOutboundTrunkInfoR\x05trunk\"T\n" +
+	"\x05trunk\x18\x01 \x01(\v2#.fjord.livekit.SIPOutboundTrunkInfoR\x05trunk\"\x83\x01\n" +
 	"\x1bListSIPOutboundTrunkRequest\x12\x1b\n" +
 	"\ttrunk_ids\x18\x01 \x03(\tR\btrunkIds\x12\x18\n" +
-	"\anumbers\x18\x02 \x03(\tR\anumbers\"Y\n" +
+	"\anumbers\x18\x02 \x03(\tR\anumbers\x12-\n" +
+	"\x04page\x18\x03 \x01(\v2\x19.fjord.livekit.PaginationR\x04page\"Y\n" +
 	"\x1cListSIPOutboundTrunkResponse\x129\n" +
-	"\x05items\x18\x01 \x03(\v2#.fjord.livekit.SIPOutboundTrunkInfoR\x05items\"\x8a\x01\n" +
+	"\x05items\x18\x01 \x03(\v2#.fjord.livekit.SIPOutboundTrunkInfoR\x05items\"\xca\x01\n" +
 	"\x1cUpdateSIPInboundTrunkRequest\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
 	"sipTrunkId\x12>\n" +
-	"\areplace\x18\x02 \x01(\v2\".fjord.livekit.SIPInboundTrunkInfoH\x00R\areplaceB\b\n" +
+	"\areplace\x18\x02 \x01(\v2\".fjord.livekit.SIPInboundTrunkInfoH\x00R\areplace\x12>\n" +
+	"\x06update\x18\x03 \x01(\v2$.fjord.livekit.SIPInboundTrunkUpdateH\x00R\x06updateB\b\n" +
 	"\x06action\"F\n" +
 	"\x15SIPDispatchRuleDirect\x12\x1b\n" +
 	"\troom_name\x18\x01 \x01(\tR\broomName\x12\x10\n" +
-	"\x03pin\x18\x02 \x01(\tR\x03pin\"N\n" +
+	"\x03pin\x18\x02 \x01(\tR\x03pin\"s\n" +
 	"\x19SIPDispatchRuleIndividual\x12\x1f\n" +
 	"\vroom_prefix\x18\x01 \x01(\tR\n" +
 	"roomPrefix\x12\x10\n" +
-	"\x03pin\x18\x02 \x01(\tR\x03pin\"\x17\n" +
+	"\x03pin\x18\x02 \x01(\tR\x03pin\x12#\n" +
+	"\rno_randomness\x18\x03 \x01(\bR\fnoRandomness\"\x17\n" +
 	"\x15SIPDispatchRuleCallee\"\xb3\x02\n" +
 	"\x0fSIPDispatchRule\x12X\n" +
 	"\x14dispatch_rule_direct\x18\x01 \x01(\v2$.fjord.livekit.SIPDispatchRuleDirectH\x00R\x12dispatchRuleDirect\x12d\n" +
 	"\x18dispatch_rule_individual\x18\x02 \x01(\v2(.fjord.livekit.SIPDispatchRuleIndividualH\x00R\x16dispatchRuleIndividual\x12X\n" +
 	"\x14dispatch_rule_callee\x18\x03 \x01(\v2$.fjord.livekit.SIPDispatchRuleCalleeH\x00R\x12dispatchRuleCalleeB\x06\n" +
-	"\x04rule\"\x8f\x05\n" +
+	"\x04rule\"\xd5\x05\n" +
 	"\x13SIPDispatchRuleInfo\x12/\n" +
 	"\x14sip_dispatch_rule_id\x18\x01 \x01(\tR\x11sipDispatchRuleId\x122\n" +
 	"\x04rule\x18\x02 \x01(\v2\x1e.fjord.livekit.SIPDispatchRuleR\x04rule\x12\x1b\n" +
@@ -1998,10 +3385,13 @@ const file_lksip_proto_rawDesc = "" +
 	"roomConfig\x12L\n" +
 	"\x10media_encryption\x18\f \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionR\x0fmediaEncryption\x12\x18\n" +
 	"\anumbers\x18\r \x03(\tR\anumbers\x123\n" +
-	"\x05media\x18\x10 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x1a=\n" +
+	"\x05media\x18\x10 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x12\x1f\n" +
+	"\vroom_preset\x18\t \x01(\tR\n" +
+	"roomPreset\x12#\n" +
+	"\rkrisp_enabled\x18\v \x01(\bR\fkrispEnabled\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9c\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbd\x04\n" +
 	"\x1cCreateSIPDispatchRuleRequest\x122\n" +
 	"\x04rule\x18\x01 \x01(\v2\x1e.fjord.livekit.SIPDispatchRuleR\x04rule\x12\x1b\n" +
 	"\ttrunk_ids\x18\x02 \x03(\tR\btrunkIds\x12*\n" +
@@ -2015,22 +3405,35 @@ const file_lksip_proto_rawDesc = "" +
 	"\vroom_config\x18\t \x01(\v2 .fjord.livekit.RoomConfigurationR\n" +
 	"roomConfig\x12G\n" +
 	"\rdispatch_rule\x18\n" +
-	" \x01(\v2\".fjord.livekit.SIPDispatchRuleInfoR\fdispatchRule\x1a=\n" +
+	" \x01(\v2\".fjord.livekit.SIPDispatchRuleInfoR\fdispatchRule\x12\x1f\n" +
+	"\vroom_preset\x18\b \x01(\tR\n" +
+	"roomPreset\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"e\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x01\n" +
 	"\x1aListSIPDispatchRuleRequest\x12*\n" +
 	"\x11dispatch_rule_ids\x18\x01 \x03(\tR\x0fdispatchRuleIds\x12\x1b\n" +
-	"\ttrunk_ids\x18\x02 \x03(\tR\btrunkIds\"W\n" +
+	"\ttrunk_ids\x18\x02 \x03(\tR\btrunkIds\x12-\n" +
+	"\x04page\x18\x03 \x01(\v2\x19.fjord.livekit.PaginationR\x04page\"W\n" +
 	"\x1bListSIPDispatchRuleResponse\x128\n" +
 	"\x05items\x18\x01 \x03(\v2\".fjord.livekit.SIPDispatchRuleInfoR\x05items\"O\n" +
 	"\x1cDeleteSIPDispatchRuleRequest\x12/\n" +
-	"\x14sip_dispatch_rule_id\x18\x01 \x01(\tR\x11sipDispatchRuleId\"\xb4\x01\n" +
+	"\x14sip_dispatch_rule_id\x18\x01 \x01(\tR\x11sipDispatchRuleId\"\xf0\x04\n" +
 	"\x11SIPOutboundConfig\x12\x1a\n" +
 	"\bhostname\x18\x01 \x01(\tR\bhostname\x129\n" +
 	"\ttransport\x18\x02 \x01(\x0e2\x1b.fjord.livekit.SIPTransportR\ttransport\x12#\n" +
 	"\rauth_username\x18\x03 \x01(\tR\fauthUsername\x12#\n" +
-	"\rauth_password\x18\x04 \x01(\tR\fauthPassword\"\xb9\b\n" +
+	"\rauth_password\x18\x04 \x01(\tR\fauthPassword\x12m\n" +
+	"\x15headers_to_attributes\x18\x05 \x03(\v29.fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntryR\x13headersToAttributes\x12m\n" +
+	"\x15attributes_to_headers\x18\x06 \x03(\v29.fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntryR\x13attributesToHeaders\x12/\n" +
+	"\x13destination_country\x18\a \x01(\tR\x12destinationCountry\x12\x1b\n" +
+	"\tfrom_host\x18\b \x01(\tR\bfromHost\x1aF\n" +
+	"\x18HeadersToAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aF\n" +
+	"\x18AttributesToHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcb\f\n" +
 	"\x1bCreateSIPParticipantRequest\x12 \n" +
 	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
 	"sipTrunkId\x12\x1e\n" +
@@ -2051,28 +3454,138 @@ const file_lksip_proto_rawDesc = "" +
 	"\x10media_encryption\x18\x12 \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionR\x0fmediaEncryption\x12.\n" +
 	"\x13wait_until_answered\x18\x13 \x01(\bR\x11waitUntilAnswered\x126\n" +
 	"\x05trunk\x18\x14 \x01(\v2 .fjord.livekit.SIPOutboundConfigR\x05trunk\x123\n" +
-	"\x05media\x18\x17 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x1aH\n" +
+	"\x05media\x18\x17 \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x12#\n" +
+	"\rplay_ringtone\x18\x06 \x01(\bR\fplayRingtone\x12#\n" +
+	"\rplay_dialtone\x18\r \x01(\bR\fplayDialtone\x12#\n" +
+	"\rkrisp_enabled\x18\x0e \x01(\bR\fkrispEnabled\x12H\n" +
+	"\x0finclude_headers\x18\x11 \x01(\x0e2\x1f.fjord.livekit.SIPHeaderOptionsR\x0eincludeHeaders\x12&\n" +
+	"\fdisplay_name\x18\x15 \x01(\tH\x00R\vdisplayName\x88\x01\x01\x12A\n" +
+	"\vdestination\x18\x16 \x01(\v2\x1a.fjord.livekit.DestinationH\x01R\vdestination\x88\x01\x01\x12E\n" +
+	"\x0fsip_request_uri\x18\x18 \x01(\v2\x1d.fjord.livekit.SIPRequestDestR\rsipRequestUri\x12?\n" +
+	"\rsip_to_header\x18\x19 \x01(\v2\x1b.fjord.livekit.SIPNamedDestR\vsipToHeader\x12C\n" +
+	"\x0fsip_from_header\x18\x1a \x01(\v2\x1b.fjord.livekit.SIPNamedDestR\rsipFromHeader\x1aH\n" +
 	"\x1aParticipantAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
+	"\r_display_nameB\x0e\n" +
+	"\f_destination\"\xab\x01\n" +
 	"\x12SIPParticipantInfo\x12%\n" +
 	"\x0eparticipant_id\x18\x01 \x01(\tR\rparticipantId\x121\n" +
 	"\x14participant_identity\x18\x02 \x01(\tR\x13participantIdentity\x12\x1b\n" +
 	"\troom_name\x18\x03 \x01(\tR\broomName\x12\x1e\n" +
-	"\vsip_call_id\x18\x04 \x01(\tR\tsipCallId\"\xe5\x02\n" +
+	"\vsip_call_id\x18\x04 \x01(\tR\tsipCallId\"\x8a\x03\n" +
 	"\x1dTransferSIPParticipantRequest\x121\n" +
 	"\x14participant_identity\x18\x01 \x01(\tR\x13participantIdentity\x12\x1b\n" +
 	"\troom_name\x18\x02 \x01(\tR\broomName\x12\x1f\n" +
 	"\vtransfer_to\x18\x03 \x01(\tR\n" +
 	"transferTo\x12S\n" +
 	"\aheaders\x18\x05 \x03(\v29.fjord.livekit.TransferSIPParticipantRequest.HeadersEntryR\aheaders\x12B\n" +
-	"\x0fringing_timeout\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0eringingTimeout\x1a:\n" +
+	"\x0fringing_timeout\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0eringingTimeout\x12#\n" +
+	"\rplay_dialtone\x18\x04 \x01(\bR\fplayDialtone\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*k\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\n" +
+	"\n" +
+	"\bSIPCodec\"\r\n" +
+	"\vDestination\"\x10\n" +
+	"\x0eSIPRequestDest\"\x0e\n" +
+	"\fSIPNamedDest\"=\n" +
+	"\n" +
+	"Pagination\x12\x19\n" +
+	"\bafter_id\x18\x01 \x01(\tR\aafterId\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\x05R\x05limit\"^\n" +
+	"\n" +
+	"ListUpdate\x12\x10\n" +
+	"\x03set\x18\x01 \x03(\tR\x03set\x12\x10\n" +
+	"\x03add\x18\x02 \x03(\tR\x03add\x12\x16\n" +
+	"\x06remove\x18\x03 \x03(\tR\x06remove\x12\x14\n" +
+	"\x05clear\x18\x04 \x01(\bR\x05clear\"D\n" +
+	"\x13ListSIPTrunkRequest\x12-\n" +
+	"\x04page\x18\x01 \x01(\v2\x19.fjord.livekit.PaginationR\x04page\"=\n" +
+	"\x19GetSIPInboundTrunkRequest\x12 \n" +
+	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
+	"sipTrunkId\"V\n" +
+	"\x1aGetSIPInboundTrunkResponse\x128\n" +
+	"\x05trunk\x18\x01 \x01(\v2\".fjord.livekit.SIPInboundTrunkInfoR\x05trunk\">\n" +
+	"\x1aGetSIPOutboundTrunkRequest\x12 \n" +
+	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
+	"sipTrunkId\"X\n" +
+	"\x1bGetSIPOutboundTrunkResponse\x129\n" +
+	"\x05trunk\x18\x01 \x01(\v2#.fjord.livekit.SIPOutboundTrunkInfoR\x05trunk\"\xf0\x04\n" +
+	"\x15SIPInboundTrunkUpdate\x123\n" +
+	"\anumbers\x18\x01 \x01(\v2\x19.fjord.livekit.ListUpdateR\anumbers\x12F\n" +
+	"\x11allowed_addresses\x18\x02 \x01(\v2\x19.fjord.livekit.ListUpdateR\x10allowedAddresses\x12B\n" +
+	"\x0fallowed_numbers\x18\x03 \x01(\v2\x19.fjord.livekit.ListUpdateR\x0eallowedNumbers\x12(\n" +
+	"\rauth_username\x18\x04 \x01(\tH\x00R\fauthUsername\x88\x01\x01\x12(\n" +
+	"\rauth_password\x18\x05 \x01(\tH\x01R\fauthPassword\x88\x01\x01\x12\x17\n" +
+	"\x04name\x18\x06 \x01(\tH\x02R\x04name\x88\x01\x01\x12\x1f\n" +
+	"\bmetadata\x18\a \x01(\tH\x03R\bmetadata\x88\x01\x01\x12Q\n" +
+	"\x10media_encryption\x18\b \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionH\x04R\x0fmediaEncryption\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"auth_realm\x18\t \x01(\tH\x05R\tauthRealm\x88\x01\x01\x123\n" +
+	"\x05media\x18\n" +
+	" \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05mediaB\x10\n" +
+	"\x0e_auth_usernameB\x10\n" +
+	"\x0e_auth_passwordB\a\n" +
+	"\x05_nameB\v\n" +
+	"\t_metadataB\x13\n" +
+	"\x11_media_encryptionB\r\n" +
+	"\v_auth_realm\"\xa9\x05\n" +
+	"\x16SIPOutboundTrunkUpdate\x12\x1d\n" +
+	"\aaddress\x18\x01 \x01(\tH\x00R\aaddress\x88\x01\x01\x12>\n" +
+	"\ttransport\x18\x02 \x01(\x0e2\x1b.fjord.livekit.SIPTransportH\x01R\ttransport\x88\x01\x01\x123\n" +
+	"\anumbers\x18\x03 \x01(\v2\x19.fjord.livekit.ListUpdateR\anumbers\x12(\n" +
+	"\rauth_username\x18\x04 \x01(\tH\x02R\fauthUsername\x88\x01\x01\x12(\n" +
+	"\rauth_password\x18\x05 \x01(\tH\x03R\fauthPassword\x88\x01\x01\x12\x17\n" +
+	"\x04name\x18\x06 \x01(\tH\x04R\x04name\x88\x01\x01\x12\x1f\n" +
+	"\bmetadata\x18\a \x01(\tH\x05R\bmetadata\x88\x01\x01\x12Q\n" +
+	"\x10media_encryption\x18\b \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionH\x06R\x0fmediaEncryption\x88\x01\x01\x124\n" +
+	"\x13destination_country\x18\t \x01(\tH\aR\x12destinationCountry\x88\x01\x01\x12 \n" +
+	"\tfrom_host\x18\n" +
+	" \x01(\tH\bR\bfromHost\x88\x01\x01\x123\n" +
+	"\x05media\x18\v \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05mediaB\n" +
+	"\n" +
+	"\b_addressB\f\n" +
+	"\n" +
+	"_transportB\x10\n" +
+	"\x0e_auth_usernameB\x10\n" +
+	"\x0e_auth_passwordB\a\n" +
+	"\x05_nameB\v\n" +
+	"\t_metadataB\x13\n" +
+	"\x11_media_encryptionB\x16\n" +
+	"\x14_destination_countryB\f\n" +
+	"\n" +
+	"_from_host\"\xcd\x01\n" +
+	"\x1dUpdateSIPOutboundTrunkRequest\x12 \n" +
+	"\fsip_trunk_id\x18\x01 \x01(\tR\n" +
+	"sipTrunkId\x12?\n" +
+	"\areplace\x18\x02 \x01(\v2#.fjord.livekit.SIPOutboundTrunkInfoH\x00R\areplace\x12?\n" +
+	"\x06update\x18\x03 \x01(\v2%.fjord.livekit.SIPOutboundTrunkUpdateH\x00R\x06updateB\b\n" +
+	"\x06action\"\x85\x04\n" +
+	"\x15SIPDispatchRuleUpdate\x126\n" +
+	"\ttrunk_ids\x18\x01 \x01(\v2\x19.fjord.livekit.ListUpdateR\btrunkIds\x122\n" +
+	"\x04rule\x18\x02 \x01(\v2\x1e.fjord.livekit.SIPDispatchRuleR\x04rule\x12\x17\n" +
+	"\x04name\x18\x03 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1f\n" +
+	"\bmetadata\x18\x04 \x01(\tH\x01R\bmetadata\x88\x01\x01\x12T\n" +
+	"\n" +
+	"attributes\x18\x05 \x03(\v24.fjord.livekit.SIPDispatchRuleUpdate.AttributesEntryR\n" +
+	"attributes\x12Q\n" +
+	"\x10media_encryption\x18\x06 \x01(\x0e2!.fjord.livekit.SIPMediaEncryptionH\x02R\x0fmediaEncryption\x88\x01\x01\x123\n" +
+	"\x05media\x18\a \x01(\v2\x1d.fjord.livekit.SIPMediaConfigR\x05media\x1a=\n" +
+	"\x0fAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
+	"\x05_nameB\v\n" +
+	"\t_metadataB\x13\n" +
+	"\x11_media_encryption\"\xd9\x01\n" +
+	"\x1cUpdateSIPDispatchRuleRequest\x12/\n" +
+	"\x14sip_dispatch_rule_id\x18\x01 \x01(\tR\x11sipDispatchRuleId\x12>\n" +
+	"\areplace\x18\x02 \x01(\v2\".fjord.livekit.SIPDispatchRuleInfoH\x00R\areplace\x12>\n" +
+	"\x06update\x18\x03 \x01(\v2$.fjord.livekit.SIPDispatchRuleUpdateH\x00R\x06updateB\b\n" +
+	"\x06action*k\n" +
 	"\fSIPTransport\x12\x16\n" +
 	"\x12SIP_TRANSPORT_AUTO\x10\x00\x12\x15\n" +
 	"\x11SIP_TRANSPORT_UDP\x10\x01\x12\x15\n" +
@@ -2081,7 +3594,11 @@ const file_lksip_proto_rawDesc = "" +
 	"\x12SIPMediaEncryption\x12\x1d\n" +
 	"\x19SIP_MEDIA_ENCRYPT_DISABLE\x10\x00\x12\x1b\n" +
 	"\x17SIP_MEDIA_ENCRYPT_ALLOW\x10\x01\x12\x1d\n" +
-	"\x19SIP_MEDIA_ENCRYPT_REQUIRE\x10\x02B9Z7github.com/fjord-media/fjord/internal/wire/livekit/lkpbb\x06proto3"
+	"\x19SIP_MEDIA_ENCRYPT_REQUIRE\x10\x02*N\n" +
+	"\x10SIPHeaderOptions\x12\x12\n" +
+	"\x0eSIP_NO_HEADERS\x10\x00\x12\x11\n" +
+	"\rSIP_X_HEADERS\x10\x01\x12\x13\n" +
+	"\x0fSIP_ALL_HEADERS\x10\x02B9Z7github.com/fjord-media/fjord/internal/wire/livekit/lkpbb\x06proto3"
 
 var (
 	file_lksip_proto_rawDescOnce sync.Once
@@ -2095,89 +3612,156 @@ func file_lksip_proto_rawDescGZIP() []byte {
 	return file_lksip_proto_rawDescData
 }
 
-var file_lksip_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_lksip_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_lksip_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_lksip_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_lksip_proto_goTypes = []any{
 	(SIPTransport)(0),                     // 0: fjord.livekit.SIPTransport
 	(SIPMediaEncryption)(0),               // 1: fjord.livekit.SIPMediaEncryption
-	(*SIPMediaConfig)(nil),                // 2: fjord.livekit.SIPMediaConfig
-	(*SIPTrunkInfo)(nil),                  // 3: fjord.livekit.SIPTrunkInfo
-	(*ListSIPTrunkResponse)(nil),          // 4: fjord.livekit.ListSIPTrunkResponse
-	(*DeleteSIPTrunkRequest)(nil),         // 5: fjord.livekit.DeleteSIPTrunkRequest
-	(*SIPInboundTrunkInfo)(nil),           // 6: fjord.livekit.SIPInboundTrunkInfo
-	(*SIPOutboundTrunkInfo)(nil),          // 7: fjord.livekit.SIPOutboundTrunkInfo
-	(*CreateSIPInboundTrunkRequest)(nil),  // 8: fjord.livekit.CreateSIPInboundTrunkRequest
-	(*ListSIPInboundTrunkRequest)(nil),    // 9: fjord.livekit.ListSIPInboundTrunkRequest
-	(*ListSIPInboundTrunkResponse)(nil),   // 10: fjord.livekit.ListSIPInboundTrunkResponse
-	(*CreateSIPOutboundTrunkRequest)(nil), // 11: fjord.livekit.CreateSIPOutboundTrunkRequest
-	(*ListSIPOutboundTrunkRequest)(nil),   // 12: fjord.livekit.ListSIPOutboundTrunkRequest
-	(*ListSIPOutboundTrunkResponse)(nil),  // 13: fjord.livekit.ListSIPOutboundTrunkResponse
-	(*UpdateSIPInboundTrunkRequest)(nil),  // 14: fjord.livekit.UpdateSIPInboundTrunkRequest
-	(*SIPDispatchRuleDirect)(nil),         // 15: fjord.livekit.SIPDispatchRuleDirect
-	(*SIPDispatchRuleIndividual)(nil),     // 16: fjord.livekit.SIPDispatchRuleIndividual
-	(*SIPDispatchRuleCallee)(nil),         // 17: fjord.livekit.SIPDispatchRuleCallee
-	(*SIPDispatchRule)(nil),               // 18: fjord.livekit.SIPDispatchRule
-	(*SIPDispatchRuleInfo)(nil),           // 19: fjord.livekit.SIPDispatchRuleInfo
-	(*CreateSIPDispatchRuleRequest)(nil),  // 20: fjord.livekit.CreateSIPDispatchRuleRequest
-	(*ListSIPDispatchRuleRequest)(nil),    // 21: fjord.livekit.ListSIPDispatchRuleRequest
-	(*ListSIPDispatchRuleResponse)(nil),   // 22: fjord.livekit.ListSIPDispatchRuleResponse
-	(*DeleteSIPDispatchRuleRequest)(nil),  // 23: fjord.livekit.DeleteSIPDispatchRuleRequest
-	(*SIPOutboundConfig)(nil),             // 24: fjord.livekit.SIPOutboundConfig
-	(*CreateSIPParticipantRequest)(nil),   // 25: fjord.livekit.CreateSIPParticipantRequest
-	(*SIPParticipantInfo)(nil),            // 26: fjord.livekit.SIPParticipantInfo
-	(*TransferSIPParticipantRequest)(nil), // 27: fjord.livekit.TransferSIPParticipantRequest
-	nil,                                   // 28: fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
-	nil,                                   // 29: fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
-	nil,                                   // 30: fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
-	nil,                                   // 31: fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
-	nil,                                   // 32: fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
-	nil,                                   // 33: fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
-	(*durationpb.Duration)(nil),           // 34: google.protobuf.Duration
-	(*RoomConfiguration)(nil),             // 35: fjord.livekit.RoomConfiguration
+	(SIPHeaderOptions)(0),                 // 2: fjord.livekit.SIPHeaderOptions
+	(*SIPMediaConfig)(nil),                // 3: fjord.livekit.SIPMediaConfig
+	(*SIPTrunkInfo)(nil),                  // 4: fjord.livekit.SIPTrunkInfo
+	(*ListSIPTrunkResponse)(nil),          // 5: fjord.livekit.ListSIPTrunkResponse
+	(*DeleteSIPTrunkRequest)(nil),         // 6: fjord.livekit.DeleteSIPTrunkRequest
+	(*SIPInboundTrunkInfo)(nil),           // 7: fjord.livekit.SIPInboundTrunkInfo
+	(*SIPOutboundTrunkInfo)(nil),          // 8: fjord.livekit.SIPOutboundTrunkInfo
+	(*CreateSIPInboundTrunkRequest)(nil),  // 9: fjord.livekit.CreateSIPInboundTrunkRequest
+	(*ListSIPInboundTrunkRequest)(nil),    // 10: fjord.livekit.ListSIPInboundTrunkRequest
+	(*ListSIPInboundTrunkResponse)(nil),   // 11: fjord.livekit.ListSIPInboundTrunkResponse
+	(*CreateSIPOutboundTrunkRequest)(nil), // 12: fjord.livekit.CreateSIPOutboundTrunkRequest
+	(*ListSIPOutboundTrunkRequest)(nil),   // 13: fjord.livekit.ListSIPOutboundTrunkRequest
+	(*ListSIPOutboundTrunkResponse)(nil),  // 14: fjord.livekit.ListSIPOutboundTrunkResponse
+	(*UpdateSIPInboundTrunkRequest)(nil),  // 15: fjord.livekit.UpdateSIPInboundTrunkRequest
+	(*SIPDispatchRuleDirect)(nil),         // 16: fjord.livekit.SIPDispatchRuleDirect
+	(*SIPDispatchRuleIndividual)(nil),     // 17: fjord.livekit.SIPDispatchRuleIndividual
+	(*SIPDispatchRuleCallee)(nil),         // 18: fjord.livekit.SIPDispatchRuleCallee
+	(*SIPDispatchRule)(nil),               // 19: fjord.livekit.SIPDispatchRule
+	(*SIPDispatchRuleInfo)(nil),           // 20: fjord.livekit.SIPDispatchRuleInfo
+	(*CreateSIPDispatchRuleRequest)(nil),  // 21: fjord.livekit.CreateSIPDispatchRuleRequest
+	(*ListSIPDispatchRuleRequest)(nil),    // 22: fjord.livekit.ListSIPDispatchRuleRequest
+	(*ListSIPDispatchRuleResponse)(nil),   // 23: fjord.livekit.ListSIPDispatchRuleResponse
+	(*DeleteSIPDispatchRuleRequest)(nil),  // 24: fjord.livekit.DeleteSIPDispatchRuleRequest
+	(*SIPOutboundConfig)(nil),             // 25: fjord.livekit.SIPOutboundConfig
+	(*CreateSIPParticipantRequest)(nil),   // 26: fjord.livekit.CreateSIPParticipantRequest
+	(*SIPParticipantInfo)(nil),            // 27: fjord.livekit.SIPParticipantInfo
+	(*TransferSIPParticipantRequest)(nil), // 28: fjord.livekit.TransferSIPParticipantRequest
+	(*SIPCodec)(nil),                      // 29: fjord.livekit.SIPCodec
+	(*Destination)(nil),                   // 30: fjord.livekit.Destination
+	(*SIPRequestDest)(nil),                // 31: fjord.livekit.SIPRequestDest
+	(*SIPNamedDest)(nil),                  // 32: fjord.livekit.SIPNamedDest
+	(*Pagination)(nil),                    // 33: fjord.livekit.Pagination
+	(*ListUpdate)(nil),                    // 34: fjord.livekit.ListUpdate
+	(*ListSIPTrunkRequest)(nil),           // 35: fjord.livekit.ListSIPTrunkRequest
+	(*GetSIPInboundTrunkRequest)(nil),     // 36: fjord.livekit.GetSIPInboundTrunkRequest
+	(*GetSIPInboundTrunkResponse)(nil),    // 37: fjord.livekit.GetSIPInboundTrunkResponse
+	(*GetSIPOutboundTrunkRequest)(nil),    // 38: fjord.livekit.GetSIPOutboundTrunkRequest
+	(*GetSIPOutboundTrunkResponse)(nil),   // 39: fjord.livekit.GetSIPOutboundTrunkResponse
+	(*SIPInboundTrunkUpdate)(nil),         // 40: fjord.livekit.SIPInboundTrunkUpdate
+	(*SIPOutboundTrunkUpdate)(nil),        // 41: fjord.livekit.SIPOutboundTrunkUpdate
+	(*UpdateSIPOutboundTrunkRequest)(nil), // 42: fjord.livekit.UpdateSIPOutboundTrunkRequest
+	(*SIPDispatchRuleUpdate)(nil),         // 43: fjord.livekit.SIPDispatchRuleUpdate
+	(*UpdateSIPDispatchRuleRequest)(nil),  // 44: fjord.livekit.UpdateSIPDispatchRuleRequest
+	nil,                                   // 45: fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
+	nil,                                   // 46: fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
+	nil,                                   // 47: fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
+	nil,                                   // 48: fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
+	nil,                                   // 49: fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
+	nil,                                   // 50: fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
+	nil,                                   // 51: fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
+	nil,                                   // 52: fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
+	nil,                                   // 53: fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
+	nil,                                   // 54: fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
+	nil,                                   // 55: fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
+	nil,                                   // 56: fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
+	nil,                                   // 57: fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
+	nil,                                   // 58: fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
+	(*durationpb.Duration)(nil),           // 59: google.protobuf.Duration
+	(*RoomConfiguration)(nil),             // 60: fjord.livekit.RoomConfiguration
 }
 var file_lksip_proto_depIdxs = []int32{
 	1,  // 0: fjord.livekit.SIPMediaConfig.encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 1: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
-	34, // 2: fjord.livekit.SIPInboundTrunkInfo.max_call_duration:type_name -> google.protobuf.Duration
-	1,  // 3: fjord.livekit.SIPInboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	2,  // 4: fjord.livekit.SIPInboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	0,  // 5: fjord.livekit.SIPOutboundTrunkInfo.transport:type_name -> fjord.livekit.SIPTransport
-	28, // 6: fjord.livekit.SIPOutboundTrunkInfo.headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
-	1,  // 7: fjord.livekit.SIPOutboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	2,  // 8: fjord.livekit.SIPOutboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	6,  // 9: fjord.livekit.CreateSIPInboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	6,  // 10: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	7,  // 11: fjord.livekit.CreateSIPOutboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	7,  // 12: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	6,  // 13: fjord.livekit.UpdateSIPInboundTrunkRequest.replace:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	15, // 14: fjord.livekit.SIPDispatchRule.dispatch_rule_direct:type_name -> fjord.livekit.SIPDispatchRuleDirect
-	16, // 15: fjord.livekit.SIPDispatchRule.dispatch_rule_individual:type_name -> fjord.livekit.SIPDispatchRuleIndividual
-	17, // 16: fjord.livekit.SIPDispatchRule.dispatch_rule_callee:type_name -> fjord.livekit.SIPDispatchRuleCallee
-	18, // 17: fjord.livekit.SIPDispatchRuleInfo.rule:type_name -> fjord.livekit.SIPDispatchRule
-	29, // 18: fjord.livekit.SIPDispatchRuleInfo.attributes:type_name -> fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
-	35, // 19: fjord.livekit.SIPDispatchRuleInfo.room_config:type_name -> fjord.livekit.RoomConfiguration
-	1,  // 20: fjord.livekit.SIPDispatchRuleInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	2,  // 21: fjord.livekit.SIPDispatchRuleInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	18, // 22: fjord.livekit.CreateSIPDispatchRuleRequest.rule:type_name -> fjord.livekit.SIPDispatchRule
-	30, // 23: fjord.livekit.CreateSIPDispatchRuleRequest.attributes:type_name -> fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
-	35, // 24: fjord.livekit.CreateSIPDispatchRuleRequest.room_config:type_name -> fjord.livekit.RoomConfiguration
-	19, // 25: fjord.livekit.CreateSIPDispatchRuleRequest.dispatch_rule:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	19, // 26: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	0,  // 27: fjord.livekit.SIPOutboundConfig.transport:type_name -> fjord.livekit.SIPTransport
-	31, // 28: fjord.livekit.CreateSIPParticipantRequest.participant_attributes:type_name -> fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
-	34, // 29: fjord.livekit.CreateSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
-	34, // 30: fjord.livekit.CreateSIPParticipantRequest.max_call_duration:type_name -> google.protobuf.Duration
-	32, // 31: fjord.livekit.CreateSIPParticipantRequest.headers:type_name -> fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
-	1,  // 32: fjord.livekit.CreateSIPParticipantRequest.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	24, // 33: fjord.livekit.CreateSIPParticipantRequest.trunk:type_name -> fjord.livekit.SIPOutboundConfig
-	2,  // 34: fjord.livekit.CreateSIPParticipantRequest.media:type_name -> fjord.livekit.SIPMediaConfig
-	33, // 35: fjord.livekit.TransferSIPParticipantRequest.headers:type_name -> fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
-	34, // 36: fjord.livekit.TransferSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	29, // 1: fjord.livekit.SIPMediaConfig.codecs:type_name -> fjord.livekit.SIPCodec
+	59, // 2: fjord.livekit.SIPMediaConfig.media_timeout:type_name -> google.protobuf.Duration
+	4,  // 3: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
+	59, // 4: fjord.livekit.SIPInboundTrunkInfo.max_call_duration:type_name -> google.protobuf.Duration
+	1,  // 5: fjord.livekit.SIPInboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 6: fjord.livekit.SIPInboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	45, // 7: fjord.livekit.SIPInboundTrunkInfo.headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
+	46, // 8: fjord.livekit.SIPInboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
+	59, // 9: fjord.livekit.SIPInboundTrunkInfo.ringing_timeout:type_name -> google.protobuf.Duration
+	47, // 10: fjord.livekit.SIPInboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
+	2,  // 11: fjord.livekit.SIPInboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	0,  // 12: fjord.livekit.SIPOutboundTrunkInfo.transport:type_name -> fjord.livekit.SIPTransport
+	48, // 13: fjord.livekit.SIPOutboundTrunkInfo.headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
+	1,  // 14: fjord.livekit.SIPOutboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 15: fjord.livekit.SIPOutboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	49, // 16: fjord.livekit.SIPOutboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
+	50, // 17: fjord.livekit.SIPOutboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
+	2,  // 18: fjord.livekit.SIPOutboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	7,  // 19: fjord.livekit.CreateSIPInboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	33, // 20: fjord.livekit.ListSIPInboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	7,  // 21: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	8,  // 22: fjord.livekit.CreateSIPOutboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	33, // 23: fjord.livekit.ListSIPOutboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	8,  // 24: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	7,  // 25: fjord.livekit.UpdateSIPInboundTrunkRequest.replace:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	40, // 26: fjord.livekit.UpdateSIPInboundTrunkRequest.update:type_name -> fjord.livekit.SIPInboundTrunkUpdate
+	16, // 27: fjord.livekit.SIPDispatchRule.dispatch_rule_direct:type_name -> fjord.livekit.SIPDispatchRuleDirect
+	17, // 28: fjord.livekit.SIPDispatchRule.dispatch_rule_individual:type_name -> fjord.livekit.SIPDispatchRuleIndividual
+	18, // 29: fjord.livekit.SIPDispatchRule.dispatch_rule_callee:type_name -> fjord.livekit.SIPDispatchRuleCallee
+	19, // 30: fjord.livekit.SIPDispatchRuleInfo.rule:type_name -> fjord.livekit.SIPDispatchRule
+	51, // 31: fjord.livekit.SIPDispatchRuleInfo.attributes:type_name -> fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
+	60, // 32: fjord.livekit.SIPDispatchRuleInfo.room_config:type_name -> fjord.livekit.RoomConfiguration
+	1,  // 33: fjord.livekit.SIPDispatchRuleInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 34: fjord.livekit.SIPDispatchRuleInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	19, // 35: fjord.livekit.CreateSIPDispatchRuleRequest.rule:type_name -> fjord.livekit.SIPDispatchRule
+	52, // 36: fjord.livekit.CreateSIPDispatchRuleRequest.attributes:type_name -> fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
+	60, // 37: fjord.livekit.CreateSIPDispatchRuleRequest.room_config:type_name -> fjord.livekit.RoomConfiguration
+	20, // 38: fjord.livekit.CreateSIPDispatchRuleRequest.dispatch_rule:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	33, // 39: fjord.livekit.ListSIPDispatchRuleRequest.page:type_name -> fjord.livekit.Pagination
+	20, // 40: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	0,  // 41: fjord.livekit.SIPOutboundConfig.transport:type_name -> fjord.livekit.SIPTransport
+	53, // 42: fjord.livekit.SIPOutboundConfig.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
+	54, // 43: fjord.livekit.SIPOutboundConfig.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
+	55, // 44: fjord.livekit.CreateSIPParticipantRequest.participant_attributes:type_name -> fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
+	59, // 45: fjord.livekit.CreateSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
+	59, // 46: fjord.livekit.CreateSIPParticipantRequest.max_call_duration:type_name -> google.protobuf.Duration
+	56, // 47: fjord.livekit.CreateSIPParticipantRequest.headers:type_name -> fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
+	1,  // 48: fjord.livekit.CreateSIPParticipantRequest.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	25, // 49: fjord.livekit.CreateSIPParticipantRequest.trunk:type_name -> fjord.livekit.SIPOutboundConfig
+	3,  // 50: fjord.livekit.CreateSIPParticipantRequest.media:type_name -> fjord.livekit.SIPMediaConfig
+	2,  // 51: fjord.livekit.CreateSIPParticipantRequest.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	30, // 52: fjord.livekit.CreateSIPParticipantRequest.destination:type_name -> fjord.livekit.Destination
+	31, // 53: fjord.livekit.CreateSIPParticipantRequest.sip_request_uri:type_name -> fjord.livekit.SIPRequestDest
+	32, // 54: fjord.livekit.CreateSIPParticipantRequest.sip_to_header:type_name -> fjord.livekit.SIPNamedDest
+	32, // 55: fjord.livekit.CreateSIPParticipantRequest.sip_from_header:type_name -> fjord.livekit.SIPNamedDest
+	57, // 56: fjord.livekit.TransferSIPParticipantRequest.headers:type_name -> fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
+	59, // 57: fjord.livekit.TransferSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
+	33, // 58: fjord.livekit.ListSIPTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	7,  // 59: fjord.livekit.GetSIPInboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	8,  // 60: fjord.livekit.GetSIPOutboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	34, // 61: fjord.livekit.SIPInboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
+	34, // 62: fjord.livekit.SIPInboundTrunkUpdate.allowed_addresses:type_name -> fjord.livekit.ListUpdate
+	34, // 63: fjord.livekit.SIPInboundTrunkUpdate.allowed_numbers:type_name -> fjord.livekit.ListUpdate
+	1,  // 64: fjord.livekit.SIPInboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 65: fjord.livekit.SIPInboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	0,  // 66: fjord.livekit.SIPOutboundTrunkUpdate.transport:type_name -> fjord.livekit.SIPTransport
+	34, // 67: fjord.livekit.SIPOutboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
+	1,  // 68: fjord.livekit.SIPOutboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 69: fjord.livekit.SIPOutboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	8,  // 70: fjord.livekit.UpdateSIPOutboundTrunkRequest.replace:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	41, // 71: fjord.livekit.UpdateSIPOutboundTrunkRequest.update:type_name -> fjord.livekit.SIPOutboundTrunkUpdate
+	34, // 72: fjord.livekit.SIPDispatchRuleUpdate.trunk_ids:type_name -> fjord.livekit.ListUpdate
+	19, // 73: fjord.livekit.SIPDispatchRuleUpdate.rule:type_name -> fjord.livekit.SIPDispatchRule
+	58, // 74: fjord.livekit.SIPDispatchRuleUpdate.attributes:type_name -> fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
+	1,  // 75: fjord.livekit.SIPDispatchRuleUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	3,  // 76: fjord.livekit.SIPDispatchRuleUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	20, // 77: fjord.livekit.UpdateSIPDispatchRuleRequest.replace:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	43, // 78: fjord.livekit.UpdateSIPDispatchRuleRequest.update:type_name -> fjord.livekit.SIPDispatchRuleUpdate
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_lksip_proto_init() }
@@ -2189,19 +3773,32 @@ func file_lksip_proto_init() {
 	file_lksip_proto_msgTypes[0].OneofWrappers = []any{}
 	file_lksip_proto_msgTypes[12].OneofWrappers = []any{
 		(*UpdateSIPInboundTrunkRequest_Replace)(nil),
+		(*UpdateSIPInboundTrunkRequest_Update)(nil),
 	}
 	file_lksip_proto_msgTypes[16].OneofWrappers = []any{
 		(*SIPDispatchRule_DispatchRuleDirect)(nil),
 		(*SIPDispatchRule_DispatchRuleIndividual)(nil),
 		(*SIPDispatchRule_DispatchRuleCallee)(nil),
 	}
+	file_lksip_proto_msgTypes[23].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[37].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[38].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[39].OneofWrappers = []any{
+		(*UpdateSIPOutboundTrunkRequest_Replace)(nil),
+		(*UpdateSIPOutboundTrunkRequest_Update)(nil),
+	}
+	file_lksip_proto_msgTypes[40].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[41].OneofWrappers = []any{
+		(*UpdateSIPDispatchRuleRequest_Replace)(nil),
+		(*UpdateSIPDispatchRuleRequest_Update)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lksip_proto_rawDesc), len(file_lksip_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   32,
+			NumEnums:      3,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

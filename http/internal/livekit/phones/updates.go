@@ -1,0 +1,104 @@
+package phones
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+)
+
+func checkUpdate(id string, hasAction bool) error {
+	if id == "" || !hasAction {
+		return twirp.Errorf(twirp.InvalidArgument, "an id, and either replace or update, are required")
+	}
+	return nil
+}
+
+func set[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+// updated does not change list, which a stored record may share.
+func updated(list []string, u *lkpb.ListUpdate) []string {
+	switch {
+	case u.GetClear():
+		return nil
+	case len(u.GetSet()) > 0:
+		return u.Set
+	}
+	list = slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(u.GetRemove(), item) })
+	for _, item := range u.GetAdd() {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
+	if err := cmp.Or(checkUpdate(r.SipTrunkId, r.Action != nil), checkEncryption(r.GetReplace()), checkEncryption(r.GetUpdate())); err != nil {
+		return nil, err
+	}
+	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Inbound, func(t telephony.Trunk) telephony.Trunk {
+		u := r.GetUpdate()
+		if u == nil {
+			return inboundOf(r.GetReplace())
+		}
+		t.Numbers, t.AllowedAddresses, t.AllowedCallers = updated(t.Numbers, u.Numbers), updated(t.AllowedAddresses, u.AllowedAddresses), updated(t.AllowedCallers, u.AllowedNumbers)
+		set(&t.Username, u.AuthUsername)
+		set(&t.Password, u.AuthPassword)
+		set(&t.Name, u.Name)
+		set(&t.Metadata, u.Metadata)
+		return t
+	})
+	return inbound(trunk), err
+}
+
+func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkRequest) (*lkpb.SIPOutboundTrunkInfo, error) {
+	if err := cmp.Or(checkUpdate(r.SipTrunkId, r.Action != nil), checkEncryption(r.GetReplace()), checkEncryption(r.GetUpdate())); err != nil {
+		return nil, err
+	}
+	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Outbound, func(t telephony.Trunk) telephony.Trunk {
+		u := r.GetUpdate()
+		if u == nil {
+			return outboundOf(r.GetReplace())
+		}
+		if t.Numbers = updated(t.Numbers, u.Numbers); u.Transport != nil {
+			t.Transport = transportOf(*u.Transport)
+		}
+		set(&t.Address, u.Address)
+		set(&t.Username, u.AuthUsername)
+		set(&t.Password, u.AuthPassword)
+		set(&t.Name, u.Name)
+		set(&t.Metadata, u.Metadata)
+		return t
+	})
+	return outbound(trunk), err
+}
+
+func (a API) updateRule(ctx context.Context, r *lkpb.UpdateSIPDispatchRuleRequest) (*lkpb.SIPDispatchRuleInfo, error) {
+	if err := cmp.Or(checkUpdate(r.SipDispatchRuleId, r.Action != nil), checkEncryption(r.GetUpdate())); err != nil {
+		return nil, err
+	}
+	rule, err := a.Service.UpdateRule(ctx, r.SipDispatchRuleId, func(old telephony.Rule) (telephony.Rule, error) {
+		u := r.GetUpdate()
+		if u == nil {
+			return ruleOf(r.GetReplace(), old.CreateRoom)
+		}
+		info := describeRule(old)
+		info.TrunkIds, info.Rule, info.Attributes = updated(info.TrunkIds, u.TrunkIds), cmp.Or(u.Rule, info.Rule), map[string]string{}
+		set(&info.Name, u.Name)
+		set(&info.Metadata, u.Metadata)
+		maps.Copy(info.Attributes, old.Attributes)
+		maps.Copy(info.Attributes, u.Attributes)
+		maps.DeleteFunc(info.Attributes, func(_, value string) bool { return value == "" })
+		return ruleOf(info, old.CreateRoom)
+	})
+	return describeRule(rule), err
+}

@@ -1,0 +1,149 @@
+package telephony_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/telephone"
+)
+
+func (l lab) meetingWithPIN() {
+	l.Helper()
+	l.create("rule", `{"roomId":"meeting","createRoom":true,"pin":"4711","numbers":["200"]}`)
+	l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+}
+
+func TestPINWithoutItsHash(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		l.meetingWithPIN()
+		c := l.dial("7", "200", 200)
+		for _, key := range "471" { // each pause is a wrong PIN, but not one of the caller's three attempts
+			c.Press(string(key))
+			time.Sleep(9 * time.Second)
+		}
+		c.Press("1")
+		time.Sleep(3900 * time.Millisecond)
+		l.inRooms(0)
+		l.inRooms(1)
+	})
+}
+
+func TestPausesCountAsWrongPINs(t *testing.T) {
+	simulate(t, 1, map[string]string{"FJ_SIP_RTP_PORT_RANGE": "21000-21199"}, func(l lab) {
+		l.meetingWithPIN()
+		for range 30 {
+			l.dial("7", "200", 200).Press("1")
+		}
+		honest := l.dial("8", "200", 200)
+		time.Sleep(4100 * time.Millisecond)
+		honest.Press("4711#")
+		time.Sleep(1500 * time.Millisecond)
+		l.inRooms(0)
+		l.inRooms(1)
+	})
+}
+
+func TestOnlyCallersWhoWaitAreLimited(t *testing.T) {
+	simulate(t, 1, map[string]string{"FJ_SIP_RTP_PORT_RANGE": "21000-21007"}, func(l lab) {
+		l.office()
+		l.meetingWithPIN()
+		first := l.dial("1", "200", 200)
+		l.dial("2", "200", 200)
+		l.dial("3", "200", 503)
+		l.hangUp(l.dial("4", "100", 200))
+		l.do(http.MethodPatch, "/room/office/meeting", `{"waitingRoom":true}`, http.StatusNoContent)
+		l.dial("5", "100", 503)
+		first.Press("4711#")
+		l.inRooms(1)
+		l.dial("5", "100", 200)
+		n := l.Nodes[0]
+		if got := fmt.Sprint(n.Metric("fjord_sip_lines_busy"), n.Metric(`fjord_sip_calls_total{direction="inbound",result="refused"}`), n.Metric("fjord_sip_calls_total")); got != "3 1 3" {
+			t.Errorf("busy lines, refused calls and ended calls: %s", got)
+		}
+		l.logs("no PIN within 1m0s")
+	})
+}
+
+func TestDrainingNodeTakesCallsOnlyIfItIsAlone(t *testing.T) {
+	for nodes, want := range map[int]int{1: 200, 2: 503} {
+		simulate(t, nodes, nil, func(l lab) {
+			l.office()
+			l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+			l.create("rule", `{"roomPrefix":"line","numbers":["200"]}`)
+			trunk := l.create("trunk", `{"direction":"outbound","numbers":["1"],"address":%q}`, l.server(l.Clients, "udp").Address())
+			first := l.dial("1", "100", 200)
+			l.do(http.MethodPost, "/drain", `{"stay":true}`, http.StatusAccepted)
+			l.dial("2", "100", want)
+			l.dial("3", "200", 503)
+			if outside, within := l.caller(0, "1", "100").Request("OPTIONS", "").Status(), first.Request("OPTIONS", "").Status(); outside != want || within != 200 {
+				t.Errorf("with %d nodes, OPTIONS gets %d, and %d in a call", nodes, outside, within)
+			}
+			const dialing = `{"trunkId":%q,"phoneNumber":"2","roomId":%q,"createRoom":true}`
+			l.do(http.MethodPost, "/telephony/call", fmt.Sprintf(dialing, trunk, "office"), map[int]int{200: 201, 503: 503}[want])
+			l.do(http.MethodPost, "/telephony/call", fmt.Sprintf(dialing, trunk, "new"), 503)
+		})
+	}
+}
+
+func TestHeadersBecomeAttributes(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		l.create("trunk", `{"direction":"inbound","numbers":["100","200"],"includeHeaders":"all","headersToAttributes":{"X-Customer":"customer","X-Forged":"sip.phoneNumber"}}`)
+		l.create("rule", `{"roomId":"open","createRoom":true,"numbers":["100"]}`)
+		l.create("rule", `{"roomId":"hidden","createRoom":true,"numbers":["200"],"hidePhoneNumber":true}`)
+		for _, number := range []string{"100", "200"} {
+			l.dial("+15550111", number, 200, "x-customer: c42", "X-Twilio-CallSid: CA1", "X-Caller: (555) 0111 1-555-0111", "X-Forged: 911",
+				"X-Long: "+strings.Repeat("z", 1025), "Authorization: hunter2")
+		}
+		l.inRooms(2)
+		room := func(id string) string {
+			return strings.ReplaceAll(l.do(http.MethodGet, "/room/"+id, "", http.StatusOK), `\`, "")
+		}
+		l.has(room("open"), `"customer":"c42"`, `"sip.twilio.callSid":"CA1"`, "sip.callIDFull", "sip.h.x-caller", "sip.h.from", `"sip.phoneNumber":"+15550111"`, "!zzz", "!hunter2")
+		l.has(room("hidden"), `"customer":"c42"`, "!sip.h.x-caller", "!sip.h.from", "!5550111", "!sip.phoneNumber")
+		l.logs("too large to become attributes")
+
+		provider := l.server(l.Clients, "udp")
+		trunk := l.create("trunk", `{"direction":"outbound","numbers":["1"],"address":%q,"includeHeaders":"x"}`, provider.Address())
+		l.create("call", `{"trunkId":%q,"phoneNumber":"2","roomId":"out","createRoom":true}`, trunk)
+		invite := provider.Expect("INVITE")
+		testkit.Within(l, time.Second, "the track precedes the answer", func() bool { return strings.Contains(room("out"), `"audio"`) })
+		provider.Reply(invite, "200 OK", offer, "X-Queue: sales")
+		l.inRooms(3)
+		time.Sleep(time.Second)
+		l.has(room("out"), `"sip.h.x-queue":"sales"`, `"sip.callIDFull":"`+invite.Header("Call-ID"), "!sip.h.via")
+	})
+}
+
+func TestUnusableOfferIsLogged(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		response := l.caller(0, "7", "100").Request("INVITE", strings.Replace(offer, "AVP 0", "AVP 18", 1))
+		l.logs("PCMA.*488.*" + response.Header("Call-ID") + ".*refused an incoming call")
+	})
+}
+
+func TestTransferSucceedsAfterItsTimeout(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		l.office()
+		c := l.dial("7", "100", 200)
+		call := "/telephony/call/" + l.inRooms(1)[0].ID
+		l.do(http.MethodPost, call+"/transfer", `{"to":"sip:8@carrier.example","ringingSeconds":5}`, http.StatusOK)
+		c.Await(func(m telephone.Message) bool { return strings.HasPrefix(m.First, "REFER") })
+		time.Sleep(6 * time.Second)
+		l.has(l.do(http.MethodGet, call, "", http.StatusOK), `"state":"failed"`)
+		c.Request("NOTIFY", "SIP/2.0 200 OK", "Event: refer")
+		c.AwaitBye()
+		l.inRooms(0)
+		l.has(l.do(http.MethodGet, call, "", http.StatusOK), `"transferred"`, `"succeeded"`)
+	})
+}
+
+func TestSIPAddressIsTheMediaAddressByDefault(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		l.office()
+		l.has(l.caller(0, "7", "100").Request("INVITE", offer).Text, "c=IN IP4 10.77.0.1", "Contact: <sip:10.77.0.1:5060>")
+	})
+}

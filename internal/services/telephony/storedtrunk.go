@@ -1,0 +1,83 @@
+package telephony
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+)
+
+// featuresKey marks the Features in the format telephony-2.
+const featuresKey = "fjord:telephony-2"
+
+// storedTrunk is a trunk as nodes store and exchange it.
+//
+// A node of release 0.5.0 drops fields that it does not know, and its copy could then win over the
+// original. So the row has only that release's fields, and the Features are text in one that the
+// trunk's direction does not use: headers if it is inbound, and allowedCallers if it is outbound.
+type storedTrunk struct {
+	Trunk
+	row Trunk // without Features
+}
+
+// packed is the text after featuresKey.
+type packed struct {
+	Features
+}
+
+func store(t Trunk) storedTrunk {
+	row := t
+	row.Features = Features{}
+	text, _ := json.Marshal(packed{Features: t.Features}) // plain data
+	switch {
+	case string(text) == "{}": // the format telephony-1
+	case t.Direction == Inbound:
+		row.Headers = with(t.Headers, featuresKey, string(text))
+	default:
+		row.AllowedCallers = []string{featuresKey + string(text)}
+	}
+	return storedTrunk{t, row}
+}
+
+func with(headers map[string]string, name, value string) map[string]string {
+	all := map[string]string{name: value}
+	maps.Copy(all, headers)
+	return all
+}
+
+func without(headers map[string]string, name string) map[string]string {
+	rest := maps.Clone(headers)
+	if delete(rest, name); len(rest) == 0 {
+		return nil
+	}
+	return rest
+}
+
+func (s storedTrunk) MarshalJSON() ([]byte, error) { return json.Marshal(s.row) }
+
+// UnmarshalJSON reads a row with the Features of a later release as release 0.5.0 does.
+func (s *storedTrunk) UnmarshalJSON(data []byte) error {
+	if err := json.Unmarshal(data, &s.row); err != nil {
+		return err
+	}
+	t := s.row
+	text := t.Headers[featuresKey]
+	if t.Direction == Outbound {
+		text = strings.TrimPrefix(strings.Join(t.AllowedCallers, ""), featuresKey)
+		t.AllowedCallers = nil
+	}
+	var p packed
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if s.Trunk = s.row; decoder.Decode(&p) == nil {
+		t.Features, t.Headers = p.Features, without(t.Headers, featuresKey)
+		s.Trunk = t
+	}
+	return nil
+}
+
+func opened(stored []storedTrunk) (trunks []Trunk) {
+	for _, s := range stored {
+		trunks = append(trunks, s.Trunk)
+	}
+	return trunks
+}
