@@ -17,12 +17,13 @@ const widestProvider = 16
 
 // incoming is a call's state for the INVITE that began it (RFC 3261 §13.3).
 type incoming struct {
-	invite    *sip.Request // with this end's tag
-	link      link
-	latest    []byte // response
-	refusal   int    // the status if the call ends before its answer
-	confirmed bool   // the answer has its ACK
-	networks  []netip.Prefix
+	invite     *sip.Request // with this end's tag
+	link       link
+	latest     []byte // response
+	refusal    int    // the status if the call ends before its answer
+	confirmed  bool   // the answer has its ACK
+	networks   []netip.Prefix
+	registered bool // its trunk
 }
 
 // incomingKey differs from a Call-ID of this node, which may be calling itself.
@@ -36,6 +37,8 @@ type Inbound struct {
 	Username, Password string
 	// Networks have the provider's other servers, to which the call's requests may go.
 	Networks []netip.Prefix
+	// Registrar is set if the trunk registers. The call then shares the registration's connections.
+	Registrar *Outgoing
 }
 
 // permits reports whether requests may go to a host. A caller writes Contact and Record-Route as it likes,
@@ -57,6 +60,14 @@ func (in *incoming) mayResolve(host string) bool {
 	return in == nil || err == nil || len(in.networks) > 0
 }
 
+func (i *Invite) account(trunk Inbound) account {
+	if trunk.Registrar != nil {
+		registered, _ := trunk.Registrar.account() // it was checked
+		return registered
+	}
+	return account{host: i.Source.String(), transport: i.link.transport, username: trunk.Username, password: trunk.Password}
+}
+
 // Accept reserves a line. The caller waits until Phone.Answer or Phone.Close. component.ErrCallLimit.
 func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	a, m, l := i.agent, i.request, i.agent.listener.Load()
@@ -64,7 +75,7 @@ func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	if err != nil {
 		return nil, err
 	}
-	provider, err := a.acquire(account{host: i.Source.String(), transport: i.link.transport, username: trunk.Username, password: trunk.Password})
+	provider, err := a.acquire(i.account(trunk))
 	if err != nil {
 		p.Close()
 		return nil, err
@@ -73,7 +84,7 @@ func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	c := &call{
 		provider: provider, line: p.line, sdp: newNegotiation(a.IP, p.line.port), wanted: p.life, report: report, tag: rand.Text(),
 		session:  session{interval: sessionInterval, minimum: minSessionInterval},
-		incoming: &incoming{invite: m, link: i.link, refusal: sip.StatusTemporarilyUnavailable, networks: networks},
+		incoming: &incoming{invite: m, link: i.link, refusal: sip.StatusTemporarilyUnavailable, networks: networks, registered: trunk.Registrar != nil},
 		release:  l.hold(i.link.stream),
 	}
 	m.To().Params.Add("tag", c.tag)

@@ -71,12 +71,14 @@ func (p *Phone) listen() {
 	})
 }
 
-// Outgoing describes a call through a trunk that takes no registration.
+// Outgoing describes a call through a trunk, or only the trunk's account.
 type Outgoing struct {
 	Address, Transport string
 	Username, Password string
 	From, To           string // see User
 	Headers            map[string]string
+	// AsUser puts the username into the From header, as registrars require. From is then asserted beside it.
+	AsUser bool
 }
 
 func (o Outgoing) account() (account, error) {
@@ -131,9 +133,14 @@ func (a *Agent) Dial(o Outgoing) (*Phone, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.call = provider.newCall(p.life, o.To, "", p.line, report)
-	p.call.from = account.identity(o.From) + ";tag=" + p.call.tag
-	p.call.identity, _ = headersOf(o.Headers)
+	p.call = provider.newCall(p.life, o.To, o.From, p.line, report)
+	if !o.AsUser {
+		p.call.from, p.call.identity = account.identity(o.From)+";tag="+p.call.tag, nil
+	}
+	headers, _ := headersOf(o.Headers)
+	p.call.identity = append(slices.DeleteFunc(p.call.identity, func(own sip.Header) bool {
+		return slices.ContainsFunc(headers, func(h sip.Header) bool { return strings.EqualFold(h.Name(), own.Name()) })
+	}), headers...)
 	if err := p.call.begin(o.To); err != nil {
 		p.Close()
 		return nil, err

@@ -6,9 +6,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (
@@ -26,14 +30,69 @@ type registration struct {
 	tag      string
 	expiry   time.Duration
 
-	link    link   // of the latest request
-	contact string // that the registrar may have
+	link    link                  // of the latest request
+	contact string                // that the registrar may have
+	due     bool                  // a renewal
+	servers atomic.Pointer[[]hop] // of the latest renewal
+}
+
+func newRegistration(p *provider) *registration {
+	return &registration{exchange: p.agent.newExchange(p.account, nil), provider: p, tag: rand.Text(), expiry: registerExpiry}
+}
+
+// Registration keeps the account of a trunk registered. Unlike that of a component, it retries a first failure
+// too, and it can end while the account's calls continue.
+type Registration struct {
+	// Done is closed when it has unregistered.
+	Done <-chan struct{}
+
+	binding *registration
+}
+
+// Register registers an account until ctx is done, after Check. It returns at once.
+func (a *Agent) Register(ctx context.Context, o Outgoing) (*Registration, error) {
+	account, _ := o.account()
+	p, err := a.acquire(account)
+	if err != nil {
+		return nil, err
+	}
+	r, done := newRegistration(p), make(chan struct{})
+	end := func() {
+		r.close()
+		p.working.Store(nil)
+		p.release()
+		close(done)
+	}
+	if !a.tasks.Go("registration", func(context.Context) error {
+		defer end()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer run.OnDone(p.lifetime, run.LogPanic, cancel)()
+		r.maintain(ctx, 0)
+		return nil
+	}) {
+		end()
+		return nil, errAgentClosed
+	}
+	return &Registration{Done: done, binding: r}, nil
+}
+
+// Registered reports whether the latest renewal has succeeded.
+func (r *Registration) Registered() bool { return r.binding.provider.working.Load() != nil }
+
+// Renew registers again now.
+func (r *Registration) Renew() { r.binding.offer(func() { r.binding.due = true }) }
+
+// Delivers reports whether a call comes from one of the registrar's servers.
+func (r *Registration) Delivers(i *Invite) bool {
+	servers := r.binding.servers.Load()
+	return servers != nil && slices.ContainsFunc(*servers, func(h hop) bool { return h.address.Addr() == i.Source && h.transport == i.link.transport })
 }
 
 // keepRegistered registers until the provider has no users, and then unregisters. Only a failure
 // of the first registration is final.
 func (p *provider) keepRegistered() {
-	r := &registration{exchange: p.agent.newExchange(p.account, nil), provider: p, tag: rand.Text(), expiry: registerExpiry}
+	r := newRegistration(p)
 	defer r.close()
 	delay, err := r.renew(p.used)
 	if err != nil && p.used.Err() == nil {
@@ -43,10 +102,20 @@ func (p *provider) keepRegistered() {
 		return
 	}
 	close(p.ready)
-	for backoff := registerBackoff; r.sleep(p.used, delay); {
-		if delay, err = r.renew(p.used); err == nil {
-			backoff = registerBackoff
-		} else if p.used.Err() == nil {
+	r.maintain(p.used, delay)
+}
+
+// maintain renews after a delay and until ctx is done, and then unregisters.
+func (r *registration) maintain(ctx context.Context, delay time.Duration) {
+	p := r.provider
+	for backoff := registerBackoff; r.sleep(ctx, delay); {
+		var err error
+		registered := p.working.Load() != nil
+		if delay, err = r.renew(ctx); err == nil {
+			if backoff = registerBackoff; !registered {
+				p.agent.Logger.Info("SIP account has registered", "registrar", p.account.host, "username", p.account.username)
+			}
+		} else if ctx.Err() == nil {
 			delay, backoff = backoff, min(2*backoff, registerPeriod)
 			p.agent.Logger.Warn("SIP registration failed, calls continue", "registrar", p.account.host, "username", p.account.username, "reason", err, "retry_in", delay)
 		}
@@ -59,18 +128,21 @@ func (p *provider) keepRegistered() {
 // sleep waits for the next renewal, which comes early if the connection closes. It returns false
 // when ctx is done.
 func (r *registration) sleep(ctx context.Context, delay time.Duration) bool {
-	due := false
-	defer r.after(delay, func() { due = true }).stop()
+	r.due = false
+	defer r.after(delay, func() { r.due = true }).stop()
 	if s := r.link.stream; s != nil && r.provider.working.Load() != nil {
-		defer r.when(s.ctx, func() { r.after(registerBackoff, func() { due = true }) }).stop()
+		defer r.when(s.ctx, func() { r.after(registerBackoff, func() { r.due = true }) }).stop()
 	}
-	r.run(ctx, func() bool { return due })
+	r.run(ctx, func() bool { return r.due })
 	return ctx.Err() == nil
 }
 
 // renew registers at the first server that is available, and returns the time to the next renewal.
 func (r *registration) renew(ctx context.Context) (time.Duration, error) {
 	hops, err := r.provider.servers(ctx)
+	if len(hops) > 0 {
+		r.servers.Store(&hops)
+	}
 	for i, to := range hops {
 		timeout := failoverTimeout
 		if i == len(hops)-1 {

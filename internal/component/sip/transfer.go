@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,11 +30,14 @@ type transfer struct {
 	done     func(TransferResult)
 	timeout  *timer
 	accepted bool
+	headers  []sip.Header
+	number   string // to try as a sip: URI if its tel: URI is refused
 }
 
 // Transfer asks the far end to call a tel: or sip: URI instead. After a success the call ends, and
 // after a failure it continues. Unless the request is invalid, done is called once, and must not block.
 func (p *Phone) Transfer(to string, headers map[string]string, limit time.Duration, done func(TransferResult)) error {
+	number, _ := component.PhoneNumber(strings.TrimSpace(to))
 	to, err := targetOf(to)
 	if err != nil {
 		return err
@@ -42,7 +46,7 @@ func (p *Phone) Transfer(to string, headers map[string]string, limit time.Durati
 	if err != nil {
 		return err
 	}
-	p.post(func() { p.call.refer(append(list, sip.NewHeader("Refer-To", "<"+to+">")), limit, done) })
+	p.post(func() { p.call.refer(&transfer{done: done, headers: list, number: number}, "<"+to+">", limit) })
 	return nil
 }
 
@@ -58,20 +62,23 @@ func targetOf(text string) (string, error) {
 	return text, nil
 }
 
-func (c *call) refer(headers []sip.Header, limit time.Duration, done func(TransferResult)) {
+func (c *call) refer(t *transfer, to string, limit time.Duration) {
 	if c.ended || c.dialog == nil || c.transfer != nil {
-		done(TransferResult{Err: errors.New("the call is not connected, or is being transferred")})
+		t.done(TransferResult{Err: errors.New("the call is not connected, or is being transferred")})
 		return
 	}
-	t := &transfer{done: done}
 	c.transfer = t
 	t.timeout = c.after(limit, func() {
 		c.overdue = true
 		c.endTransfer(TransferResult{fmt.Errorf("no result within %s", limit), sip.StatusRequestTimeout})
 	})
+	c.sendRefer(t, to)
+}
+
+func (c *call) sendRefer(t *transfer, to string) {
 	_ = c.connect(c.dialog) // else the transaction fails
 	r := c.requestIn(c.dialog, sip.REFER)
-	r.headers = append(headers, sip.NewHeader("Contact", c.contact(c.dialog.link)))
+	r.headers = append(slices.Clip(t.headers), sip.NewHeader("Refer-To", to), sip.NewHeader("Contact", c.contact(c.dialog.link)))
 	c.start(c.dialog.link, r, func(response *sip.Response, err error) {
 		switch {
 		case c.transfer != t:
@@ -79,10 +86,30 @@ func (c *call) refer(headers []sip.Header, limit time.Duration, done func(Transf
 			c.endTransfer(TransferResult{Err: err})
 		case response.IsSuccess():
 			t.accepted = true
+		case t.number != "" && refusesTarget(response.StatusCode):
+			number := t.number
+			t.number = ""
+			c.sendRefer(t, c.farDomain().identity(number))
 		case !response.IsProvisional():
 			c.endTransfer(TransferResult{refusal{response}, response.StatusCode})
 		}
 	})
+}
+
+// refusesTarget reports whether another form of a REFER's target could succeed. PBXs differ in the status.
+func refusesTarget(status int) bool {
+	return slices.Contains([]int{400, 403, 404, 416, 484, 488, 500, 501, 603}, status)
+}
+
+// farDomain has the host at which the far end routes numbers.
+func (c *call) farDomain() account {
+	domain := c.account
+	if in := c.incoming; in != nil && !in.registered {
+		if from := in.invite.From().Address; hostName.MatchString(from.Host) && !strings.EqualFold(from.Host, "anonymous.invalid") {
+			domain.host, domain.port = from.Host, from.Port
+		}
+	}
+	return domain
 }
 
 // onNotify takes the status of the new call. The BYE follows the response to the NOTIFY.

@@ -242,12 +242,16 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	if c.invite.Withheld { // the room remembers identities for its lock, its waiting room, mutes and removals
 		identity += "_" + strings.TrimPrefix(c.status.ID, "SCL_")
 	}
+	called := c.invite.To[0]
+	if c.trunk.Register && sameNumber(called, c.trunk.Username) {
+		called = cmp.Or(c.invite.To[1], called)
+	}
 	c.hide = rule.HidePhoneNumber
 	name, rooms := rule.Room, c.service.options.Rooms
 	if rule.RoomPrefix != nil {
 		name = strings.Join([]string{*rule.RoomPrefix, label, rand.Text()[:12]}, "_")
 	}
-	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, c.invite.Headers(), "ringing", c.invite.To[0])}
+	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, c.invite.Headers(), "ringing", called)}
 	o.Profile.Metadata, o.Profile.Attributes["sip.ruleID"] = rule.Metadata, rule.ID
 	if rule.CreateRoom || rule.RoomPrefix != nil {
 		err = rooms.Ensure(c.life, name, rule.RoomConfig)

@@ -90,6 +90,9 @@ func (s *Service) outgoing(trunk Trunk, d Dialing) (o sip.Outgoing, err error) {
 	if err != nil {
 		return o, invalid("%v", err)
 	}
+	if d.CallerID == "" && trunk.Register { // the registrar chooses it
+		return o, checkNumbers([]string{d.PhoneNumber})
+	}
 	return o, checkNumbers([]string{d.PhoneNumber, d.CallerID})
 }
 

@@ -58,9 +58,10 @@ func (f *failures) attempt(key string, try func() (failed bool)) (allowed bool) 
 	return limit.Allow()
 }
 
-func (t Trunk) matches(i *sip.Invite, called string) bool {
-	return t.HasNumber([]string{called}) && allows(t.AllowedCallers, i.From) &&
-		(len(t.AllowedAddresses) == 0 || slices.ContainsFunc(t.networks(), func(p netip.Prefix) bool { return p.Contains(i.Source) }))
+// admits reports whether a trunk takes calls from a caller and its host.
+func (s *Service) admits(t Trunk, i *sip.Invite) bool {
+	listed := slices.ContainsFunc(t.networks(), func(p netip.Prefix) bool { return p.Contains(i.Source) })
+	return allows(t.AllowedCallers, i.From) && (listed || t.Register && s.registrar.delivers(t, i) || !t.Register && len(t.AllowedAddresses) == 0)
 }
 
 // oldestFirst orders records by their last change, so that their random ids never decide about a call.
@@ -90,10 +91,16 @@ func calledNumber[R any](i *sip.Invite, records []R, numbers func(R) []string) (
 // numbers takes only those that no other has, so that it cannot replace another one's password.
 func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 	trunks := slices.DeleteFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.Direction != Inbound })
-	called, named := calledNumber(i, trunks, func(t Trunk) []string { return t.Numbers })
-	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool { return named && len(t.Numbers) == 0 || !t.matches(i, called) })
+	called, named := calledNumber(i, trunks, Trunk.calledAs)
+	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool {
+		takes := sharesNumber(t.calledAs(), []string{called}) || !named && len(t.Numbers) == 0
+		return !takes || !s.admits(t, i)
+	})
 	if len(trunks) == 0 {
 		return Trunk{}, statusNotFound, "no trunk matches its numbers and its address"
+	}
+	if at := slices.IndexFunc(trunks, func(t Trunk) bool { return t.Register }); at >= 0 { // a registrar answers no challenge
+		return trunks[at], 0, ""
 	}
 	at, tried := -1, false
 	allowed := s.failures.attempt(i.Source.String(), func() bool {

@@ -23,5 +23,11 @@ func (s *Service) Collectors() []prometheus.Collector {
 		s.results,
 		gauge("fjord_sip_lines", "Phone calls that the node's ports allow", s.options.Agent.Lines),
 		gauge("fjord_sip_lines_busy", "Phone calls that have ports", s.options.Agent.Busy),
+		gauge("fjord_sip_registrations", "Accounts of trunks that this node has registered", func() int {
+			return s.registrar.count(func(b *binding) bool { return b.Registered() })
+		}),
+		gauge("fjord_sip_registrations_failing", "Accounts of trunks that this node is trying to register", func() int {
+			return s.registrar.count(func(b *binding) bool { return !b.Registered() })
+		}),
 	}
 }

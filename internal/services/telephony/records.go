@@ -57,6 +57,8 @@ type Trunk struct {
 // Features are the fields that a trunk of release 0.5.0 lacks.
 type Features struct {
 	HeaderMapping
+	// Register makes the trunk an account at the registrar in Address.
+	Register bool `json:"register,omitempty"`
 }
 
 // Rule gives callers their room. Its JSON is stored, and is that of REST.
@@ -128,11 +130,23 @@ func prefixOf(text string) (netip.Prefix, error) {
 }
 
 func (t Trunk) outgoing() sip.Outgoing {
-	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers}
+	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers, AsUser: t.Register}
 }
 
 func (t Trunk) inbound() sip.Inbound {
-	return sip.Inbound{Username: t.Username, Password: t.Password, Networks: t.networks()}
+	in := sip.Inbound{Username: t.Username, Password: t.Password, Networks: t.networks()}
+	if t.Register {
+		in.Registrar = new(t.outgoing())
+	}
+	return in
+}
+
+// calledAs are the numbers of an inbound trunk. A registrar sends calls to the username.
+func (t Trunk) calledAs() []string {
+	if t.Register {
+		return append(slices.Clip(t.Numbers), t.Username)
+	}
+	return t.Numbers
 }
 
 func (t Trunk) networks() (networks []netip.Prefix) {
@@ -145,22 +159,24 @@ func (t Trunk) networks() (networks []netip.Prefix) {
 
 func (t Trunk) check() error {
 	switch {
+	case t.Direction != Inbound && t.Direction != Outbound:
+		return invalid("the direction must be inbound or outbound")
 	case t.Headers[featuresKey] != "":
 		return invalid("the header %q is reserved", featuresKey)
-	case t.Direction == Outbound && len(t.Numbers) == 0:
+	case t.Register && (t.Address == "" || t.Username == ""):
+		return invalid("a trunk that registers needs an address and a username")
+	case t.Direction == Outbound && len(t.Numbers) == 0 && !t.Register:
 		return invalid("an outbound trunk needs a number")
 	case t.Direction == Outbound && len(t.AllowedAddresses)+len(t.AllowedCallers) > 0:
 		return invalid("only an inbound trunk has allowed addresses or callers")
 	case t.Direction == Outbound && t.Address == "":
 		return invalid("an outbound trunk needs the provider's address")
-	case t.Direction == Outbound:
+	case t.Direction == Outbound || t.Register:
 		if err := t.outgoing().Check(); err != nil {
 			return invalid("%v", err)
 		}
-	case t.Direction != Inbound:
-		return invalid("the direction must be inbound or outbound")
 	case t.Address != "":
-		return invalid("an inbound trunk has allowed addresses instead of an address")
+		return invalid("an inbound trunk has allowed addresses instead of an address, unless it registers")
 	case (t.Username == "") != (t.Password == ""):
 		return invalid("an inbound trunk needs both a username and a password, or neither")
 	case len(t.Numbers)+len(t.AllowedAddresses) == 0 && t.Password == "":
@@ -179,7 +195,7 @@ func (t Trunk) Ignored() (fields []string) {
 	if t.Direction == Outbound && t.MaxCallSeconds != 0 {
 		fields = append(fields, "maxCallSeconds")
 	}
-	if t.Direction == Inbound && t.Transport != "" {
+	if t.Direction == Inbound && t.Transport != "" && !t.Register {
 		fields = append(fields, "transport")
 	}
 	if t.Direction == Inbound && len(t.Headers) > 0 {
@@ -190,6 +206,9 @@ func (t Trunk) Ignored() (fields []string) {
 
 // conflicts reports whether a call could not choose between two valid trunks. One with numbers precedes one without.
 func (t Trunk) conflicts(o Trunk) bool {
+	if t.Register || o.Register { // a registrar's calls go to its trunk first
+		return t.ID != o.ID && t.Direction == Inbound && o.Direction == Inbound && t.Register == o.Register && t.account() == o.account()
+	}
 	sharesAddress := slices.ContainsFunc(t.AllowedAddresses, func(a string) bool {
 		return slices.ContainsFunc(o.AllowedAddresses, func(b string) bool {
 			x, _ := prefixOf(a)
@@ -218,6 +237,7 @@ func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if at := slices.IndexFunc(trunks, t.conflicts); at >= 0 {
 		return t, invalid("the trunk %s takes the same calls", trunks[at].ID)
 	}
+	defer s.registrar.nudge()
 	return t, stored(s.trunks.Write(ctx, t.ID, store(t)))
 }
 

@@ -61,12 +61,13 @@ type Options struct {
 
 // Service is that of one node.
 type Service struct {
-	options  Options
-	trunks   sharedrecord.Table[storedTrunk]
-	rules    sharedrecord.Table[Rule]
-	refusals *logx.Repeats
-	failures failures
-	results  *prometheus.CounterVec
+	options   Options
+	trunks    sharedrecord.Table[storedTrunk]
+	rules     sharedrecord.Table[Rule]
+	refusals  *logx.Repeats
+	failures  failures
+	results   *prometheus.CounterVec
+	registrar *registrar
 
 	mu     sync.Mutex
 	calls  map[string]*call
@@ -77,6 +78,7 @@ type Service struct {
 // Open reads the stored records.
 func Open(o Options) (s *Service, err error) {
 	s = &Service{options: o, calls: map[string]*call{}, refusals: logx.NewRepeats(o.Logger), results: newResults()}
+	s.registrar = &registrar{service: s, wake: make(chan struct{}, 1), others: map[string]claims{}, bindings: map[string]*binding{}}
 	if s.trunks, err = sharedrecord.OpenTable[storedTrunk]("sip_trunk", o.Records); err == nil {
 		s.rules, err = sharedrecord.OpenTable[Rule]("sip_rule", o.Records)
 	}
@@ -85,11 +87,12 @@ func Open(o Options) (s *Service, err error) {
 
 // Handlers serve the requests of other nodes.
 func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand}
+	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand, claimsRequest: s.registrar.serve}
 }
 
 // Start follows the start of the cluster. With dialIn, it opens the SIP port.
 func (s *Service) Start(dialIn bool) error {
+	s.options.Group.Go("registrations", func(ctx context.Context) error { return s.registrar.run(ctx, dialIn) })
 	if !dialIn {
 		return nil
 	}

@@ -9,6 +9,10 @@ import (
 // featuresKey marks the Features in the format telephony-2.
 const featuresKey = "fjord:telephony-2"
 
+// needsUpgrade keeps release 0.5.0 from using a trunk. As the only allowed caller, it matches no call, and the
+// trunk's numbers still keep the call from a trunk without numbers. As a header, it is invalid, and fails each dial.
+const needsUpgrade = "this trunk needs Fjord 0.6.0"
+
 // storedTrunk is a trunk as nodes store and exchange it.
 //
 // A node of release 0.5.0 drops fields that it does not know, and its copy could then win over the
@@ -22,12 +26,21 @@ type storedTrunk struct {
 // packed is the text after featuresKey.
 type packed struct {
 	Features
+	AllowedCallers []string `json:"allowedCallers,omitempty"` // of an inbound trunk whose row has needsUpgrade
 }
 
+// exclusive reports whether a node that ignores the features must not use the trunk.
+func (f Features) exclusive() bool { return f.Register }
+
 func store(t Trunk) storedTrunk {
-	row := t
+	row, p := t, packed{Features: t.Features}
 	row.Features = Features{}
-	text, _ := json.Marshal(packed{Features: t.Features}) // plain data
+	if t.exclusive() && t.Direction == Inbound {
+		p.AllowedCallers, row.AllowedCallers = t.AllowedCallers, []string{needsUpgrade}
+	} else if t.exclusive() {
+		row.Headers = with(t.Headers, needsUpgrade, "")
+	}
+	text, _ := json.Marshal(p) // plain data
 	switch {
 	case string(text) == "{}": // the format telephony-1
 	case t.Direction == Inbound:
@@ -39,8 +52,9 @@ func store(t Trunk) storedTrunk {
 }
 
 func with(headers map[string]string, name, value string) map[string]string {
-	all := map[string]string{name: value}
+	all := map[string]string{}
 	maps.Copy(all, headers)
+	all[name] = value
 	return all
 }
 
@@ -70,6 +84,9 @@ func (s *storedTrunk) UnmarshalJSON(data []byte) error {
 	decoder.DisallowUnknownFields()
 	if s.Trunk = s.row; decoder.Decode(&p) == nil {
 		t.Features, t.Headers = p.Features, without(t.Headers, featuresKey)
+		if t.exclusive() {
+			t.AllowedCallers, t.Headers = p.AllowedCallers, without(t.Headers, needsUpgrade)
+		}
 		s.Trunk = t
 	}
 	return nil

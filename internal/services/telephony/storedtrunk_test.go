@@ -15,6 +15,7 @@ func TestStoredTrunksOpenWhole(t *testing.T) {
 		"telephony-2": {
 			`"numbers":["+15550100"],"headersToAttributes":{"X-A":"a"},"includeHeaders":"x"}`,
 			`"numbers":["+15550100"],"address":"sip.example.com","headers":{"X-A":"b"},"includeHeaders":"all"}`,
+			`"allowedCallers":["+15550111"],"address":"pbx.example.com","register":true}`,
 		},
 	} {
 		sample, err := os.ReadFile("../../../testdata/formats/" + format + "/rows.jsonl")

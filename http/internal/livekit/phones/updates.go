@@ -41,6 +41,14 @@ func updated(list []string, u *lkpb.ListUpdate) []string {
 	return list
 }
 
+// replaced keeps a trunk's registration, for which LiveKit's messages have no fields.
+func replaced(old, t telephony.Trunk) telephony.Trunk {
+	if t.Register = old.Register; t.Register && t.Direction == telephony.Inbound {
+		t.Address, t.Transport = old.Address, old.Transport
+	}
+	return t
+}
+
 func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
 	if err := cmp.Or(checkUpdate(r.SipTrunkId, r.Action != nil), checkEncryption(r.GetReplace()), checkEncryption(r.GetUpdate())); err != nil {
 		return nil, err
@@ -48,7 +56,7 @@ func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkReq
 	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Inbound, func(t telephony.Trunk) telephony.Trunk {
 		u := r.GetUpdate()
 		if u == nil {
-			return inboundOf(r.GetReplace())
+			return replaced(t, inboundOf(r.GetReplace()))
 		}
 		t.Numbers, t.AllowedAddresses, t.AllowedCallers = updated(t.Numbers, u.Numbers), updated(t.AllowedAddresses, u.AllowedAddresses), updated(t.AllowedCallers, u.AllowedNumbers)
 		set(&t.Username, u.AuthUsername)
@@ -67,7 +75,7 @@ func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkR
 	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Outbound, func(t telephony.Trunk) telephony.Trunk {
 		u := r.GetUpdate()
 		if u == nil {
-			return outboundOf(r.GetReplace())
+			return replaced(t, outboundOf(r.GetReplace()))
 		}
 		if t.Numbers = updated(t.Numbers, u.Numbers); u.Transport != nil {
 			t.Transport = transportOf(*u.Transport)
