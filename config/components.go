@@ -12,6 +12,9 @@ import (
 type SIP struct {
 	DialIn              bool
 	FirstPort, LastPort int // of audio
+	// TLSPort is 0 without a TLS listener. With FJ_DOMAIN, its certificate may have no files.
+	TLSPort                 int
+	TLSCertPath, TLSKeyPath string
 }
 
 func componentVariables() []Variable {
@@ -70,6 +73,29 @@ func componentVariables() []Variable {
 			Doc:  "Take the [calls](../guides/sip.md#let-phones-dial-in) that match a trunk. It needs the component `sip`.",
 			read: boolean("FJ_SIP_DIAL_IN", func(c *Config) *bool { return &c.SIP.DialIn }),
 			show: func(c Config) string { return strconv.FormatBool(c.SIP.DialIn) },
+		},
+		{
+			Name: "FJ_SIP_TLS_PORT", Ancestor: noAncestor, Type: "port", Default: "unset",
+			Doc:  "TCP port for incoming [calls over TLS](../guides/sip.md#encrypt-calls), usually 5061. It needs `FJ_SIP_DIAL_IN`.",
+			read: port("FJ_SIP_TLS_PORT", func(c *Config) *int { return &c.SIP.TLSPort }),
+			show: func(c Config) string {
+				if c.SIP.TLSPort == 0 {
+					return ""
+				}
+				return strconv.Itoa(c.SIP.TLSPort)
+			},
+		},
+		{
+			Name: "FJ_SIP_TLS_CERT_PATH", Ancestor: noAncestor, Type: "path", Default: "the certificate of HTTPS",
+			Doc:  "PEM certificate for `FJ_SIP_TLS_PORT`.",
+			read: func(r *reader, v value) { r.c.SIP.TLSCertPath = v.text },
+			show: func(c Config) string { return c.SIP.TLSCertPath },
+		},
+		{
+			Name: "FJ_SIP_TLS_KEY_PATH", Ancestor: noAncestor, Type: "path", Default: "the key of HTTPS",
+			Doc:  "PEM private key of `FJ_SIP_TLS_CERT_PATH`.",
+			read: func(r *reader, v value) { r.c.SIP.TLSKeyPath = v.text },
+			show: func(c Config) string { return c.SIP.TLSKeyPath },
 		},
 		{
 			Name: "FJ_SIP_RTP_PORT_RANGE", Ancestor: noAncestor, Type: "from-to", Default: "21000-21101",
@@ -178,10 +204,30 @@ func jellyfishComponents(r *reader) {
 	}
 }
 
+// finishSIPTLS checks the certificate of the TLS port, unless it is that of HTTPS, which is checked there.
+func finishSIPTLS(r *reader) {
+	const portName, certName, keyName = "FJ_SIP_TLS_PORT", "FJ_SIP_TLS_CERT_PATH", "FJ_SIP_TLS_KEY_PATH"
+	s := r.c.SIP
+	switch {
+	case s.TLSPort == 0:
+	case !s.DialIn:
+		r.problem(portName, "Only dial-in listens for TLS", "set FJ_SIP_DIAL_IN=true, or unset %s", portName)
+	case s.TLSPort == r.c.SIPPort:
+		r.problem(portName, "FJ_SIP_PORT has the same port", "set %s to another port, such as 5061", portName)
+	case s.TLSCertPath != "" && s.TLSKeyPath != "":
+		r.keyPair(r.seen[certName], r.seen[keyName])
+	case s.TLSCertPath != "" || s.TLSKeyPath != "":
+		r.problem(certName, "Only one of the certificate and its key is set", "set both %s and %s", certName, keyName)
+	case r.c.Domain == "" && r.c.SSLCertPath == "":
+		r.problem(portName, "SIP over TLS needs a certificate", "set FJ_DOMAIN, FJ_SSL_CERT_PATH or %s", certName)
+	}
+}
+
 // finishComponents checks what the allowed components need.
 func finishComponents(r *reader) {
 	jellyfishComponents(r)
 	finishRTMP(r)
+	finishSIPTLS(r)
 	if !slices.Contains(r.c.ComponentsUsed, "sip") {
 		if r.c.SIP.DialIn {
 			r.problem("FJ_SIP_DIAL_IN", "Dial-in needs the component sip", "add sip to FJ_COMPONENTS_USED, and set FJ_SIP_IP")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -38,6 +39,9 @@ type Agent struct {
 	Logger *slog.Logger
 	// FirstPort and LastPort are for audio. Zero means 21000 to 21101.
 	FirstPort, LastPort int
+	// TLS has the certificate with which Listen takes calls on TLSPort. nil means no such port.
+	TLS     *tls.Config
+	TLSPort int
 	// Machine has the sockets. nil is the system.
 	Machine machine.Machine
 

@@ -179,6 +179,10 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 		c.onProgress(r)
 	case r.StatusCode == statusIntervalTooSmall && c.session.raise(r):
 		c.dial(refusal{r})
+	case c.sdp.encryption == AllowEncryption && c.sdp.sealer != nil && slices.Contains([]int{415, 488, 606}, r.StatusCode):
+		c.sdp.offerSRTP(false)
+		clear(c.early)
+		c.dial(refusal{r})
 	case r.StatusCode >= 300 && r.StatusCode <= sip.StatusMovedTemporarily:
 		c.targets = c.redirects(r)
 		c.dial(refusal{r})
@@ -192,9 +196,9 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 
 // onProgress takes early media from the latest provisional response that has usable SDP.
 func (c *call) onProgress(r *sip.Response) {
-	if d, err := parseDescription(sdpOf(r)); err == nil && len(c.early) < maxDialogs {
+	if d, err := c.sdp.readAnswer(r); err == nil && len(c.early) < maxDialogs {
 		c.early[tagOf(r.To().Params)] = d
-		c.line.setRemote(d.remote)
+		c.line.setRemote(c.sdp.agreed(d))
 	}
 	if r.StatusCode > sip.StatusTrying && !c.ringing {
 		c.ringing = true
@@ -222,7 +226,7 @@ func (c *call) onAnswer(t *transaction, r *sip.Response) {
 	}
 	c.dialog = d
 	c.ringEnd.stop()
-	answer, err := parseDescription(sdpOf(r))
+	answer, err := c.sdp.readAnswer(r)
 	if early, ok := c.early[tag]; ok && errors.Is(err, errNoSDP) {
 		answer, err = early, nil
 	}
@@ -231,7 +235,7 @@ func (c *call) onAnswer(t *transaction, r *sip.Response) {
 		return
 	}
 	c.answered = readHeaders(r.Headers())
-	c.line.setRemote(answer.remote)
+	c.line.setRemote(c.sdp.agreed(answer))
 	c.line.answer()
 	c.report(component.CallStatus{State: component.CallAnswered})
 	c.session.useUpdate = slices.Contains(values(r, "Allow"), "update")

@@ -38,7 +38,8 @@ type Inbound struct {
 	// Networks have the provider's other servers, to which the call's requests may go.
 	Networks []netip.Prefix
 	// Registrar is set if the trunk registers. The call then shares the registration's connections.
-	Registrar *Outgoing
+	Registrar  *Outgoing
+	Encryption Encryption
 }
 
 // permits reports whether requests may go to a host. A caller writes Contact and Record-Route as it likes,
@@ -68,7 +69,18 @@ func (i *Invite) account(trunk Inbound) account {
 	return account{host: i.Source.String(), transport: i.link.transport, username: trunk.Username, password: trunk.Password}
 }
 
-// Accept reserves a line. The caller waits until Phone.Answer or Phone.Close. component.ErrCallLimit.
+// Check returns why a trunk's encryption does not allow the call, or nil.
+func (i *Invite) Check(e Encryption) error {
+	if e == RequireEncryption && i.link.transport != overTLS {
+		return errors.New("its trunk requires encryption, and it has not come over TLS")
+	}
+	if r, refused := refusalOfOffer(i.request, e); refused {
+		return errors.New(r.cause)
+	}
+	return nil
+}
+
+// Accept reserves a line, after Check. The caller waits until Phone.Answer or Phone.Close. component.ErrCallLimit.
 func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	a, m, l := i.agent, i.request, i.agent.listener.Load()
 	p, report, err := a.newPhone()
@@ -87,6 +99,7 @@ func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 		incoming: &incoming{invite: m, link: i.link, refusal: sip.StatusTemporarilyUnavailable, networks: networks, registered: trunk.Registrar != nil},
 		release:  l.hold(i.link.stream),
 	}
+	c.sdp.encryption = trunk.Encryption
 	m.To().Params.Add("tag", c.tag)
 	c.from, p.call = m.To().Value(), c
 	c.server.inOrder(m)
@@ -157,9 +170,10 @@ func (c *call) answer() {
 	c.dialog = newDialog(in.invite, in.invite.From().Address, in.link)
 	c.session.useUpdate = slices.Contains(values(in.invite, "Allow"), "update")
 	r := reply{status: sip.StatusOK, headers: c.sessionRequested(in.invite)}
-	if offer, err := parseDescription(sdpOf(in.invite)); err == nil {
+	if offer, err := c.sdp.readOffer(in.invite); err == nil {
 		r.sdp = c.sdp.answer(offer)
 	} else {
+		c.sdp.offerSRTP(c.sdp.encryption == RequireEncryption)
 		r.sdp = c.sdp.offer()
 	}
 	c.respondToInvite(r)
@@ -172,8 +186,8 @@ func (c *call) confirm() {
 		return
 	}
 	in.confirmed = true
-	if offer, err := parseDescription(sdpOf(in.invite)); err == nil {
-		c.line.setRemote(offer.remote)
+	if offer, err := c.sdp.readOffer(in.invite); err == nil {
+		c.line.setRemote(c.sdp.agreed(offer))
 	}
 	c.line.answer()
 	c.report(component.CallStatus{State: component.CallAnswered})

@@ -46,6 +46,7 @@ type line struct {
 
 	mu         sync.Mutex
 	remote     remote
+	opener     *opener
 	answered   bool
 	phone      source
 	heard      time.Time // the latest RTP, RTCP or change of SDP
@@ -104,6 +105,9 @@ func (l *line) Close() error {
 func (l *line) setRemote(r remote) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if r.key != l.remote.key {
+		l.opener = newOpener(r.key)
+	}
 	if r != l.remote {
 		l.remote, l.heard, l.rtcpSource = r, time.Now(), netip.AddrPort{}
 		l.phone.expect(r.rtp)
@@ -197,7 +201,7 @@ func (l *line) receive(r *receiver) {
 		var p rtp.Packet
 		if isRTCP(buffer[:n]) {
 			l.onReport(buffer[:n], from, false)
-		} else if p.Unmarshal(buffer[:n]) != nil || p.Version != 2 {
+		} else if p.Unmarshal(l.open(buffer[:n])) != nil || p.Version != 2 {
 			continue
 		} else if current, ok := l.accept(&p, from, now); ok {
 			if current != previous { // after a hold, timestamps may continue as if no time had passed
@@ -208,6 +212,14 @@ func (l *line) receive(r *receiver) {
 			r.push(p.Header, current.decode(&p), now)
 		}
 	}
+}
+
+// open returns nil for a packet that fails the authentication of SRTP.
+func (l *line) open(data []byte) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	plain, _ := l.opener.open(data) // the media timeout detects a wrong key
+	return plain
 }
 
 func (l *line) accept(p *rtp.Packet, from netip.AddrPort, now time.Time) (remote, bool) {
@@ -234,18 +246,27 @@ func (r remote) decode(p *rtp.Packet) []int16 {
 
 // send takes a piece of the room's mix.
 func (l *line) send(pcm []byte, frame int64) error {
-	l.mu.Lock()
-	packets, destinations := l.sender.write(pcm, frame, l.remote, l.answered), l.phone.destinations()
-	l.statistics.sent(packets, l.sender.timestamp, time.Now())
-	l.mu.Unlock()
-	for _, p := range packets {
-		data, err := p.Marshal()
-		if err != nil {
-			return err
-		}
+	datagrams, destinations, err := l.encode(pcm, frame)
+	for _, data := range datagrams {
 		for _, to := range destinations {
 			_, _ = l.rtp.WriteToUDPAddrPort(data, to) // the media timeout detects a lasting failure
 		}
 	}
-	return nil
+	return err
+}
+
+// encode numbers and encrypts packets under one lock, so that SRTP gets them in order.
+func (l *line) encode(pcm []byte, frame int64) (datagrams [][]byte, destinations []netip.AddrPort, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	packets := l.sender.write(pcm, frame, l.remote, l.answered)
+	l.statistics.sent(packets, l.sender.timestamp, time.Now())
+	for _, p := range packets {
+		data, err := l.remote.sealer.rtp(p)
+		if err != nil {
+			return nil, nil, err
+		}
+		datagrams = append(datagrams, data)
+	}
+	return datagrams, l.phone.destinations(), nil
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -23,7 +24,7 @@ import (
 )
 
 const (
-	// maxStrangers bounds the TCP connections that have not carried an accepted call. The oldest
+	// maxStrangers bounds the TCP and TLS connections that have not carried an accepted call. The oldest
 	// makes room for a new one, and each closes after strangerLife unless it sends probes.
 	maxStrangers = 256
 	strangerLife = 30 * time.Second
@@ -74,19 +75,28 @@ type Switchboard interface {
 	Available() bool
 }
 
-// Listen takes calls on the agent's port, over UDP and TCP.
+// Listen takes calls on the agent's port, over UDP and TCP, and on its port for TLS.
 func (a *Agent) Listen(board Switchboard) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err := a.open(); err != nil {
 		return err
 	}
-	socket, err := a.machine().Listen(a.tasks.Context(), &net.ListenConfig{}, "tcp4", fmt.Sprintf("0.0.0.0:%d", a.Port))
-	if err != nil {
-		return fmt.Errorf("SIP port %d: %w", a.Port, err)
-	}
 	l := &answerer{board: board, secret: rand.Text()}
 	a.listener.Store(l)
+	err := l.listen(a, overTCP, a.Port)
+	if err == nil && a.TLS != nil {
+		err = l.listen(a, overTLS, a.TLSPort)
+	}
+	return err
+}
+
+// listen opens a port for connections. Those of all ports share the answerer's limits.
+func (l *answerer) listen(a *Agent, transport string, port int) error {
+	socket, err := a.machine().Listen(a.tasks.Context(), &net.ListenConfig{}, "tcp4", fmt.Sprintf("0.0.0.0:%d", port))
+	if err != nil {
+		return fmt.Errorf("SIP port %d: %w", port, err)
+	}
 	a.tasks.Go("listener", func(ctx context.Context) error {
 		defer run.OnDone(ctx, run.LogPanic, func() { _ = socket.Close() })()
 		for {
@@ -97,13 +107,13 @@ func (a *Agent) Listen(board Switchboard) error {
 				time.Sleep(t1)
 				continue
 			}
-			l.serve(ctx, a, conn)
+			l.serve(ctx, a, conn, transport, port)
 		}
 	})
 	return nil
 }
 
-func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
+func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn, transport string, port int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.strangers) == maxStrangers {
@@ -115,7 +125,10 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
 		return
 	}
 	s := &stream{conn: conn}
-	s.local.Store(new(net.JoinHostPort(a.IP, strconv.Itoa(a.Port))))
+	if transport == overTLS { // the first read does the handshake, so the limits of a connection without a call apply to it
+		s.conn = tls.Server(conn, a.TLS)
+	}
+	s.local.Store(new(net.JoinHostPort(a.IP, strconv.Itoa(port))))
 	s.ctx, s.close = context.WithCancelCause(ctx)
 	run.OnDone(s.ctx, run.LogPanic, func() { _ = conn.Close() })
 	s.idle = run.Timer(strangerLife, run.LogPanic, func() {
@@ -124,7 +137,7 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn) {
 		}
 	})
 	l.strangers, l.streams = append(l.strangers, s), l.streams+1
-	to := link{hop: hop{transport: overTCP, address: addressOf(conn.RemoteAddr())}, stream: s}
+	to := link{hop: hop{transport: transport, address: addressOf(conn.RemoteAddr())}, stream: s}
 	a.tasks.Go("keep-alive", s.keepAlive)
 	a.tasks.Go("stream", func(context.Context) error {
 		s.close(s.read(func(data []byte) { a.receive(data, to) }))
@@ -161,7 +174,7 @@ func (l *answerer) takesCalls(a *Agent) bool {
 func (l *answerer) invite(a *Agent, m *sip.Request, from link, size int) {
 	i := &Invite{From: numberOf(m.From().Address), To: []string{numberOf(m.Recipient), numberOf(m.To().Address)}, Source: from.address.Addr(), agent: a, request: m, link: from}
 	i.Withheld = isWithheld(m.From().Address)
-	r, unusable := refusalOfOffer(m)
+	r, unusable := refusalOfOffer(m, AllowEncryption) // its trunk is not known yet
 	switch {
 	case size > maxStreamPart:
 		r = reply{status: sip.StatusMessageTooLarge, cause: "its INVITE is too large"}

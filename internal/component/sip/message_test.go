@@ -27,7 +27,7 @@ func TestStreamFraming(t *testing.T) {
 func TestMultipartSDP(t *testing.T) {
 	m := parseMessage([]byte(sampleHead + "c: multipart/mixed;boundary=b\r\n\r\n--b\r\nContent-Type: application/isup\r\n\r\nx\r\n" +
 		"--b\r\nContent-Type: application/sdp\r\n\r\nm=audio 4000 RTP/AVP 96\nc=IN IP4 192.0.2.1\na=rtpmap:96 PCMU/8000/1\na=rtcp:9 IN IP4 192.0.2.2\r\n--b--\r\n"))
-	if d, err := parseDescription(sdpOf(m)); err != nil || d.payloadType != 96 || !d.mulaw || d.rtcp.String() != "192.0.2.2:9" {
+	if d, err := parseDescription(sdpOf(m), Plain); err != nil || d.payloadType != 96 || !d.mulaw || d.rtcp.String() != "192.0.2.2:9" {
 		t.Errorf("%+v, %v", d, err)
 	}
 }
@@ -52,15 +52,16 @@ func FuzzMessage(f *testing.F) {
 // FuzzPhoneSDP: an accepted offer has an address, and its answer has the same codec.
 func FuzzPhoneSDP(f *testing.F) {
 	f.Add([]byte(phoneSDP(4000, "0 97", "a=rtpmap:97 telephone-event/8000")))
+	f.Add([]byte(secureSDP(4000, firstKey+"|2^31|1:4 WSH=64")))
 	f.Add([]byte("v=0\r\no=- 1 1 IN IP4 a\r\ns=-\r\nt=0 0\r\nm=video 0 RTP/AVP 8\r\nm=audio 9/2 RTP/AVP 101 0\r\nc=IN IP4 192.0.2.1/127\r\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		offer, err := parseDescription(text)
+		offer, err := parseDescription(text, AllowEncryption)
 		if err != nil {
 			return
 		}
 		n := newNegotiation("192.0.2.1", 4000)
-		answer, err := parseDescription(n.answer(offer))
-		if err != nil || !offer.rtp.IsValid() || offer.rtp.Port() == 0 || answer.payloadType != offer.payloadType || answer.mulaw != offer.mulaw {
+		answer, err := parseDescription(n.answer(offer), AllowEncryption)
+		if err != nil || !offer.rtp.IsValid() || offer.rtp.Port() == 0 || answer.payloadType != offer.payloadType || answer.mulaw != offer.mulaw || answer.tag != offer.tag {
 			t.Errorf("%+v is answered with %+v: %v", offer, answer, err)
 		}
 	})

@@ -2,6 +2,7 @@ package sip
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -78,7 +79,8 @@ type Outgoing struct {
 	From, To           string // see User
 	Headers            map[string]string
 	// AsUser puts the username into the From header, as registrars require. From is then asserted beside it.
-	AsUser bool
+	AsUser     bool
+	Encryption Encryption
 }
 
 func (o Outgoing) account() (account, error) {
@@ -91,10 +93,14 @@ func (o Outgoing) Check() error {
 	if !slices.Contains([]string{"", overUDP, overTCP, overTLS}, o.Transport) {
 		return fmt.Errorf("the transport must be udp, tcp or tls, got %.20q", o.Transport)
 	}
-	if _, err := o.account(); err != nil {
+	a, err := o.account()
+	if err != nil {
 		return err
 	}
-	_, err := headersOf(o.Headers)
+	if o.Encryption == RequireEncryption && a.transport != overTLS {
+		return errors.New("required encryption needs the transport tls")
+	}
+	_, err = headersOf(o.Headers)
 	return err
 }
 
@@ -134,6 +140,8 @@ func (a *Agent) Dial(o Outgoing) (*Phone, error) {
 		return nil, err
 	}
 	p.call = provider.newCall(p.life, o.To, o.From, p.line, report)
+	p.call.sdp.encryption = o.Encryption
+	p.call.sdp.offerSRTP(o.Encryption != Plain)
 	if !o.AsUser {
 		p.call.from, p.call.identity = account.identity(o.From)+";tag="+p.call.tag, nil
 	}

@@ -123,8 +123,12 @@ func (l *line) sendReport(last bool) {
 	if last {
 		packets = append(packets, &rtcp.Goodbye{Sources: []uint32{l.sender.ssrc}})
 	}
+	data, err := rtcp.Marshal(packets)
+	if err == nil {
+		data, err = l.remote.sealer.rtcp(data)
+	}
 	l.mu.Unlock()
-	if data, err := rtcp.Marshal(packets); err == nil && to.IsValid() && !to.Addr().IsUnspecified() {
+	if err == nil && to.IsValid() && !to.Addr().IsUnspecified() {
 		_, _ = l.rtcp.WriteToUDPAddrPort(data, to) // the next one follows
 	}
 }
@@ -145,6 +149,10 @@ func (l *line) onReport(data []byte, from netip.AddrPort, ownPort bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if from.Addr() != l.remote.rtcp.Addr() && from.Addr() != l.phone.destination().Addr() {
+		return
+	}
+	data, err := l.opener.open(data)
+	if err != nil {
 		return
 	}
 	packets, err := rtcp.Unmarshal(data)

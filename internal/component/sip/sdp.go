@@ -23,6 +23,11 @@ const (
 	typeEvent = 101
 )
 
+const (
+	plainProfile  = "RTP/AVP"
+	secureProfile = "RTP/SAVP"
+)
+
 // maxSections bounds the m= lines that an answer repeats.
 const maxSections = 16
 
@@ -39,6 +44,8 @@ type remote struct {
 	mulaw           bool
 	eventType       uint8 // 0: it takes no telephone-event
 	sends, receives bool
+	key             masterKey
+	sealer          *sealer // of this end, with a key
 }
 
 // description is the far end's offer or answer.
@@ -46,6 +53,8 @@ type description struct {
 	remote
 	// before and after are its other m= lines, with port 0. They keep their places (RFC 3264 §6, §8).
 	before, after string
+	profile       string
+	tag           string // of its a=crypto
 }
 
 // section is the session level of SDP, or one m= line with its attributes.
@@ -53,6 +62,7 @@ type section struct {
 	media              []string // the fields of the m= line
 	address, direction string
 	rtcp               []string          // the fields of a=rtcp
+	crypto             []string          // the values of a=crypto
 	encodings          map[string]string // by payload type
 }
 
@@ -98,6 +108,8 @@ func readSections(text []byte) []*section {
 		case kind != "a":
 		case value == "sendrecv", value == "sendonly", value == "recvonly", value == "inactive":
 			s.direction = value
+		case name == "crypto":
+			s.crypto = append(s.crypto, argument)
 		case name == "rtcp":
 			s.rtcp = arguments
 		case name == "rtpmap" && len(arguments) == 2:
@@ -108,7 +120,7 @@ func readSections(text []byte) []*section {
 }
 
 // parseDescription chooses the first audio stream that can be used.
-func parseDescription(text []byte) (d description, err error) {
+func parseDescription(text []byte, e Encryption) (d description, err error) {
 	if len(text) == 0 {
 		return d, errNoSDP
 	}
@@ -117,17 +129,38 @@ func parseDescription(text []byte) (d description, err error) {
 		rejected := fmt.Sprintf("m=%s 0 %s %s\r\n", s.media[0], s.media[2], s.media[3])
 		if err == nil {
 			d.after += rejected
-		} else if d.remote, err = s.audio(); err != nil {
+		} else if err = d.take(s, e); err != nil {
 			d.before += rejected
 		}
 	}
 	return d, err
 }
 
+// take also uses a key in RTP/AVP, with which a phone offers SRTP as an option (RFC 8643).
+func (d *description) take(s *section, e Encryption) (err error) {
+	d.profile, d.tag = s.media[2], ""
+	if d.profile != plainProfile && (d.profile != secureProfile || e == Plain) {
+		return errNoCodec
+	}
+	if d.remote, err = s.audio(); err != nil || e == Plain {
+		return err
+	}
+	d.tag, d.key = chooseKey(s.crypto)
+	switch {
+	case d.tag != "":
+		return nil
+	case d.profile == secureProfile:
+		return errNoKey
+	case e == RequireEncryption:
+		return errPlain
+	}
+	return nil
+}
+
 func (s *section) audio() (r remote, err error) {
 	first, _, _ := strings.Cut(s.media[1], "/")
 	port, err := strconv.ParseUint(first, 10, 16)
-	if err != nil || port == 0 || s.media[0] != "audio" || s.media[2] != "RTP/AVP" {
+	if err != nil || port == 0 || s.media[0] != "audio" {
 		return r, errNoCodec
 	}
 	found := false
@@ -177,10 +210,42 @@ type negotiation struct {
 	eventType     uint8
 	before, after string // as in description
 	media         string // the latest m= sections
+
+	encryption   Encryption
+	profile, tag string  // as in description
+	sealer       *sealer // nil: the latest offer or answer has no key
+	far          remote  // of the latest agreement with a key
 }
 
 func newNegotiation(ip string, port int) negotiation {
-	return negotiation{ip: ip, port: port, id: rand.Uint32() >> 1, eventType: typeEvent}
+	return negotiation{ip: ip, port: port, id: rand.Uint32() >> 1, eventType: typeEvent, profile: plainProfile}
+}
+
+// offerSRTP chooses the kind of the next offers.
+func (n *negotiation) offerSRTP(secure bool) {
+	n.profile, n.tag, n.sealer = plainProfile, "", nil
+	if secure {
+		n.profile, n.tag, n.sealer = secureProfile, "1", newSealer()
+	}
+}
+
+func (n *negotiation) readOffer(m sip.Message) (description, error) {
+	return parseDescription(sdpOf(m), n.encryption)
+}
+
+func (n *negotiation) readAnswer(m sip.Message) (description, error) {
+	if n.sealer == nil {
+		return parseDescription(sdpOf(m), Plain)
+	}
+	return n.readOffer(m)
+}
+
+// agreed configures a line for an answer, or for an offer that this end has answered.
+func (n *negotiation) agreed(d description) remote {
+	if d.tag != "" {
+		d.sealer, n.far = n.sealer, d.remote
+	}
+	return d.remote
 }
 
 // offer has all codecs and both directions, whatever was negotiated before (RFC 3261 §14.2).
@@ -190,6 +255,13 @@ func (n *negotiation) offer() []byte {
 
 func (n *negotiation) answer(offer description) []byte {
 	n.before, n.after, n.eventType = offer.before, offer.after, cmp.Or(offer.eventType, n.eventType)
+	// Another address and key mean another device, which cannot know the rollover counter (RFC 4568 §7.1.4).
+	replaced := offer.key != n.far.key && offer.rtp != n.far.rtp && !offer.rtp.Addr().IsUnspecified()
+	if n.profile, n.tag = offer.profile, offer.tag; offer.tag == "" {
+		n.sealer = nil
+	} else if n.sealer == nil || replaced {
+		n.sealer = newSealer()
+	}
 	codec := format{offer.payloadType, "PCMA"}
 	if offer.mulaw {
 		codec.name = "PCMU"
@@ -224,7 +296,10 @@ func (n *negotiation) describe(direction string, eventType uint8, formats ...for
 	if eventType != 0 {
 		attributes += fmt.Sprintf("a=fmtp:%d 0-15\r\n", eventType)
 	}
-	media := fmt.Sprintf("%sm=audio %d RTP/AVP%s\r\n%sa=ptime:20\r\na=%s\r\n%s", n.before, n.port, types, attributes, direction, n.after)
+	if n.sealer != nil {
+		attributes += fmt.Sprintf("a=crypto:%s %s inline:%s\r\n", n.tag, suite, n.sealer.inline)
+	}
+	media := fmt.Sprintf("%sm=audio %d %s%s\r\n%sa=ptime:20\r\na=%s\r\n%s", n.before, n.port, n.profile, types, attributes, direction, n.after)
 	if media != n.media {
 		n.media = media
 		n.version++

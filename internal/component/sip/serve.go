@@ -41,6 +41,12 @@ type reply struct {
 // serve handles a request with the call's Call-ID.
 func (c *call) serve(m *sip.Request, from link) {
 	s := &c.server
+	if c.sdp.encryption == RequireEncryption && from.transport != overTLS { // the response could have the key
+		if !m.IsAck() {
+			_ = c.agent.send(from, encodeResponse(m, sip.StatusForbidden, nil)) // it retransmits
+		}
+		return
+	}
 	if c.incoming != nil && tagOf(m.To().Params) == "" {
 		c.serveInitial(m, from)
 		return
@@ -131,11 +137,11 @@ func refusalOfExtensions(m *sip.Request) (_ reply, refused bool) {
 }
 
 // refusalOfOffer is for an INVITE or an UPDATE.
-func refusalOfOffer(m *sip.Request) (_ reply, refused bool) {
+func refusalOfOffer(m *sip.Request, e Encryption) (_ reply, refused bool) {
 	if r, refused := refusalOfExtensions(m); refused {
 		return r, true
 	}
-	if _, err := parseDescription(sdpOf(m)); err != nil && !errors.Is(err, errNoSDP) {
+	if _, err := parseDescription(sdpOf(m), e); err != nil && !errors.Is(err, errNoSDP) {
 		return reply{status: sip.StatusNotAcceptableHere, cause: "its offer has " + err.Error(), headers: []sip.Header{sip.NewHeader("Warning", fmt.Sprintf("305 fjord %q", err))}}, true
 	}
 	if intervalTooSmall(m) {
@@ -159,19 +165,19 @@ func (s *server) inOrder(m *sip.Request) bool {
 
 // modify handles a re-INVITE (RFC 3261 §14.2) or an UPDATE (RFC 3311). A refused one changes nothing.
 func (c *call) modify(m *sip.Request, from link) reply {
-	offer, err := parseDescription(sdpOf(m))
+	offer, err := c.sdp.readOffer(m)
 	hasOffer := !errors.Is(err, errNoSDP)
 	offering := c.server.offered || c.session.refresh != nil && c.session.refresh.isInvite()
 	if c.dialog == nil && (m.IsInvite() || c.incoming != nil) || offering && (hasOffer || m.IsInvite()) {
 		return reply{status: sip.StatusRequestPending}
 	}
-	if r, refused := refusalOfOffer(m); refused {
+	if r, refused := refusalOfOffer(m, c.sdp.encryption); refused {
 		return r
 	}
 	r := reply{status: sip.StatusOK}
 	if hasOffer {
 		r.sdp = c.sdp.answer(offer)
-		c.line.setRemote(offer.remote)
+		c.line.setRemote(c.sdp.agreed(offer))
 	} else if m.IsInvite() {
 		r.sdp = c.sdp.offer()
 	}
@@ -200,9 +206,9 @@ func (c *call) onAck(m *sip.Request) {
 // acceptAnswer applies the answer to an offer within the call. An answer cannot be refused, so an
 // unusable one ends the call. Without one the audio continues as it is.
 func (c *call) acceptAnswer(m sip.Message) {
-	switch answer, err := parseDescription(sdpOf(m)); {
+	switch answer, err := c.sdp.readAnswer(m); {
 	case err == nil:
-		c.line.setRemote(answer.remote)
+		c.line.setRemote(c.sdp.agreed(answer))
 	case !errors.Is(err, errNoSDP):
 		c.end(component.CallFailed, fmt.Errorf("the phone's answer: %w", err))
 	}

@@ -96,7 +96,13 @@ func sipPorts(cfg config.Config) []httpapi.Port {
 	tcp.Name, tcp.Protocol = "sip_tcp", "tcp"
 	audio.Name, audio.Port, audio.Range, audio.Reached = "sip_audio", 0, fmt.Sprintf("%d-%d", cfg.SIP.FirstPort, cfg.SIP.LastPort), cfg.SIPIP
 	audio.Variables.Port = "FJ_SIP_RTP_PORT_RANGE"
-	return []httpapi.Port{udp, tcp, audio}
+	if cfg.SIP.TLSPort == 0 {
+		return []httpapi.Port{udp, tcp, audio}
+	}
+	secure := tcp
+	secure.Name, secure.Port, secure.TLS, secure.Reached = "sip_tls", cfg.SIP.TLSPort, true, joined(cfg.SIPIP, cfg.SIP.TLSPort)
+	secure.Variables.Port = "FJ_SIP_TLS_PORT"
+	return []httpapi.Port{udp, tcp, secure, audio}
 }
 
 // nodePorts are those between nodes. Where they listen without a choice of the user

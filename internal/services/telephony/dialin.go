@@ -70,6 +70,9 @@ func hasPIN(rules []Rule) bool {
 }
 
 func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) {
+	if err := i.Check(trunk.MediaEncryption); err != nil {
+		return statusUnacceptable, err.Error()
+	}
 	c, rules := &caller{trunk: trunk, invite: i}, s.rulesOf(trunk.ID, i)
 	if len(rules) > 0 && !hasPIN(rules) {
 		rules = rules[:1]

@@ -36,11 +36,12 @@ type Dialing struct {
 	Attributes      map[string]string `json:"attributes"`
 	HidePhoneNumber bool              `json:"hidePhoneNumber"`
 
-	Headers        map[string]string `json:"headers"`
-	IncludeHeaders string            `json:"-"` // instead of the trunk's
-	Digits         string            `json:"digits"`
-	RingingSeconds float64           `json:"ringingSeconds"`
-	MaxCallSeconds float64           `json:"maxCallSeconds"`
+	Headers         map[string]string `json:"headers"`
+	MediaEncryption sip.Encryption    `json:"-"` // counts if it is stricter than the trunk's
+	IncludeHeaders  string            `json:"-"` // instead of the trunk's
+	Digits          string            `json:"digits"`
+	RingingSeconds  float64           `json:"ringingSeconds"`
+	MaxCallSeconds  float64           `json:"maxCallSeconds"`
 }
 
 // seconds bounds its argument, so that the duration cannot overflow.
@@ -77,6 +78,12 @@ func (s *Service) trunkFor(ctx context.Context, d Dialing) (Trunk, error) {
 func (s *Service) outgoing(trunk Trunk, d Dialing) (o sip.Outgoing, err error) {
 	if d.CallerID == "" && len(trunk.Numbers) > 0 {
 		d.CallerID = trunk.Numbers[rand.N(len(trunk.Numbers))]
+	}
+	if !isEncryption(d.MediaEncryption) {
+		return o, invalid("mediaEncryption must be allow or require")
+	}
+	if d.MediaEncryption == sip.RequireEncryption || trunk.MediaEncryption == sip.Plain {
+		trunk.MediaEncryption = d.MediaEncryption
 	}
 	o = trunk.outgoing()
 	o.Headers = map[string]string{}

@@ -16,11 +16,12 @@ import (
 
 // Statuses of SIP.
 const (
-	statusForbidden   = 403
-	statusNotFound    = 404
-	statusChallenge   = 407
-	statusBusy        = 486
-	statusUnavailable = 503
+	statusForbidden    = 403
+	statusNotFound     = 404
+	statusChallenge    = 407
+	statusUnacceptable = 488
+	statusBusy         = 486
+	statusUnavailable  = 503
 )
 
 // A trunk may have failureBurst wrong PINs, and an address as many wrong passwords. One more is allowed

@@ -58,7 +58,8 @@ type Trunk struct {
 type Features struct {
 	HeaderMapping
 	// Register makes the trunk an account at the registrar in Address.
-	Register bool `json:"register,omitempty"`
+	Register        bool           `json:"register,omitempty"`
+	MediaEncryption sip.Encryption `json:"mediaEncryption,omitempty"`
 }
 
 // Rule gives callers their room. Its JSON is stored, and is that of REST.
@@ -130,11 +131,14 @@ func prefixOf(text string) (netip.Prefix, error) {
 }
 
 func (t Trunk) outgoing() sip.Outgoing {
-	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers, AsUser: t.Register}
+	if t.MediaEncryption == sip.RequireEncryption {
+		t.Transport = cmp.Or(t.Transport, "tls")
+	}
+	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers, AsUser: t.Register, Encryption: t.MediaEncryption}
 }
 
 func (t Trunk) inbound() sip.Inbound {
-	in := sip.Inbound{Username: t.Username, Password: t.Password, Networks: t.networks()}
+	in := sip.Inbound{Username: t.Username, Password: t.Password, Networks: t.networks(), Encryption: t.MediaEncryption}
 	if t.Register {
 		in.Registrar = new(t.outgoing())
 	}
@@ -157,10 +161,16 @@ func (t Trunk) networks() (networks []netip.Prefix) {
 	return networks
 }
 
+func isEncryption(e sip.Encryption) bool {
+	return e == sip.Plain || e == sip.AllowEncryption || e == sip.RequireEncryption
+}
+
 func (t Trunk) check() error {
 	switch {
 	case t.Direction != Inbound && t.Direction != Outbound:
 		return invalid("the direction must be inbound or outbound")
+	case !isEncryption(t.MediaEncryption):
+		return invalid("mediaEncryption must be allow or require")
 	case t.Headers[featuresKey] != "":
 		return invalid("the header %q is reserved", featuresKey)
 	case t.Register && (t.Address == "" || t.Username == ""):

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"maps"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/component/sip"
 )
 
 // featuresKey marks the Features in the format telephony-2.
@@ -30,7 +32,7 @@ type packed struct {
 }
 
 // exclusive reports whether a node that ignores the features must not use the trunk.
-func (f Features) exclusive() bool { return f.Register }
+func (f Features) exclusive() bool { return f.Register || f.MediaEncryption == sip.RequireEncryption }
 
 func store(t Trunk) storedTrunk {
 	row, p := t, packed{Features: t.Features}

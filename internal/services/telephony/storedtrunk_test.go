@@ -16,6 +16,7 @@ func TestStoredTrunksOpenWhole(t *testing.T) {
 			`"numbers":["+15550100"],"headersToAttributes":{"X-A":"a"},"includeHeaders":"x"}`,
 			`"numbers":["+15550100"],"address":"sip.example.com","headers":{"X-A":"b"},"includeHeaders":"all"}`,
 			`"allowedCallers":["+15550111"],"address":"pbx.example.com","register":true}`,
+			`"numbers":["+15550100"],"address":"sip.example.com","mediaEncryption":"require"}`,
 		},
 	} {
 		sample, err := os.ReadFile("../../../testdata/formats/" + format + "/rows.jsonl")

@@ -15,7 +15,6 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -93,16 +92,4 @@ func translate(err error) error {
 		}
 	}
 	return err
-}
-
-// checkEncryption refuses a message that requires SRTP.
-func checkEncryption(m interface {
-	GetMediaEncryption() lkpb.SIPMediaEncryption
-	GetMedia() *lkpb.SIPMediaConfig
-},
-) error {
-	if max(m.GetMediaEncryption(), m.GetMedia().GetEncryption()) == lkpb.SIPMediaEncryption_SIP_MEDIA_ENCRYPT_REQUIRE {
-		return twirp.Errorf(twirp.Unimplemented, "Fjord does not encrypt the audio of calls, so media_encryption cannot require it")
-	}
-	return nil
 }

@@ -23,7 +23,7 @@ const transferPoll = 200 * time.Millisecond
 const statusTimeout = 408
 
 func (a API) dial(ctx context.Context, c auth.Claims, r *lkpb.CreateSIPParticipantRequest) (*lkpb.SIPParticipantInfo, error) {
-	if err := cmp.Or(a.check(c.SIP.Call, "sip.call"), checkEncryption(r)); err != nil {
+	if err := a.check(c.SIP.Call, "sip.call"); err != nil {
 		return nil, err
 	}
 	a.warn(r)
@@ -34,7 +34,7 @@ func (a API) dial(ctx context.Context, c auth.Claims, r *lkpb.CreateSIPParticipa
 	request := telephony.Dialing{
 		TrunkID: r.SipTrunkId, PhoneNumber: r.SipCallTo, CallerID: r.SipNumber, Room: r.RoomName, CreateRoom: a.AutoCreate,
 		Identity: r.ParticipantIdentity, Name: r.ParticipantName, Metadata: r.ParticipantMetadata, Attributes: r.ParticipantAttributes, HidePhoneNumber: r.HidePhoneNumber,
-		Headers: r.Headers, IncludeHeaders: headerOptionOf(r.IncludeHeaders), Digits: r.Dtmf, RingingSeconds: ringing.Seconds(), MaxCallSeconds: r.MaxCallDuration.AsDuration().Seconds(),
+		MediaEncryption: encryptionOf(r), Headers: r.Headers, IncludeHeaders: headerOptionOf(r.IncludeHeaders), Digits: r.Dtmf, RingingSeconds: ringing.Seconds(), MaxCallSeconds: r.MaxCallDuration.AsDuration().Seconds(),
 	}
 	if t := r.Trunk; t != nil && r.SipTrunkId == "" {
 		request.Trunk = &telephony.Trunk{Address: t.Hostname, Transport: transportOf(t.Transport), Username: t.AuthUsername, Password: t.AuthPassword}

@@ -19,7 +19,7 @@ func isIgnored(f protoreflect.FieldDescriptor) bool {
 	case "headers", "ringing_timeout":
 		return message == "SIPInboundTrunkInfo"
 	case "media", "media_encryption":
-		return true
+		return strings.HasPrefix(message, "SIPDispatchRule")
 	}
 	return false
 }

@@ -35,12 +35,14 @@ func headerOptionOf(o lkpb.SIPHeaderOptions) string {
 
 // trunkInfo is what the messages of both directions share.
 type trunkInfo interface {
+	mediaSettings
 	GetHeadersToAttributes() map[string]string
 	GetIncludeHeaders() lkpb.SIPHeaderOptions
 }
 
 func featuresOf(t trunkInfo) (f telephony.Features) {
 	f.HeadersToAttributes, f.IncludeHeaders = t.GetHeadersToAttributes(), headerOptionOf(t.GetIncludeHeaders())
+	f.MediaEncryption = encryptionOf(t)
 	return f
 }
 
@@ -54,7 +56,7 @@ func inboundOf(t *lkpb.SIPInboundTrunkInfo) telephony.Trunk {
 func inbound(t telephony.Trunk) *lkpb.SIPInboundTrunkInfo {
 	info := &lkpb.SIPInboundTrunkInfo{
 		SipTrunkId: t.ID, Name: t.Name, Metadata: t.Metadata, Numbers: t.Numbers, AuthUsername: t.Username, AuthPassword: t.Password,
-		AllowedAddresses: t.AllowedAddresses, AllowedNumbers: t.AllowedCallers,
+		AllowedAddresses: t.AllowedAddresses, AllowedNumbers: t.AllowedCallers, MediaEncryption: describeEncryption(t.MediaEncryption),
 		HeadersToAttributes: t.HeadersToAttributes, IncludeHeaders: lkpb.SIPHeaderOptions(slices.Index(headerOptions[:], t.IncludeHeaders)),
 	}
 	if t.MaxCallSeconds > 0 {
@@ -64,9 +66,6 @@ func inbound(t telephony.Trunk) *lkpb.SIPInboundTrunkInfo {
 }
 
 func (a API) createInbound(ctx context.Context, r *lkpb.CreateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
-	if err := checkEncryption(r.Trunk); err != nil {
-		return nil, err
-	}
 	trunk, err := a.Service.PutTrunk(ctx, inboundOf(r.Trunk))
 	return inbound(trunk), err
 }
@@ -86,15 +85,12 @@ func outboundOf(t *lkpb.SIPOutboundTrunkInfo) telephony.Trunk {
 func outbound(t telephony.Trunk) *lkpb.SIPOutboundTrunkInfo {
 	return &lkpb.SIPOutboundTrunkInfo{
 		SipTrunkId: t.ID, Name: t.Name, Metadata: t.Metadata, Numbers: t.Numbers, AuthUsername: t.Username, AuthPassword: t.Password,
-		Address: t.Address, Transport: lkpb.SIPTransport(slices.Index(transports[:], t.Transport)), Headers: t.Headers,
+		Address: t.Address, Transport: lkpb.SIPTransport(slices.Index(transports[:], t.Transport)), Headers: t.Headers, MediaEncryption: describeEncryption(t.MediaEncryption),
 		HeadersToAttributes: t.HeadersToAttributes, IncludeHeaders: lkpb.SIPHeaderOptions(slices.Index(headerOptions[:], t.IncludeHeaders)),
 	}
 }
 
 func (a API) createOutbound(ctx context.Context, r *lkpb.CreateSIPOutboundTrunkRequest) (*lkpb.SIPOutboundTrunkInfo, error) {
-	if err := checkEncryption(r.Trunk); err != nil {
-		return nil, err
-	}
 	trunk, err := a.Service.PutTrunk(ctx, outboundOf(r.Trunk))
 	return outbound(trunk), err
 }
@@ -164,7 +160,7 @@ func ruleOf(info *lkpb.SIPDispatchRuleInfo, createRoom bool) (telephony.Rule, er
 	if individual := info.Rule.GetDispatchRuleIndividual(); individual != nil {
 		rule.RoomPrefix, rule.PIN = &individual.RoomPrefix, individual.Pin
 	}
-	err := checkEncryption(info)
+	err := checkRuleEncryption(info)
 	if info.Rule.GetDispatchRuleCallee() != nil || info.RoomConfig.GetEgress() != nil {
 		err = twirp.Errorf(twirp.Unimplemented, "Fjord implements neither dispatch_rule_callee nor egress in room_config")
 	}

@@ -50,7 +50,7 @@ func replaced(old, t telephony.Trunk) telephony.Trunk {
 }
 
 func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkRequest) (*lkpb.SIPInboundTrunkInfo, error) {
-	if err := cmp.Or(checkUpdate(r.SipTrunkId, r.Action != nil), checkEncryption(r.GetReplace()), checkEncryption(r.GetUpdate())); err != nil {
+	if err := checkUpdate(r.SipTrunkId, r.Action != nil); err != nil {
 		return nil, err
 	}
 	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Inbound, func(t telephony.Trunk) telephony.Trunk {
@@ -63,13 +63,14 @@ func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkReq
 		set(&t.Password, u.AuthPassword)
 		set(&t.Name, u.Name)
 		set(&t.Metadata, u.Metadata)
+		updateEncryption(&t.MediaEncryption, u.MediaEncryption, u)
 		return t
 	})
 	return inbound(trunk), err
 }
 
 func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkRequest) (*lkpb.SIPOutboundTrunkInfo, error) {
-	if err := cmp.Or(checkUpdate(r.SipTrunkId, r.Action != nil), checkEncryption(r.GetReplace()), checkEncryption(r.GetUpdate())); err != nil {
+	if err := checkUpdate(r.SipTrunkId, r.Action != nil); err != nil {
 		return nil, err
 	}
 	trunk, err := a.Service.UpdateTrunk(ctx, r.SipTrunkId, telephony.Outbound, func(t telephony.Trunk) telephony.Trunk {
@@ -85,13 +86,14 @@ func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkR
 		set(&t.Password, u.AuthPassword)
 		set(&t.Name, u.Name)
 		set(&t.Metadata, u.Metadata)
+		updateEncryption(&t.MediaEncryption, u.MediaEncryption, u)
 		return t
 	})
 	return outbound(trunk), err
 }
 
 func (a API) updateRule(ctx context.Context, r *lkpb.UpdateSIPDispatchRuleRequest) (*lkpb.SIPDispatchRuleInfo, error) {
-	if err := cmp.Or(checkUpdate(r.SipDispatchRuleId, r.Action != nil), checkEncryption(r.GetUpdate())); err != nil {
+	if err := cmp.Or(checkUpdate(r.SipDispatchRuleId, r.Action != nil), checkRuleEncryption(r.GetUpdate())); err != nil {
 		return nil, err
 	}
 	rule, err := a.Service.UpdateRule(ctx, r.SipDispatchRuleId, func(old telephony.Rule) (telephony.Rule, error) {
