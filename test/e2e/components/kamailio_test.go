@@ -26,8 +26,9 @@ func writeConfig(t *testing.T, folder string, files map[string]string) {
 }
 
 // startKamailio runs Debian's kamailio.cfg, unchanged, with WITH_AUTH: it authenticates, and checks
-// that From names the account. The accounts are "room" and "123". It returns the address.
-func startKamailio(t *testing.T) string {
+// that From names the account. The accounts are "room" and "123". It returns the address, which
+// takes TLS if there is a certificate, and else UDP and TCP.
+func startKamailio(t *testing.T, certificate, key string) string {
 	t.Helper()
 	root, folder, database := testkit.NeedInstalled(t, "tools/kamailio"), t.TempDir(), t.TempDir()
 	stock := func(name string) string {
@@ -37,9 +38,17 @@ func startKamailio(t *testing.T) string {
 		}
 		return string(text)
 	}
+	address := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
+	sockets, secure := []string{"-l", "udp:" + address, "-l", "tcp:" + address}, ""
+	if certificate != "" {
+		modules, _ := filepath.Glob(filepath.Join(testkit.NeedInstalled(t, "tools/kamailio-tls-modules"), "usr/lib/*/kamailio/modules/tls.so"))
+		sockets = []string{"-l", "tls:" + address}
+		secure = fmt.Sprintf("enable_tls=yes\nloadmodule %q\nmodparam(\"tls\", \"certificate\", %q)\nmodparam(\"tls\", \"private_key\", %q)\n"+
+			"modparam(\"tls\", \"tls_method\", \"TLSv1.2+\")\n", strings.Join(modules, ""), certificate, key)
+	}
 	writeConfig(t, folder, map[string]string{
 		"kamailio.cfg": stock("etc/kamailio/kamailio.cfg"),
-		"kamailio-local.cfg": fmt.Sprintf("#!define WITH_AUTH\n#!define DBURL \"text://%s\"\nloadmodule \"db_text.so\"\n"+
+		"kamailio-local.cfg": secure + fmt.Sprintf("#!define WITH_AUTH\n#!define DBURL \"text://%s\"\nloadmodule \"db_text.so\"\n"+
 			"auto_aliases=no\ndns=no\nrev_dns=no\ntcp_children=1\n", database),
 	})
 	writeConfig(t, database, map[string]string{
@@ -50,10 +59,9 @@ func startKamailio(t *testing.T) string {
 	if len(libraries) != 1 {
 		t.Fatalf("Kamailio's libraries: %q", libraries)
 	}
-	address := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
 	testkit.Start(t, testkit.Command{
 		Name: "kamailio", Path: filepath.Join(root, "usr/sbin/kamailio"), Dir: folder, Env: []string{"LD_LIBRARY_PATH=" + libraries[0]},
-		Args: []string{"-DD", "-E", "-f", filepath.Join(folder, "kamailio.cfg"), "-L", filepath.Join(libraries[0], "modules"), "-l", "udp:" + address, "-l", "tcp:" + address, "-Y", "."},
+		Args: append([]string{"-DD", "-E", "-f", filepath.Join(folder, "kamailio.cfg"), "-L", filepath.Join(libraries[0], "modules"), "-w", folder, "-Y", "."}, sockets...),
 	})
 	testkit.Within(t, limit, "Kamailio listens", func() bool { return testkit.PortOpen(nil, address) })
 	return address
@@ -105,7 +113,7 @@ func TestSoftphone(t *testing.T) {
 	testkit.NeedTools(t, "baresip", "ffmpeg")
 	for _, transport := range []string{"udp", "tcp"} {
 		t.Run(transport, func(t *testing.T) {
-			address, folder, media := startKamailio(t), t.TempDir(), rtpPorts()
+			address, folder, media := startKamailio(t, "", ""), t.TempDir(), rtpPorts()
 			console := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1)[0])
 			writeConfig(t, folder, map[string]string{
 				"config":   fmt.Sprintf(softphone, media, media+10, console),
