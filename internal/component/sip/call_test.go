@@ -318,7 +318,8 @@ func TestSilentServerDelaysOnlyOneCall(t *testing.T) {
 			began := time.Now()
 			l.call()
 			invite := l.Expect("INVITE")
-			if l.Reply(invite, "486 Busy Here", ""); invite.At.Sub(began) != want {
+			l.Reply(invite, "486 Busy Here", "")
+			if invite.At.Sub(began) != want {
 				t.Errorf("the call waited %s, want %s", invite.At.Sub(began), want)
 			}
 			time.Sleep(unresponsiveFor / 2)

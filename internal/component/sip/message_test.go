@@ -90,7 +90,8 @@ func TestKeysInInfo(t *testing.T) {
 		"application/dtmf\r\n\r\n10\r\n": "*", "application/dtmf\r\n\r\n#": "#", "application/dtmf-relay\r\n\r\nSignal=16": "", "text/plain\r\n\r\n5": "",
 	} {
 		k, got := keys{pressed: make(chan byte, 1)}, ""
-		if k.receiveInfo(parseMessage([]byte(sampleHead + "Content-Type: " + text))); len(k.pressed) > 0 {
+		k.receiveInfo(parseMessage([]byte(sampleHead + "Content-Type: " + text)))
+		if len(k.pressed) > 0 {
 			got = string(<-k.pressed)
 		}
 		if got != want {

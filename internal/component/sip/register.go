@@ -112,7 +112,8 @@ func (r *registration) maintain(ctx context.Context, delay time.Duration) {
 		var err error
 		registered := p.working.Load() != nil
 		if delay, err = r.renew(ctx); err == nil {
-			if backoff = registerBackoff; !registered {
+			backoff = registerBackoff
+			if !registered {
 				p.agent.Logger.Info("SIP account has registered", "registrar", p.account.host, "username", p.account.username)
 			}
 		} else if ctx.Err() == nil {

@@ -257,7 +257,8 @@ func (n *negotiation) answer(offer description) []byte {
 	n.before, n.after, n.eventType = offer.before, offer.after, cmp.Or(offer.eventType, n.eventType)
 	// Another address and key mean another device, which cannot know the rollover counter (RFC 4568 §7.1.4).
 	replaced := offer.key != n.far.key && offer.rtp != n.far.rtp && !offer.rtp.Addr().IsUnspecified()
-	if n.profile, n.tag = offer.profile, offer.tag; offer.tag == "" {
+	n.profile, n.tag = offer.profile, offer.tag
+	if offer.tag == "" {
 		n.sealer = nil
 	} else if n.sealer == nil || replaced {
 		n.sealer = newSealer()

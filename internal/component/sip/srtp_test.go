@@ -115,7 +115,8 @@ func TestFarEndWithoutSRTP(t *testing.T) {
 		simulate(t, func(l *lab) {
 			c, invite := l.callSecurely(RequireEncryption)
 			l.Reply(invite, status, phoneSDP(4000, "0"))
-			if c.reported(want); c.remote().receives {
+			c.reported(want)
+			if c.remote().receives {
 				t.Error("the line sends plain audio")
 			}
 		})

@@ -7,8 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/telephone"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func (l lab) meetingWithPIN() {
@@ -145,5 +149,39 @@ func TestSIPAddressIsTheMediaAddressByDefault(t *testing.T) {
 	simulate(t, 1, nil, func(l lab) {
 		l.office()
 		l.has(l.caller(0, "7", "100").Request("INVITE", offer).Text, "c=IN IP4 10.77.0.1", "Contact: <sip:10.77.0.1:5060>")
+	})
+}
+
+// The worker takes no job, as one does that is still starting.
+func TestPhoneRingsWhileAJobIsPending(t *testing.T) {
+	secret := strings.Repeat("s", 32)
+	simulate(t, 1, map[string]string{"FJ_LIVEKIT_KEYS": "key: " + secret}, func(l lab) {
+		l.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+		l.create("rule", `{"roomPrefix":"line"}`)
+		rings := func() time.Duration {
+			began := time.Now()
+			l.dial("7", "100", 200)
+			return time.Since(began).Round(time.Second)
+		}
+		if took := rings(); took != 0 {
+			t.Errorf("without a worker, the phone rings for %s", took)
+		}
+		n, token := l.Nodes[0], testkit.SignJWT(secret, `{"alg":"HS256"}`, `{"iss":"key","exp":4e9,"video":{"agent":true}}`)
+		worker, _, err := websocket.Dial(l.Context(), "ws://"+n.Address+"/agent", &websocket.DialOptions{HTTPClient: n.Client(), HTTPHeader: http.Header{"Authorization": {"Bearer " + token}}})
+		if err != nil {
+			l.Fatal(err)
+		}
+		defer worker.CloseNow()
+		request, _ := proto.Marshal(&lkpb.WorkerMessage{Message: &lkpb.WorkerMessage_Register{Register: &lkpb.RegisterWorkerRequest{}}})
+		err = worker.Write(l.Context(), websocket.MessageBinary, request)
+		go func() { // which responds to pings
+			for err := err; err == nil; {
+				_, _, err = worker.Read(l.Context())
+			}
+		}()
+		time.Sleep(2 * time.Second)
+		if took := rings(); took != 15*time.Second {
+			t.Errorf("with a pending job, the phone rings for %s", took)
+		}
 	})
 }

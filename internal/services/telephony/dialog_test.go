@@ -67,7 +67,8 @@ func TestIncomingCallOutlivesItsConnection(t *testing.T) {
 		simulate(t, 1, nil, func(l lab) {
 			l.office()
 			proxy, c := l.server(l.Clients, "tcp"), telephone.NewCallerOn(t, l.connect("tcp", firstNode), "sip:7@carrier.example", "100")
-			if c.Contact = "7@192.168.0.7"; route == nil {
+			c.Contact = "7@192.168.0.7"
+			if route == nil {
 				c.SentBy = proxy.Address()
 			}
 			c.Request("INVITE", offer, append(route, "Session-Expires: 90;refresher=uas", "Allow: UPDATE")...)

@@ -146,7 +146,8 @@ func (r *registrar) run(ctx context.Context, dialIn bool) error {
 	for ctx.Err() == nil {
 		period := run.Coarse(idlePeriod)
 		busy := r.reconcile(ctx)
-		if r.idle.Store(!busy); busy {
+		r.idle.Store(!busy)
+		if busy {
 			period = claimPeriod
 		}
 		select {

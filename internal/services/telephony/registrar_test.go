@@ -33,7 +33,8 @@ func TestOneNodeRegistersAtATime(t *testing.T) {
 		becomes := func(limit time.Duration, want string) {
 			t.Helper()
 			testkit.Within(l, limit, "the registrar has seen "+want, func() bool { return history(pbx) == want })
-			if time.Sleep(10 * time.Second); history(pbx) != want {
+			time.Sleep(10 * time.Second)
+			if history(pbx) != want {
 				l.Fatalf("the registrar has seen %s, want %s", history(pbx), want)
 			}
 		}
@@ -75,7 +76,12 @@ func TestExtensionOfAPBX(t *testing.T) {
 		if status := telephone.NewCallerOn(l, conn, "sip:7@pbx.example", "620").Request("INVITE", offer).Status(); status != 404 {
 			t.Errorf("another host than the registrar gets %d", status)
 		}
-		l.hangUp(l.dial("7", "620", 200))
+		caller := l.dial("7", "620", 200)
+		l.do(http.MethodPost, "/telephony/call/"+l.inRooms(1)[0].ID+"/transfer", `{"to":"700"}`, http.StatusOK)
+		isRefer := func(m telephone.Message) bool { return strings.HasPrefix(m.First, "REFER") }
+		pbx.Reply(caller.Await(isRefer), "401 Unauthorized", "", `WWW-Authenticate: Digest realm="pbx", nonce="n"`)
+		l.has(caller.Await(isRefer).Text, `username="620"`)
+		l.hangUp(caller)
 
 		trunk := l.create("trunk", extension, "outbound", pbx.Address(), "udp")
 		call := l.create("call", `{"trunkId":%q,"phoneNumber":"700","callerId":"+15550100","roomId":"office"}`, trunk)

@@ -62,7 +62,8 @@ func with(headers map[string]string, name, value string) map[string]string {
 
 func without(headers map[string]string, name string) map[string]string {
 	rest := maps.Clone(headers)
-	if delete(rest, name); len(rest) == 0 {
+	delete(rest, name)
+	if len(rest) == 0 {
 		return nil
 	}
 	return rest
@@ -84,7 +85,8 @@ func (s *storedTrunk) UnmarshalJSON(data []byte) error {
 	var p packed
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
-	if s.Trunk = s.row; decoder.Decode(&p) == nil {
+	s.Trunk = s.row
+	if decoder.Decode(&p) == nil {
 		t.Features, t.Headers = p.Features, without(t.Headers, featuresKey)
 		if t.exclusive() {
 			t.AllowedCallers, t.Headers = p.AllowedCallers, without(t.Headers, needsUpgrade)

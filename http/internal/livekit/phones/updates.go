@@ -43,7 +43,8 @@ func updated(list []string, u *lkpb.ListUpdate) []string {
 
 // replaced keeps a trunk's registration, for which LiveKit's messages have no fields.
 func replaced(old, t telephony.Trunk) telephony.Trunk {
-	if t.Register = old.Register; t.Register && t.Direction == telephony.Inbound {
+	t.Register = old.Register
+	if t.Register && t.Direction == telephony.Inbound {
 		t.Address, t.Transport = old.Address, old.Transport
 	}
 	return t
@@ -78,7 +79,8 @@ func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkR
 		if u == nil {
 			return replaced(t, outboundOf(r.GetReplace()))
 		}
-		if t.Numbers = updated(t.Numbers, u.Numbers); u.Transport != nil {
+		t.Numbers = updated(t.Numbers, u.Numbers)
+		if u.Transport != nil {
 			t.Transport = transportOf(*u.Transport)
 		}
 		set(&t.Address, u.Address)
