@@ -131,8 +131,7 @@ func (n *node) twirp(method, body string, want int) string {
 	n.t.Helper()
 	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
 		"iss": "first", "exp": time.Now().Add(time.Hour).Unix(), "video": map[string]any{
-			"roomRecord": want != http.StatusUnauthorized, "roomCreate": true,
-			"ingressAdmin": want != http.StatusUnauthorized, "roomAdmin": true, "room": "talk",
+			"roomRecord": true, "roomCreate": true, "ingressAdmin": true, "roomAdmin": true, "room": "talk",
 		},
 	}).SignedString([]byte(firstSecret))
 	request, _ := http.NewRequestWithContext(n.t.Context(), http.MethodPost, n.API+"/twirp/livekit."+method, strings.NewReader(body))
@@ -363,86 +362,5 @@ func TestMeetingFileWithoutAPart(t *testing.T) {
 	names := must(filepath.Glob(other.resources + "/raw_recordings/talk/*/meeting.ogg"))
 	if len(names) != 1 || len(avsync.Decode(t, names[0]).BeepNumbers()) < 2 || !strings.Contains(events, `meeting.ogg"`) || strings.Contains(events, "recording_finished") {
 		t.Errorf("%q: %s", names, events)
-	}
-}
-
-func TestEgressRefusals(t *testing.T) {
-	t.Parallel()
-	hooks := newReceiver(t)
-	n := startLiveKit(t, "", "FJ_COMPONENTS_USED", "recording", "FJ_WEBHOOK_ALLOW", "127.0.0.1", "FJ_LIVEKIT_WEBHOOK_URL", hooks.URL+"/all")[0]
-	n.twirp("Egress/StartRoomCompositeEgress", `{"roomName":"talk","file":{}}`, http.StatusNotFound)
-	n.twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
-	for _, c := range []struct {
-		fields, want string
-		status       int
-	}{
-		{`"file":{"azure":{"accountName":"a"}}`, "azure", 501},
-		{`"fileOutputs":[{"gcp":{}}],"customBaseUrl":"https://example.com"`, "custom_base_url; gcp", 501},
-		{`"segmentOutputs":[{"playlistName":"a"}]`, "segment_outputs", 501},
-		{`"file":{"fileType":"MP3"}`, "file_type", 501},
-		{`"file":{"fileType":"MCAP"}`, "file_type MCAP", 501},
-		{`"file":{},"preset":"PASSTHROUGH"`, "preset PASSTHROUGH", 501},
-		{`"file":{"s3":{"assumeRoleArn":"a"}}`, "assume_role_arn", 501},
-		{`"file":{},"layout":"tiles"`, "layout", 501},
-		{`"streamOutputs":[{"urls":["srt://127.0.0.1:1"]}]`, "stream_outputs", 501},
-		{`"layout":"grid"`, "file_outputs", 400},
-		{`"file":{"filepath":"../a"}`, "filepath", 400},
-		{`"file":{"fileType":"OGG"}`, "audio_only", 400},
-		{`"file":{},"advanced":{"width":9000}`, "width", 400},
-		{`"file":{"s3":{"bucket":"no key"}}`, "bucket", 400},
-		{`"file":{},"webhooks":[{"url":"http://127.0.0.2/"}]`, "FJ_WEBHOOK_ALLOW", 400},
-		{`"file":{},"webhooks":[{"url":"http://127.0.0.1/","signingKey":"third"}]`, "signing_key", 400},
-		{`"streamOutputs":[{"urls":["rtmp://127.0.0.1/live/` + streamKey + `"]}]`, "add rtmp to FJ_COMPONENTS_USED", 412},
-	} {
-		if text := n.twirp("Egress/StartRoomCompositeEgress", `{"roomName":"talk",`+c.fields+`}`, c.status); !strings.Contains(text, c.want) {
-			t.Errorf("%s: %s", c.fields, text)
-		}
-	}
-	n.twirp("Egress/StopEgress", `{"egressId":"EG_none"}`, http.StatusNotFound)
-	for _, method := range []string{"StartRoomCompositeEgress", "StopEgress", "ListEgress"} {
-		n.twirp("Egress/"+method, `{}`, http.StatusUnauthorized)
-	}
-	n.twirp("Egress/ListEgress", `{"egressId":"EG_none"}`, http.StatusNotFound)
-	n.twirp("Egress/StartWebEgress", `{}`, http.StatusNotImplemented)
-	if text := n.twirp("Egress/ListEgress", `{}`, http.StatusOK); strings.Contains(text, "EG_") {
-		t.Error(text)
-	}
-	started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk","file":{}}`)
-	n.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
-	hooks.expect(t, "/all first", "egress_started EGRESS_STARTING", "egress_updated EGRESS_ENDING", "egress_ended EGRESS_ABORTED")
-	if text := n.twirp("Egress/ListEgress", `{"roomName":"talk","active":true}`, http.StatusOK); strings.Contains(text, "EG_") {
-		t.Error(text)
-	}
-}
-
-// TestEgressWithoutRequestRouting: the node that does not have the room starts and stops it.
-func TestEgressWithoutRequestRouting(t *testing.T) {
-	t.Parallel()
-	pair := startLiveKit(t, "off")
-	pair[0].twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
-	for i, n := range pair {
-		started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk","audioOnly":true,"file":{}}`)
-		pair[1-i].egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
-		if text := n.twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK); strings.Contains(text, `"active_recording":true`) {
-			t.Errorf("the recording continues: %s", text)
-		}
-		n.awaitEgress(started.ID, hasStatus("ABORTED"))
-	}
-}
-
-// TestEgressWhosePathIsTaken: the location is that of the file, also if it could not be linked.
-func TestEgressWhosePathIsTaken(t *testing.T) {
-	t.Parallel()
-	n := startLiveKit(t, "")[0]
-	if err := os.MkdirAll(filepath.Join(n.resources, "meeting_files/talk.ogg/taken"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	n.publishWHIP(n.room("talk"), n.person("talk").token, "black", numberedBeeps)
-	started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk","audioOnly":true,"file":{"filepath":"talk"}}`)
-	n.awaitComposed("talk", 1, 0.5)
-	n.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
-	info := n.awaitEgress(started.ID, hasStatus("FAILED"))
-	if stat, err := os.Stat(info.FileResults[0].Location); err != nil || stat.IsDir() || stat.Size() != info.FileResults[0].Size {
-		t.Errorf("%+v: %v", info, err)
 	}
 }

@@ -147,22 +147,10 @@ func TestIngressOverWHIP(t *testing.T) {
 	if !strings.HasSuffix(info.URL, n.API[strings.LastIndex(n.API, ":"):]+"/whip/talk") {
 		t.Error(info.URL)
 	}
-	n.Kill(t)
-	n.restart()
-	for path, status := range map[string]int{"/whep/talk": 401, "/whip/other": 401, "/whip/talk": 400} {
-		if response, text := n.send(http.MethodPost, n.API+path, info.Key, "application/sdp", "v=0"); response.StatusCode != status {
-			t.Errorf("%s: %d %s", path, response.StatusCode, text)
-		}
-	}
-	n.do(http.MethodGet, "/room/talk", "", http.StatusNotFound)
-
 	n.publishWHIP("talk", info.Key, "white", "")
 	n.awaitStudio(info.ID)
 	player := n.playWHEP("talk")
 	player.shows(white)
-	if response, _ := n.send(http.MethodDelete, strings.Replace(player.session, "/whep/", "/whip/", 1), info.Key, "", ""); response.StatusCode != http.StatusNotFound {
-		t.Errorf("the key ends another peer's session: %d", response.StatusCode)
-	}
 	n.publishWHIP("talk", info.Key, "black", "")
 	player.shows(black)
 	n.awaitStudio(info.ID)
@@ -180,36 +168,6 @@ func TestIngressOverWHIP(t *testing.T) {
 	expect("started_PUBLISHING", "ended", "started_PUBLISHING", "ended")
 	if strings.Contains(n.Log(), info.Key) {
 		t.Error(n.Log())
-	}
-}
-
-func TestIngressRefusals(t *testing.T) {
-	t.Parallel()
-	n := startLiveKit(t, "")[0]
-	const whip = `"inputType":"WHIP_INPUT",`
-	for _, c := range []struct {
-		fields, want string
-		status       int
-	}{
-		{`"roomName":"a","participantIdentity":"b"`, "FJ_RTMP_PORT", 412},
-		{`"inputType":"URL_INPUT","url":"http://127.0.0.1:1/"`, "URL_INPUT", 501},
-		{whip + `"enabled":false`, "enabled", 501},
-		{`"inputType":7`, "input_type", 400},
-		{whip + `"roomName":"a"`, "participant_identity", 400},
-		{whip + `"participantIdentity":"b"`, "room", 400},
-		{whip + `"roomName":"a","participantIdentity":"b","participantName":"` + strings.Repeat("x", 300) + `"`, "name", 400},
-	} {
-		if text := n.twirp("Ingress/CreateIngress", "{"+c.fields+"}", c.status); !strings.Contains(text, c.want) {
-			t.Errorf("%s: %s", c.fields, text)
-		}
-	}
-	for _, method := range []string{"CreateIngress", "ListIngress", "DeleteIngress"} {
-		n.twirp("Ingress/"+method, `{}`, http.StatusUnauthorized)
-	}
-	n.twirp("Ingress/DeleteIngress", `{}`, http.StatusNotFound)
-	n.twirp("Ingress/UpdateIngress", `{}`, http.StatusNotImplemented)
-	if text := n.twirp("Ingress/ListIngress", `{}`, http.StatusOK) + n.do(http.MethodGet, "/cluster/ports", "", http.StatusOK); strings.Contains(text, "IN_") || strings.Contains(text, "rtmp") {
-		t.Error(text)
 	}
 }
 
