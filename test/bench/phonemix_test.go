@@ -51,16 +51,16 @@ func TestBenchPhoneMix(t *testing.T) {
 			rows[i] = result()
 		}
 	})
-	for i, binary := range binaries {
+	if len(rows[1]) == 0 {
+		return
+	}
+	for i, binary := range binaries { // a failed run leaves zeros in the table
 		var cores, megabytes [2]float64
 		for n, size := range []int{2, 20} {
 			t.Run("cost", func(t *testing.T) { cores[n], megabytes[n] = phoneCost(t, binary, size) })
 		}
 		rows[i] = append(rows[i],
 			fmt.Sprintf("%.3f cores, %.0f MB", cores[0], megabytes[0]), fmt.Sprintf("%.3f cores, %.0f MB", cores[1], megabytes[1]), fmt.Sprintf("%.2f", cores[1]/cores[0]))
-	}
-	if t.Failed() {
-		return
 	}
 	table := "\n| | this tree | 0.5.0 |\n|---|---|---|\n"
 	for i, name := range []string{
