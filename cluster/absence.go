@@ -50,6 +50,8 @@ type absence struct {
 	copies *storedCopies
 	askAll func(ctx context.Context, request string, args []byte) []Answer
 	moved  func(owner string, id room.ID) // notifies the other nodes
+	// endAbsorbed applies the table to the older rooms that a room has taken over.
+	endAbsorbed func(context.Context, room.ID) error
 	// rejoining is true from the start of a node that was in a cluster until it is ready.
 	rejoining atomic.Bool
 	waiting   chan struct{} // closed when the node is ready, but still holds its stored rooms
@@ -85,7 +87,7 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 		},
 	}
 	local.OnTimeout(func(id room.ID) { a.record(a.newEntry(id, "", time.Now())) })
-	local.SetDeletions(table)
+	a.endAbsorbed = local.SetDeletions(table)
 	a.rejoining.Store(table.ClusterSize() > 1)
 	return a, err
 }

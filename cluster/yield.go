@@ -120,7 +120,7 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 		}
 		for _, x := range found {
 			id, _ := tombstone.Split(x.Key)
-			if h, held := holdings[id]; held && a.outlives(x.tombstoneEntry, h) {
+			if h, held := holdings[id]; held {
 				err = errors.Join(err, a.applyOne(ctx, x, h))
 			}
 		}
@@ -131,10 +131,18 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 	return nil
 }
 
+// applyOne also applies a tombstone that is older than the room, which may have absorbed an earlier room
+// while no node with that tombstone was connected.
 func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding) error {
 	_, member := tombstone.Split(x.Key)
-	if member == "" {
+	switch {
+	case member == "" && a.outlives(x.tombstoneEntry, h):
 		return a.yield(ctx, h, x.Owner)
+	case member == "":
+		a.table.Set(x.Key, x.Time)
+		return a.endAbsorbed(ctx, h.ID)
+	case x.Time <= a.table.Time(x.Key):
+		return nil
 	}
 	a.log.Info("Removing a peer or component that was deleted while this node was absent", "room_id", h.ID, "id", member)
 	return a.rooms.YieldMemberAt(ctx, h.ID, member, time.UnixMicro(x.Time))

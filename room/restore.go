@@ -161,6 +161,9 @@ func (r *roomActor) restore(self *actor.Self, components restoreMembers) error {
 			l.dispatch(ComponentCrashed{ID: r.entry.id, Component: c.id})
 		}
 	}
+	if d := l.deletions.Load(); d != nil {
+		return r.edit(self, endDeleted(*d))
+	}
 	return nil
 }
 

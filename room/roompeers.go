@@ -104,6 +104,10 @@ func (r *roomActor) startPeer(self *actor.Self, m *member) error {
 // dismiss ends the member of a peer that is gone, with the reason that its tombstone gives.
 func (r *roomActor) dismiss(self *actor.Self, m *member) {
 	reason, text, tombstone := Removed, "", r.record.Entry(m.id)
+	if tombstone == nil { // it has ended with an older room; see roomrecord.EndAbsorbed
+		m.stop(self, reason, closeNormal, removalText(text))
+		return
+	}
 	if why := tombstone.Removed.Value; why != nil {
 		if text = why.Reason; why.Superseded {
 			reason = Replaced

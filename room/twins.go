@@ -2,6 +2,7 @@ package room
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"time"
@@ -68,8 +69,27 @@ type Deletions interface {
 	CompleteSince() int64
 }
 
-// SetDeletions keeps a room from taking over what was deleted of an older room with its id.
-func (l *Local) SetDeletions(d Deletions) { l.deletions.Store(&d) }
+// SetDeletions keeps a room from taking over what was deleted of an older room with its id. If d learns
+// of a room's deletion only later, call apply, which ends what the newer room has taken over.
+func (l *Local) SetDeletions(d Deletions) (apply func(context.Context, ID) error) {
+	l.deletions.Store(&d)
+	return func(ctx context.Context, id ID) error {
+		l.stopping.Lock() // a room that is restored afterwards reads d itself
+		defer l.stopping.Unlock()
+		_, err := l.ask(ctx, id, endDeleted(d))
+		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrSuspended) {
+			return nil
+		}
+		return err
+	}
+}
+
+func endDeleted(d Deletions) rule {
+	return func(e *roomrecord.Edit) error {
+		roomrecord.EndAbsorbed(e, d.Deleted(e.ID, ""))
+		return nil
+	}
+}
 
 // withoutDeleted returns what this room may take over of an older one, or nil. It runs in the room's actor,
 // so that no deletion can finish between the check and the merge.

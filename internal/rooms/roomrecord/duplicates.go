@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 
 	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/grant"
@@ -33,6 +34,10 @@ func (s *Record) resolve(id string) *PeerState {
 		return s.index.present[i]
 	}
 	return nil
+}
+
+func (p *Peer) hasAlias() bool {
+	return slices.ContainsFunc(p.Muted.Value, func(mark string) bool { return strings.HasPrefix(mark, aliasMark) })
 }
 
 // named reports whether a peer token or a stream key needs the id of the peer.

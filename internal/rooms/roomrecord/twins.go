@@ -1,6 +1,7 @@
 package roomrecord
 
 import (
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -49,6 +50,32 @@ func (e *Edit) absorbRoom(a room.Absorb) error {
 	e.KeepOlderOptions(own, older.Update)
 	e.mergeDuplicates()
 	return nil
+}
+
+// EndAbsorbed ends the older rooms that this one continues and that began before a time in Unix
+// microseconds, with their peers and links. A peer into which another of its identity has merged stays,
+// because it has that one's restrictions, unless a peer token or a stream key would stay valid with it.
+func EndAbsorbed(e *Edit, before int64) {
+	h := e.Header
+	for _, life := range e.absorbed {
+		if life.Time < before && life.Compare(e.Life.At) < 0 {
+			h.Deleted.merge(Register[bool]{At: life})
+		}
+	}
+	if h.Deleted == e.Deleted {
+		return
+	}
+	e.log(slog.LevelWarn, "", "The peers and links of an older room with this id end, because that room was deleted before the two merged")
+	for _, p := range e.peers {
+		if !h.Over(p.Life) {
+			continue
+		}
+		if p.Visible() && p.hasAlias() && !p.named() {
+			p.Life = e.Life.At
+		}
+		e.changed(p.ID)
+	}
+	e.commit(h)
 }
 
 // Implicit reports whether the present life has the attribute roomattr.Implicit.

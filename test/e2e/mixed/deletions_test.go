@@ -5,6 +5,7 @@ package mixed
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -188,6 +189,45 @@ func TestDeletionOfAnAbsentMemberRevokesItsToken(t *testing.T) {
 				l.refuses(token, "", "peer not found")
 				l.enters(l.entry, fresh, "")
 			})
+		}
+	}
+}
+
+// Only the node that has served the deletion knows of it, and that node is down when the rooms merge.
+func TestDeletionThatIsLearntAfterAMerge(t *testing.T) {
+	for _, mode := range []string{"off", "transparent"} {
+		for requests, invitation := range map[string]int{"delete": http.StatusNotFound, "revoke": http.StatusOK} {
+			for _, state := range []string{"running", "suspended"} {
+				simlab.Subtest(t, mode+" "+requests+" "+state, func(t *testing.T) {
+					l := newAdmissionLab(t, startLasting(t, 3, mode), weeklyRoom).issueLinks()
+					third := l.Nodes[slices.IndexFunc(l.Nodes, func(n *spanlab.Node) bool { return n != l.owner && n != l.entry })]
+					l.attend(l.weeklyToken("ana"))
+					third.Terminate()
+					l.owner.Terminate()
+					l.backend(requests)
+					l.entry.Terminate()
+					third.Start()
+					responds(t, third.Fjord, http.StatusCreated, http.MethodPost, "/room", weeklyRoom)
+					newer := l.admissionLab
+					newer.owner, newer.entry = third, third
+					time.Sleep(2 * time.Second) // the deletion revokes the tokens of its second
+					newer.attend(l.sign("ana", claims{}))
+					ana := newer.firstPeer()
+					third.Request(http.MethodPatch, ana, `{"permissions":{`+withoutAudio+`}}`, nil)
+					l.owner.Start()
+					l.owner.WaitLog(t, spanlab.Limit, "continues on another node")
+					if state == "suspended" {
+						third.Terminate()
+					}
+					l.entry.Start()
+					if state == "suspended" {
+						third.Start()
+					}
+					l.haveEnded(invitation)
+					newer.shows(withoutAudio, 1)
+					responds(t, third.Fjord, http.StatusNoContent, http.MethodDelete, ana, "")
+				})
+			}
 		}
 	}
 }
