@@ -57,6 +57,12 @@ func key(job ledger.Job) string {
 	return strings.TrimSuffix(d.Path, extension) + Started(job.Part).Format("_20060102150405") + extension
 }
 
+// bucketKey is key, or without a chosen path the key beside the files of the job's part.
+func bucketKey(job ledger.Job) string {
+	d := readOrder(job.Order)
+	return cmp.Or(key(job), path.Join(d.Prefix, job.Room, job.Part, d.name()))
+}
+
 // inputs are the composed files of a recording that can be read, and why others are missing.
 type inputs struct {
 	parts   []string
@@ -64,6 +70,18 @@ type inputs struct {
 	size    int64
 	faults  []string
 	absent  bool // the node of one is down
+}
+
+// noteFaults adds the faults of a join, and returns the parts that are whole in its file.
+func (in *inputs) noteFaults(result meetingfile.Result) (whole []string) {
+	for i, fault := range result.Faults {
+		if fault != nil {
+			in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks media of %s: %v", in.parts[i], fault))
+		} else {
+			whole = append(whole, in.parts[i])
+		}
+	}
+	return whole
 }
 
 // Join implements ledger.Joiner.
@@ -82,13 +100,7 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 	if err != nil {
 		return r, err
 	}
-	for i, fault := range result.Faults {
-		if fault != nil {
-			in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks media of %s: %v", in.parts[i], fault))
-		} else {
-			r.Joined = append(r.Joined, in.parts[i])
-		}
-	}
+	r.Joined = in.noteFaults(result)
 	if r.Duration = result.Duration; r.Duration == 0 {
 		return r, nil
 	}
@@ -159,7 +171,7 @@ func (j Joiner) Deliver(job ledger.Job) {
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
 		Prefix: prefix, Target: store.TargetOf(d.Options["credentials"]), Local: j.target(d) == nil,
-		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: cmp.Or(key(job), path.Join(prefix, d.name()))},
+		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: bucketKey(job)},
 	})
 	if err == nil { // Begin has reported a failure
 		upload.Finish(nil)
@@ -171,6 +183,7 @@ func (j Joiner) Release(room, part string) {
 	for _, dir := range j.Library.find(room, part) {
 		f := folder{path: dir}
 		f.remove(composedName)
+		f.remove(preliminaryName) // of a node that was killed while it stopped
 		f.removeIfEmpty()
 	}
 }

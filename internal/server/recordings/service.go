@@ -59,6 +59,7 @@ type Service struct {
 	opts   *Options
 	main   *slog.Logger
 	served *streams
+	joiner recording.Joiner
 }
 
 // New comes before the rooms, whose components write through it.

@@ -14,22 +14,23 @@ import (
 
 // openLedger must precede the first outcome of an upload.
 func (s *Service) openLedger() {
+	s.joiner = recording.Joiner{
+		Library: s.Library, Uploads: s.Uploads, Progress: s.opts.Progress, Logger: s.opts.Logger.Slog("room"),
+		Open: func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error) {
+			return s.Archive.Open(ctx, room, part, name)
+		},
+		Space: func() (spare, free uint64) {
+			space := s.opts.Disk.Space()
+			return space.Spare(diskspace.Critical), space.Free
+		},
+		Responds: func(node string) bool {
+			return node == "" || node == s.opts.Nodes.Self().Node || slices.ContainsFunc(s.opts.Nodes.Others(), func(r nodes.Run) bool { return r.Node == node })
+		},
+	}
 	s.Ledger.Open(ledger.Options{
 		Root: s.opts.Config.ResourcesBasePath, Node: s.opts.Nodes.Self().Node, Address: s.opts.Config.Host, Uploads: s.Uploads,
 		Stored: s.Library.Has, Report: s.RecordingOutcome, Logger: s.opts.Logger.Slog("room"),
-		Joiner: recording.Joiner{
-			Library: s.Library, Uploads: s.Uploads, Progress: s.opts.Progress, Logger: s.opts.Logger.Slog("room"),
-			Open: func(ctx context.Context, room, part, name string) (io.ReadSeekCloser, error) {
-				return s.Archive.Open(ctx, room, part, name)
-			},
-			Space: func() (spare, free uint64) {
-				space := s.opts.Disk.Space()
-				return space.Spare(diskspace.Critical), space.Free
-			},
-			Responds: func(node string) bool {
-				return node == "" || node == s.opts.Nodes.Self().Node || slices.ContainsFunc(s.opts.Nodes.Others(), func(r nodes.Run) bool { return r.Node == node })
-			},
-		},
+		Joiner: s.joiner,
 	})
 }
 

@@ -67,11 +67,17 @@ func (s *Service) FlushUploads(ctx context.Context, drained func() bool) {
 	}
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	meetings, cancel := context.WithTimeout(ctx, max(limit, meetingTime))
+	defer cancel()
 	s.Uploads.Flush(flush)
+	if s.Ledger.Joining() > 0 {
+		flush = meetings
+	}
 	for s.Ledger.Joining() > 0 && flush.Err() == nil {
 		time.Sleep(10 * time.Millisecond)
 	}
 	s.Uploads.Flush(flush)
+	s.secureMeetings(meetings)
 	ctx, cancel = context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	s.Ledger.Sync(ctx, s.opts.Nodes, time.Now())

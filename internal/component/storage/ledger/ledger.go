@@ -48,6 +48,8 @@ type Ledger struct {
 	mu      sync.Mutex
 	entries map[string]*entry // by component
 	joins   *run.Group        // nil before Run
+
+	stopping bool // see Stop
 }
 
 // entry is a manifest with what only this node knows. Its JSON is the format parts-1.

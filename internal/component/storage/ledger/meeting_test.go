@@ -130,6 +130,32 @@ func TestMeetingFileWaitsForANode(t *testing.T) {
 	}
 }
 
+// However long a stop takes, it does not end a recording that the next start may continue.
+func TestStopEndsNoRecording(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisks(t)
+		a, b := d.nodes[0], d.nodes[1]
+		d.record(a, true)
+		d.record(b, true)
+		d.pass(0)
+		if list := a.Stop(); len(list) != 1 || list[0].Latest {
+			t.Errorf("the node of the first part has %+v", list)
+		}
+		if list := b.Stop(); len(list) != 1 || !list[0].Latest || list[0].Delivering || list[0].Order != "order" {
+			t.Errorf("the node of the last part has %+v", list)
+		}
+		d.pass(2 * continueWait)
+		d.expect(t, "")
+		d.start(b)
+		d.record(b, false)
+		d.pass(period)
+		d.expect(t, "file of 3 to hook")
+		if list := b.Stop(); len(list) > 0 {
+			t.Errorf("after the end, the node has %+v", list)
+		}
+	})
+}
+
 // Nodes stop and restart, and disks are full, at any moment after the first part.
 func TestOneWholeMeetingFile(t *testing.T) {
 	for seed := range uint64(40) {

@@ -141,9 +141,16 @@ func (up *Upload) arrived(x *transfer) {
 		prefix, _ = up.entry.Selection.key(prefix, only)
 	}
 	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+prefix, true
-	if o.Err != nil {
+	switch {
+	case o.NothingElse && o.Err != nil:
+		up.log().Error("Part of a recording is incomplete. It stays on disk until the meeting file is joined", "reason", o.Err)
+	case o.NothingElse:
+		up.log().Info("Part of a recording finished. It stays on disk until the meeting file is joined")
+	case o.Err != nil:
 		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucket.name, "prefix", prefix, "reason", o.Err)
-	} else {
+	case o.Excepted:
+		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.bucket.name, "prefix", prefix)
+	default:
 		up.log().Info("Uploaded", "bucket", x.bucket.name, "prefix", prefix)
 	}
 	up.end(o)

@@ -1,0 +1,61 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+// preliminaryName is the file of UploadPreliminary. Uploads, copies and lists ignore its suffix.
+const preliminaryName = "preliminary" + unfinishedSuffix
+
+// HasBucket reports whether the meeting file of a job goes to a bucket. A node that only stores a
+// copy of a part has no order, and knows that from the parts.
+func (j Joiner) HasBucket(job ledger.Job) bool {
+	if job.Order == "" {
+		return slices.ContainsFunc(job.Parts, func(p ledger.Part) bool { return p.Uploaded })
+	}
+	return j.target(readOrder(job.Order)) != nil
+}
+
+// UploadPreliminary joins the parts that a recording has so far, and uploads them under the key of its
+// meeting file. It sends no notification and keeps the parts, because the recording may continue.
+// It returns the key if it has uploaded a file, and an error if the bucket lacks any of the media.
+func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, error) {
+	in := j.find(ctx, job)
+	if len(in.sources) == 0 {
+		return "", in.failure()
+	}
+	f := j.Library.begin(job.Room, job.Part, j.Logger)
+	defer j.Library.end(job.Room, job.Part)
+	defer f.removeIfEmpty()
+	name := filepath.Join(f.path, preliminaryName)
+	defer os.Remove(name)
+	result, err := j.write(ctx, job, in, name)
+	if err != nil {
+		return "", fmt.Errorf("cannot join the parts: %w", err)
+	}
+	in.noteFaults(result)
+	if result.Duration == 0 {
+		return "", in.failure()
+	}
+	to := bucketKey(job)
+	if err := store.Put(ctx, *j.target(readOrder(job.Order)), to, name); err != nil {
+		return "", fmt.Errorf("cannot upload %s: %w", to, err)
+	}
+	return to, in.failure()
+}
+
+func (in *inputs) failure() error {
+	if len(in.faults) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(in.faults, "; "))
+}

@@ -1,0 +1,38 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Unjoined is a recording whose meeting file has not reached its destination when this node stops.
+type Unjoined struct {
+	Job
+	// Latest says that this node has written the newest part, so no other node is known to continue it.
+	Latest bool
+	// Delivering says that this node still writes or uploads the final file.
+	Delivering bool
+}
+
+// Stop lists the unjoined recordings of which this node has written or stored a part. No join begins
+// after it: that would end a recording that may continue, or race with the caller's upload.
+func (l *Ledger) Stop() (list []Unjoined) {
+	busy := l.busy()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopping = true
+	for _, e := range l.entries {
+		stored := func(p Part) bool { return p.Composed && l.options.Stored(e.Room, p.Name) }
+		if e.closed() || e.Meeting == nil && !slices.ContainsFunc(e.Parts, stored) {
+			continue
+		}
+		u := Unjoined{Job: Job{Manifest: e.Manifest, Part: cmp.Or(e.Last, e.Newest()), Partial: true}}
+		if m := e.Meeting; m != nil {
+			uploading := func(p Part) bool { return p.Name == u.Part && p.Location == "" && p.Node == l.options.Node }
+			u.Order, u.Latest = m.order, slices.Contains(e.Own, u.Part) || slices.ContainsFunc(e.Parts, uploading)
+			u.Delivering = m.joining || m.Result.Size > 0 && slices.Contains(busy, e.Component)
+		}
+		list = append(list, u)
+	}
+	return list
+}
