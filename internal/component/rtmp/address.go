@@ -3,6 +3,7 @@ package rtmp
 import (
 	"errors"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -22,21 +23,36 @@ type address struct {
 	secrets           []string
 }
 
-// parse splits a URL as encoders do: the key is what follows the last slash of the path. Its errors
-// do not quote the URL.
+// liveOption is the suffix that librtmp needs, and that URLs written for LiveKit therefore have.
+var liveOption = regexp.MustCompile(`\s+live=\w+$`)
+
+// parse splits the text of a URL as encoders do, without decoding it: the key is what follows the last
+// slash of the path. If the path has one name, that slash may be in the query, as in YouTube's backup
+// address. The errors do not quote the URL.
 func parse(text string) (a address, err error) {
-	u, err := url.Parse(strings.TrimSpace(text))
+	text = liveOption.ReplaceAllString(strings.TrimSpace(text), "")
+	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "rtmp" && u.Scheme != "rtmps" || strings.Trim(u.Path, "/") == "" || u.Fragment != "" {
 		return a, errors.New("it must have the form rtmp://HOST/APPLICATION/KEY, or begin with rtmps://")
 	}
 	if u.User != nil {
 		return a, errors.New("a user and a password are not supported; most servers also take them in the query")
 	}
-	names := strings.FieldsFunc(u.Path, func(r rune) bool { return r == '/' })
+	location, _, _ := strings.Cut(strings.TrimSuffix(text, "#"), "?")
+	_, typed, _ := strings.Cut(location[len(u.Scheme+"://"):], "/")
+	names := strings.FieldsFunc(typed, func(r rune) bool { return r == '/' })
 	key := names[len(names)-1]
 	a = address{url: u, application: strings.Join(names[:len(names)-1], "/"), name: strings.TrimSuffix(key+"?"+u.RawQuery, "?"), secrets: []string{u.RawQuery, key}}
 	if a.shown = u.Scheme + "://" + u.Host + "/" + names[0] + "/" + hidden; len(names) == 1 { // the one name may be the secret
 		a.application, a.name, a.shown = a.name, "", u.Scheme+"://"+u.Host+"/"+hidden
+		if slash := strings.LastIndex(a.application, "/"); slash >= 0 && slash < len(a.application)-1 {
+			a.application, a.name = a.application[:slash], a.application[slash+1:]
+			a.secrets = append(a.secrets, a.name)
+		}
+	}
+	for _, secret := range a.secrets { // a server may quote the decoded form
+		decoded, _ := url.PathUnescape(secret) // describe ignores an empty one
+		a.secrets = append(a.secrets, decoded)
 	}
 	return a, nil
 }

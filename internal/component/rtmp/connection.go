@@ -24,6 +24,8 @@ import (
 const (
 	connectLimit = 10 * time.Second
 	writeLimit   = 10 * time.Second
+	// unpublishLimit is how long a stalled server may delay the end of a stream.
+	unpublishLimit = 500 * time.Millisecond
 	// maxReceived bounds the bytes between two valid messages of the server, which has only short ones.
 	maxReceived = 64 << 10
 	// firstStream is the message stream 1 in RTMP's byte order. gortmplib's Writer uses no other.
@@ -81,6 +83,22 @@ func dial(ctx context.Context, a address, allow addressrule.Rule) (_ *connection
 
 func (c *connection) close() { _ = c.socket.Close() }
 
+// unpublish notifies the server that the stream has ended, and closes the connection.
+func (c *connection) unpublish(a address) {
+	defer run.Timer(unpublishLimit, run.LogPanic, c.close).Stop()
+	c.mu.Lock() // no media follows the commands
+	defer c.mu.Unlock()
+	defer c.close()
+	_ = c.socket.SetWriteDeadline(time.Time{})
+	if c.writer.Write(command(6, "FCUnpublish", nil, a.name)) == nil {
+		_ = c.writer.Write(command(7, "deleteStream", nil, float64(1))) // closing ends the stream too
+	}
+}
+
+func command(id int, name string, arguments ...any) *message.CommandAMF0 {
+	return &message.CommandAMF0{ChunkStreamID: 3, CommandID: id, Name: name, Arguments: arguments}
+}
+
 func (c *connection) begin(a address) error {
 	c.budget.LimitedReader = io.LimitedReader{R: c.socket, N: maxReceived}
 	c.counted = bytecounter.NewReadWriter(struct {
@@ -92,9 +110,6 @@ func (c *connection) begin(a address) error {
 	}
 	c.writer = message.NewWriter(c.counted, c.counted.Writer, false)
 	c.reader = message.NewReader(c.counted, c.counted.Reader, func(count uint32) error { return c.Write(&message.Acknowledge{Value: count}) })
-	command := func(id int, name string, arguments ...any) *message.CommandAMF0 {
-		return &message.CommandAMF0{ChunkStreamID: 3, CommandID: id, Name: name, Arguments: arguments}
-	}
 	publish := command(5, "publish", nil, a.name, "live")
 	publish.ChunkStreamID, publish.MessageStreamID = 4, firstStream
 	for _, step := range [][]*message.CommandAMF0{

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bluenviron/gortmplib"
+	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/codecs"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
@@ -49,6 +50,10 @@ type destination struct {
 	aac     *mpeg4audio.AudioSpecificConfig
 	changed func()
 	queue   chan unit
+
+	metadata amf0.Object
+	// continues reports whether another run will publish the stream. A service may end a broadcast that is unpublished.
+	continues func() bool
 
 	mu        sync.Mutex
 	current   status
@@ -133,7 +138,13 @@ func (d *destination) publish(ctx context.Context) error {
 	reader := run.NewGroup(ctx, "rtmp", nil)
 	defer func() { _ = reader.StopAndWait(context.WithoutCancel(ctx)) }()
 	defer c.close()
-	defer run.OnDone(ctx, run.LogPanic, c.close)()
+	defer run.OnDone(ctx, run.LogPanic, func() {
+		if d.continues() {
+			c.close()
+		} else {
+			c.unpublish(d.address)
+		}
+	})()
 	ended := make(chan error, 1)
 	if !reader.Go("read", func(context.Context) error {
 		var err error
@@ -161,7 +172,7 @@ func (d *destination) send(c *connection, ended <-chan error) (err error) {
 		case u = <-d.queue:
 		}
 		if w == nil {
-			w, zero = &gortmplib.Writer{Conn: c, Tracks: d.tracks(u.video)}, u.at
+			w, zero = &gortmplib.Writer{Conn: describedConn{c, d.metadata}, Tracks: d.tracks(u.video)}, u.at
 			if err := w.Initialize(); err != nil {
 				return err
 			}

@@ -96,7 +96,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	}
 	aac, _ := mix.Codec().(*mp4codecs.MPEG4Audio) // Check has refused a program without AAC
 	for _, a := range list {
-		st.destinations = append(st.destinations, newDestination(a, k.Allow, &aac.Config, st.changed))
+		d := newDestination(a, k.Allow, &aac.Config, st.changed)
+		d.metadata, d.continues = metadataOf(o), s.Suspended
+		st.destinations = append(st.destinations, d)
 	}
 	for _, d := range st.destinations {
 		s.Go("destination", d.run)

@@ -40,6 +40,19 @@ func (f Format) withDefaults() Format {
 	return f
 }
 
+// Limits describe a video of constant size at its full quality.
+type Limits struct {
+	Width, Height, FrameRate int
+	Bitrate                  int // in kbit/s
+}
+
+// Limits applies the defaults.
+func (f Format) Limits() Limits {
+	f = f.withDefaults()
+	q := (&pace{full: f.size, constantSize: true, maxRate: f.maxRate}).quality()
+	return Limits{Width: q.width, Height: q.height, FrameRate: q.rate, Bitrate: f.bitrate}
+}
+
 // spotlight is the video that a speaker layout shows large.
 type spotlight struct {
 	track *sfu.Track
