@@ -73,6 +73,8 @@ type server struct {
 	state     *statestore.Store // nil: the node runs in memory
 	stateless error             // why it does
 	disk      diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
+
+	forced <-chan struct{} // closed by a second signal
 }
 
 // Serve runs the server until signals stop it, a listener fails or the
@@ -80,7 +82,7 @@ type server struct {
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful
 	setGCPercent(300) // most of what a start allocates is restored rooms, which stay
-	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now()}
+	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now(), forced: signals.Force.Done()}
 	defer func() {
 		if s.cluster != nil {
 			s.cluster.AwaitCopies(signals.Force)
@@ -278,7 +280,7 @@ func (s *server) stop(ctx context.Context) error {
 		rooms, cancel := context.WithTimeout(ctx, drain.StopShare+drain.ComponentTime)
 		errs = append(errs, s.rooms.StopAll(rooms, !s.drain.Drained()))
 		cancel()
-		s.recordings.FlushUploads(ctx, s.drain.Drained)
+		s.recordings.FlushUploads(ctx, recordings.Ending{Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced})
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })

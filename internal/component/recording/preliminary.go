@@ -16,6 +16,15 @@ import (
 // preliminaryName is the file of UploadPreliminary. Uploads, copies and lists ignore its suffix.
 const preliminaryName = "preliminary" + unfinishedSuffix
 
+// ComposedName is the file that a part leaves on its disk for the meeting file.
+const ComposedName = composedName
+
+// HasComposed reports whether this node's disk has that file of a part.
+func (l *Library) HasComposed(room, part string) bool {
+	file, err := l.Open(room, part, composedName)
+	return err == nil && file.Close() == nil
+}
+
 // HasBucket reports whether the meeting file of a job goes to a bucket. A node that only stores a
 // copy of a part has no order, and knows that from the parts.
 func (j Joiner) HasBucket(job ledger.Job) bool {

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -27,6 +28,9 @@ const idleLook = time.Second
 
 // waitLogPeriod is the least time between two log lines about what a drain waits for.
 const waitLogPeriod = 5 * time.Second
+
+// assumedLimit bounds the unused time of a drain without a limit.
+const assumedLimit = 10 * time.Minute
 
 // drainable is what is drained: drainedRooms.
 type drainable interface {
@@ -66,6 +70,7 @@ type drainer struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc // of the drain under way
 	final  bool               // it cannot be taken back
+	until  time.Time          // the limit of the newest drain
 }
 
 func newDrainer(ctx context.Context, rooms drainable, uploads drainedUploads, log *slog.Logger) *drainer {
@@ -122,7 +127,7 @@ func (d *drainer) start(text string, what awaited, wait time.Duration, then func
 		d.cancel()
 	}
 	ctx, cancel := context.WithCancel(d.group.Context())
-	d.cancel = cancel
+	d.cancel, d.until = cancel, time.Now().Add(cmp.Or(max(wait, 0), assumedLimit))
 	d.rooms.Drain(true)
 	d.uploads.Retry()
 	d.log.Info(text, "rooms", d.rooms.Usage().Rooms, "limit", limitText(wait))
@@ -260,6 +265,15 @@ func (d *drainer) drained() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.cancel != nil
+}
+
+func (d *drainer) unused() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.over() {
+		return 0
+	}
+	return max(0, time.Until(d.until))
 }
 
 func (d *drainer) stop(ctx context.Context) error { return d.group.StopAndWait(ctx) }

@@ -142,6 +142,9 @@ func (s *Service) Done() <-chan struct{} { return s.drainer.done }
 // Drained reports whether a drain has begun that was not taken back.
 func (s *Service) Drained() bool { return s.drainer.drained() }
 
+// Unused is the time that a drain which is over has left of its limit.
+func (s *Service) Unused() time.Duration { return s.drainer.unused() }
+
 // Stop ends a drain that is under way.
 func (s *Service) Stop(ctx context.Context) error { return s.drainer.stop(ctx) }
 

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 )
@@ -15,7 +18,34 @@ import (
 // A stop without a drain then still ends within the 10 s that Docker waits.
 const meetingTime = 5 * time.Second
 
+// successorWait is short, because the other nodes may be stopping too.
+const successorWait = 2 * time.Second
+
 var errTimeOut = errors.New("the time for the stop has run out")
+
+// Ending is what a stop knows of the drain before it.
+type Ending struct {
+	Drained bool
+	// Unused is the time that the drain had left. Meeting files may take it, until Forced is closed.
+	Unused time.Duration
+	Forced <-chan struct{}
+}
+
+// meetingContext ends after least, and after the drain's unused time or a second signal.
+func (e Ending) meetingContext(ctx context.Context, least time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, least+e.Unused)
+	timer := run.Timer(least, run.LogPanic, func() {
+		select {
+		case <-e.Forced:
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel()
+	}
+}
 
 // secureMeetings makes the unfinished meeting files that have a bucket independent of this disk,
 // which the next process may not get.
@@ -23,6 +53,7 @@ func (s *Service) secureMeetings(ctx context.Context) {
 	if s.opts.Config.RestartInPlace && len(s.opts.Nodes.Others()) == 0 {
 		return
 	}
+	s.awaitSuccessors(ctx)
 	folder, _ := filepath.Abs(s.opts.Config.ResourcesBasePath) // it fails only without a working directory
 	for _, u := range s.Ledger.Stop() {
 		if !s.joiner.HasBucket(u.Job) {
@@ -44,9 +75,55 @@ func (s *Service) secureMeeting(ctx context.Context, u ledger.Unjoined) error {
 	case u.Delivering:
 		return errors.New("its join or its upload has not finished")
 	case !u.Latest:
+		return s.copyParts(ctx, u.Manifest)
+	case !s.mayMove(u):
+		return s.uploadPreliminary(ctx, u)
+	}
+	// A node that continues the recording late would replace the object with a file that lacks these parts.
+	uploadErr := s.uploadPreliminary(ctx, u)
+	if err := s.copyParts(ctx, u.Manifest); err != nil {
+		s.main.Warn("If another node continues this recording, it needs this node's disk", "room_id", u.Room, "component_id", u.Component, "reason", err)
+	}
+	return uploadErr
+}
+
+// mayMove reports whether another node may still begin to continue a recording.
+func (s *Service) mayMove(u ledger.Unjoined) bool {
+	return u.Latest && u.Last == "" && s.opts.Spans && len(s.opts.Nodes.Others()) > 0
+}
+
+// awaitSuccessors gives the nodes that have just taken the spanning rooms time to begin their parts.
+func (s *Service) awaitSuccessors(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, successorWait)
+	defer cancel()
+	awaited := func(u ledger.Unjoined) bool { return s.mayMove(u) && s.joiner.HasBucket(u.Job) }
+	for ctx.Err() == nil && slices.ContainsFunc(s.Ledger.Stop(), awaited) {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// copyParts gives this disk's composed files of a recording to another node.
+func (s *Service) copyParts(ctx context.Context, m ledger.Manifest) error {
+	parts := slices.DeleteFunc(slices.Clone(m.Parts), func(p ledger.Part) bool { return !s.Library.HasComposed(m.Room, p.Name) })
+	if len(parts) == 0 {
 		return nil
 	}
-	return s.uploadPreliminary(ctx, u)
+	successor := m.Parts[len(m.Parts)-1].Node
+	var errs []error
+	for _, p := range parts {
+		holder, err := s.Disk.Share(ctx, m.Room, p.Name, recording.ComposedName, successor)
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // the meeting file has been delivered meanwhile
+		case err != nil:
+			errs = append(errs, fmt.Errorf("cannot copy %s: %w", p.Name, err))
+		default:
+			s.main.Info("Another node has a part of a meeting file", "room_id", m.Room, "component_id", m.Component, "part", p.Name, "node", holder.Name)
+			if p.Location != "" { // otherwise the part's other files are still only on this disk
+				s.Ledger.Relocate(m.Room, p.Name, holder.Name, holder.Address)
+			}
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (s *Service) uploadPreliminary(ctx context.Context, u ledger.Unjoined) error {

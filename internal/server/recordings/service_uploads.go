@@ -59,15 +59,15 @@ func (s *Service) resumeUploads() {
 }
 
 // FlushUploads runs after the rooms have ended, while backends can still be notified.
-func (s *Service) FlushUploads(ctx context.Context, drained func() bool) {
+func (s *Service) FlushUploads(ctx context.Context, e Ending) {
 	s.served.handOver(ctx)
 	limit := store.FlushIdle
-	if drained() {
+	if e.Drained {
 		limit = DrainedUploadTime
 	}
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	meetings, cancel := context.WithTimeout(ctx, max(limit, meetingTime))
+	meetings, cancel := e.meetingContext(ctx, max(limit, meetingTime))
 	defer cancel()
 	s.Uploads.Flush(flush)
 	if s.Ledger.Joining() > 0 {

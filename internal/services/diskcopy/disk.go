@@ -54,6 +54,8 @@ type Item struct {
 
 	Path  string `json:"-"`
 	Bytes int64  `json:"-"`
+
+	only string // the one file that counts; "": all
 }
 
 // File is a file of an Item.
@@ -148,6 +150,7 @@ func checksum(path string) (string, error) {
 // read describes an item's directory as it is now.
 func (i Item) read() (_ Item, err error) {
 	i.Files, err = readFiles(i.Path)
+	i.Files = slices.DeleteFunc(i.Files, func(f File) bool { return i.only != "" && f.Name != i.only })
 	i.Bytes, i.Digest = 0, digest(i.Files)
 	for _, f := range i.Files {
 		i.Bytes += f.Size

@@ -149,6 +149,27 @@ func TestCopies(t *testing.T) {
 	}
 }
 
+func TestShareCopiesOneFileOnce(t *testing.T) {
+	a, b := pair(t)
+	a.write(t, "kept_recordings/r/"+part+"/composed.mp4", "video")
+	a.write(t, "kept_recordings/r/"+part+"/peer.mp4", "awaits its upload")
+	for range 2 {
+		holder, err := a.disk.Share(t.Context(), "r", part, "composed.mp4", "absent")
+		must(t, err)
+		if got := b.files(t); holder.Name != "b" || len(got) != 2 || got["kept_recordings/r/"+part+"/composed.mp4"] != "video" {
+			t.Errorf("%q has %q", holder.Name, got)
+		}
+		b.onRead = func([]byte) error { return errors.New("a second copy") }
+	}
+	if _, err := a.disk.Share(t.Context(), "r", part, "deleted.mp4", "b"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a deleted file: %v", err)
+	}
+	b.draining.Store(true)
+	if _, err := a.disk.Share(t.Context(), "r", part, "composed.mp4", "b"); err == nil || !strings.Contains(err.Error(), "draining") {
+		t.Errorf("with a draining node: %v", err)
+	}
+}
+
 func TestFailedCopyLeavesNothing(t *testing.T) {
 	for want, fault := range map[string]func(a, b *testNode, chunk []byte) error{
 		"differs from the source": func(_, _ *testNode, chunk []byte) error { chunk[0]++; return nil },

@@ -5,8 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // order starts a copy, or without Item asks for its progress.
@@ -50,6 +54,32 @@ func (d *Disk) Send(ctx context.Context, item Item, node string, progress func(b
 }
 
 func (d *Disk) isGone(item Item) bool {
-	files, err := readFiles(d.directory(item.Room, item.Part))
-	return err == nil && len(files) == 0
+	item.Path = d.directory(item.Room, item.Part)
+	item, err := item.read()
+	return err == nil && len(item.Files) == 0
+}
+
+// Share returns a node that stays and has one file of a part. Unless there is one already, it copies
+// the file to the preferred node, or else to any other. fs.ErrNotExist says that the file was deleted.
+func (d *Disk) Share(ctx context.Context, room, part, name, preferred string) (Node, error) {
+	item, err := Item{Kind: overview.UnsharedRecording, Room: room, Part: part, Path: d.directory(room, part), only: name}.read()
+	if err != nil || len(item.Files) == 0 {
+		return Node{}, cmp.Or(err, fs.ErrNotExist)
+	}
+	s := d.survey(ctx, []Item{item})
+	if len(s.Held) > 0 {
+		return s.Held[0].By, nil
+	}
+	targets, err := s.Targets("", item.Bytes)
+	if at := slices.IndexFunc(targets, func(n Node) bool { return n.Name == preferred }); at > 0 {
+		targets[0], targets[at] = targets[at], targets[0]
+	}
+	for _, target := range targets {
+		_, err = d.Send(ctx, item, target.Name, func(int64) {})
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			return target, err
+		}
+		err = fmt.Errorf("%s: %w", target.Name, err)
+	}
+	return Node{}, err
 }

@@ -78,10 +78,16 @@ type Survey struct {
 }
 
 // Survey reads this disk, and asks the other nodes for each item.
-func (d *Disk) Survey(ctx context.Context) (s Survey, err error) {
-	if s.Unshared, err = d.items(); err != nil {
-		return s, fmt.Errorf("cannot list this disk: %w", err)
+func (d *Disk) Survey(ctx context.Context) (Survey, error) {
+	items, err := d.items()
+	if err != nil {
+		return Survey{Unshared: items}, fmt.Errorf("cannot list this disk: %w", err)
 	}
+	return d.survey(ctx, items), ctx.Err()
+}
+
+func (d *Disk) survey(ctx context.Context, items []Item) Survey {
+	s := Survey{Unshared: items}
 	marker := ""
 	if len(s.Unshared) > 0 && len(d.Cluster.Others()) > 0 {
 		if f, err := os.CreateTemp(d.Root, ".survey-"); err == nil { // without it, sizes decide
@@ -93,7 +99,7 @@ func (d *Disk) Survey(ctx context.Context) (s Survey, err error) {
 		s.Nodes = append(s.Nodes, d.search(ctx, &s, other.Node, marker))
 	}
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return cmp.Or(cmp.Compare(b.Space, a.Space), cmp.Compare(a.Name, b.Name)) })
-	return s, ctx.Err()
+	return s
 }
 
 // search moves the items that a node has from Unshared to Held.
