@@ -60,6 +60,7 @@ func (s *Service) resumeUploads() {
 
 // FlushUploads runs after the rooms have ended, while backends can still be notified.
 func (s *Service) FlushUploads(ctx context.Context, e Ending) {
+	s.Ledger.BeginStop()
 	s.served.handOver(ctx)
 	limit := store.FlushIdle
 	if e.Drained {

@@ -49,6 +49,7 @@ type Ledger struct {
 	entries map[string]*entry // by component
 	joins   *run.Group        // nil before Run
 
+	leaving  bool // see BeginStop
 	stopping bool // see Stop
 }
 
@@ -148,6 +149,7 @@ func (l *Ledger) Settle(o store.Outcome) {
 		l.options.Report(o)
 		return
 	}
+	e.idleSince = time.Time{} // no exchange has renewed it while the part was written
 	e.Own, e.webhook = append(e.Own, p.Name), o.Webhook
 	l.publish(e)
 }

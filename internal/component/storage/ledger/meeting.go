@@ -102,7 +102,7 @@ func (l *Ledger) Joining() (n int) {
 // startJoin is called with l.mu held.
 func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 	m := e.Meeting
-	if m.joining || now.Before(m.retryAt) || l.joins == nil || l.stopping {
+	if m.joining || now.Before(m.retryAt) || l.joins == nil || l.stopping || l.leaving && e.Last == "" {
 		return
 	}
 	overdue, warns := idle >= missingWait, idle >= continueWait && !e.Warned

@@ -156,6 +156,24 @@ func TestStopEndsNoRecording(t *testing.T) {
 	})
 }
 
+// The wait for a next run begins at the end of a part, and a node that stops does not end it.
+func TestLongPartMayContinue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisks(t)
+		a := d.nodes[0]
+		end := a.begin(true)
+		a.Expect("r", "c", d.saved, "order")
+		d.composed["part_0"] = a
+		d.pass(time.Hour)
+		end()
+		d.pass(continueWait - time.Second)
+		d.expect(t, "")
+		a.BeginStop()
+		d.pass(continueWait)
+		d.expect(t, "")
+	})
+}
+
 // Nodes stop and restart, and disks are full, at any moment after the first part.
 func TestOneWholeMeetingFile(t *testing.T) {
 	for seed := range uint64(40) {

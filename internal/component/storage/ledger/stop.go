@@ -14,8 +14,16 @@ type Unjoined struct {
 	Delivering bool
 }
 
+// BeginStop keeps this node from ending the suspended recordings that have a meeting file, however
+// long its uploads take. Its next start may continue them.
+func (l *Ledger) BeginStop() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.leaving = true
+}
+
 // Stop lists the unjoined recordings of which this node has written or stored a part. No join begins
-// after it: that would end a recording that may continue, or race with the caller's upload.
+// after it: that would race with the caller's upload.
 func (l *Ledger) Stop() (list []Unjoined) {
 	busy := l.busy()
 	l.mu.Lock()
