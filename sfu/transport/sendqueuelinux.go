@@ -141,5 +141,5 @@ func (q *sendQueue) send(o *outbox, b queuedBatch) {
 
 func awaitRoom(fd uintptr) {
 	room := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}
-	_, _ = unix.Poll(room[:], int(sendRetry/time.Millisecond)) // the caller tries again in any case
+	_, _ = unix.Poll(room[:], int(sendRetry/time.Millisecond)) // the caller retries in any case
 }
