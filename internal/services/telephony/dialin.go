@@ -263,9 +263,10 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 }
 
 // askPIN answers, and reads keys up to # or a pause. An empty PIN chooses a rule without one, and * starts over.
+// A pause gives no tone, so the digits after it may be either the rest of the PIN or a new try.
 func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 	c.phone.Answer()
-	limit, pin, unchecked := time.Now().Add(pinLimit), "", false
+	limit, pin, sincePause, unchecked := time.Now().Add(pinLimit), "", "", false
 	for attempts := 0; attempts < maxAttempts; {
 		wait := time.Until(limit)
 		if unchecked {
@@ -279,6 +280,9 @@ func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 			return rule, c.refuse(statusForbidden, "no PIN within "+pinLimit.String())
 		case key == 0: // the digits stay, because the caller may only be looking up the rest
 			rule, checked := c.tryPIN(pin)
+			if rule.ID == "" && sincePause != pin {
+				rule, checked = c.tryPIN(sincePause)
+			}
 			if rule.ID != "" {
 				return rule, nil
 			}
@@ -287,9 +291,16 @@ func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 			pin, unchecked = "", false
 		case key != '#':
 			c.phone.Play(sip.Prompt{0})
-			pin, unchecked = fmt.Sprintf("%.*s", maxPIN+1, pin+string(key)), true
+			if !unchecked {
+				sincePause = ""
+			}
+			pin, sincePause, unchecked = withDigit(pin, key), withDigit(sincePause, key), true
 		default:
-			if rule, end = c.checkPIN(pin); rule.ID != "" || end != nil {
+			rule, end = c.checkPIN(pin)
+			if rule.ID == "" && end == nil && unchecked && sincePause != pin {
+				rule, end = c.checkPIN(sincePause)
+			}
+			if rule.ID != "" || end != nil {
 				return rule, end
 			}
 			c.phone.Play(wrongTone())
@@ -299,6 +310,9 @@ func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 	}
 	return rule, c.refuse(statusForbidden, fmt.Sprintf("%d wrong PINs", maxAttempts))
 }
+
+// withDigit keeps one digit more than a PIN can have, so that a longer entry matches none.
+func withDigit(pin string, key byte) string { return fmt.Sprintf("%.*s", maxPIN+1, pin+string(key)) }
 
 // tryPIN checks no PIN, not even a right one, while the trunk is at its limit of wrong ones. A limit for each
 // caller would not do, because callers choose their own numbers.

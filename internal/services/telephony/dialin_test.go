@@ -36,6 +36,20 @@ func TestPINWithoutItsHash(t *testing.T) {
 	})
 }
 
+func TestSecondPINAfterAPause(t *testing.T) {
+	for keys, joined := range map[string]int{"4711": 1, "4711#": 1, "94711": 0, "94711#": 0, "#": 0} {
+		simulate(t, 1, nil, func(l lab) {
+			l.meetingWithPIN()
+			c := l.dial("7", "200", 200)
+			c.Press("4712")
+			time.Sleep(6 * time.Second)
+			c.Press(keys)
+			time.Sleep(6 * time.Second)
+			l.inRooms(joined)
+		})
+	}
+}
+
 func TestPausesCountAsWrongPINs(t *testing.T) {
 	simulate(t, 1, map[string]string{"FJ_SIP_RTP_PORT_RANGE": "21000-21199"}, func(l lab) {
 		l.meetingWithPIN()
