@@ -21,7 +21,7 @@ func readHeaders(list []sip.Header) Headers {
 	headers := Headers{}
 	for _, h := range list {
 		name := strings.ToLower(h.Name())
-		if !headerName.MatchString(name) || strings.HasSuffix(name, "authorization") {
+		if !headerName.MatchString(name) || IsCredential(name) {
 			continue
 		}
 		value := strings.Map(printable, h.Value()) // which also replaces invalid UTF-8
@@ -32,6 +32,9 @@ func readHeaders(list []sip.Header) Headers {
 	}
 	return headers
 }
+
+// IsCredential reports whether Headers leave out the header with a name.
+func IsCredential(name string) bool { return strings.HasSuffix(strings.ToLower(name), "authorization") }
 
 // Headers returns those of the INVITE.
 func (i *Invite) Headers() Headers { return readHeaders(i.request.Headers()) }

@@ -24,7 +24,9 @@ const (
 var (
 	// namesCaller matches the headers that have the caller's name or number.
 	namesCaller = regexp.MustCompile(`^(from|to|contact|p-(asserted|preferred)-identity|remote-party-id|diversion|history-info|referred-by|identity)$`)
-	notDigit    = regexp.MustCompile(`\D`)
+	// ownAttribute matches the attributes that describe a call, which no header may replace.
+	ownAttribute = regexp.MustCompile(`^sip\.(callID|callStatus|trunkID|phoneNumber|trunkPhoneNumber)$`)
+	notDigit     = regexp.MustCompile(`\D`)
 )
 
 // HeaderMapping says which headers of the phone's INVITE or answer become attributes of its participant.
@@ -41,6 +43,16 @@ func (m HeaderMapping) check() error {
 	return nil
 }
 
+// ignored names the entries of HeadersToAttributes that have no effect.
+func (m HeaderMapping) ignored() (fields []string) {
+	for _, header := range slices.Sorted(maps.Keys(m.HeadersToAttributes)) {
+		if attribute := m.HeadersToAttributes[header]; sip.IsCredential(header) || attribute == "" || ownAttribute.MatchString(attribute) {
+			fields = append(fields, "headersToAttributes."+header)
+		}
+	}
+	return fields
+}
+
 // attributes leaves out what could reveal hidden, which is a phone number or empty. tooLarge says that a
 // header is left out for its size. The named headers come first, so that others cannot take their space.
 func (m HeaderMapping) attributes(headers sip.Headers, hidden string) (attributes map[string]string, tooLarge bool) {
@@ -52,7 +64,7 @@ func (m HeaderMapping) attributes(headers sip.Headers, hidden string) (attribute
 		reveals := hidden != "" && (namesCaller.MatchString(header) || strings.Contains(value, hidden)) ||
 			digits != "" && strings.Contains(notDigit.ReplaceAllString(value, ""), digits)
 		switch {
-		case value == "" || attribute == "" || reveals:
+		case value == "" || attribute == "" || reveals || ownAttribute.MatchString(attribute):
 		case len(value) > maxHeaderValue || size+len(attribute)+len(value) > maxHeaderAttributes:
 			tooLarge = true
 		default:

@@ -173,8 +173,8 @@ func (t Trunk) check() error {
 		return invalid("mediaEncryption must be allow or require")
 	case t.Headers[featuresKey] != "":
 		return invalid("the header %q is reserved", featuresKey)
-	case t.Register && (t.Address == "" || t.Username == ""):
-		return invalid("a trunk that registers needs an address and a username")
+	case t.Register && (t.Address == "" || t.Username == "" || t.Password == ""):
+		return invalid("a trunk that registers needs an address, a username and a password")
 	case t.Direction == Outbound && len(t.Numbers) == 0 && !t.Register:
 		return invalid("an outbound trunk needs a number")
 	case t.Direction == Outbound && len(t.AllowedAddresses)+len(t.AllowedCallers) > 0:
@@ -200,7 +200,7 @@ func (t Trunk) check() error {
 	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), t.HeaderMapping.check(), checkSize(t))
 }
 
-// Ignored names the fields that are set, but have no effect in the trunk's direction.
+// Ignored names the fields that are set, but have no effect.
 func (t Trunk) Ignored() (fields []string) {
 	if t.Direction == Outbound && t.MaxCallSeconds != 0 {
 		fields = append(fields, "maxCallSeconds")
@@ -211,7 +211,7 @@ func (t Trunk) Ignored() (fields []string) {
 	if t.Direction == Inbound && len(t.Headers) > 0 {
 		fields = append(fields, "headers")
 	}
-	return fields
+	return append(fields, t.ignored()...)
 }
 
 // conflicts reports whether a call could not choose between two valid trunks. One with numbers precedes one without.
