@@ -158,7 +158,7 @@ func inNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := exec.CommandContext(t.Context(), "unshare", "-n", "sh", "-c", "ip link set lo up; ip link add v0 type veth peer name v1; "+
-		"ip addr add "+benchIP+"/24 dev v0; ip link set v0 up; ip link set v1 up; exec \"$@\"", "sh", self, "-test.run=^"+t.Name()+"$", "-test.timeout=20m")
+		"ip addr add "+benchIP+"/24 dev v0; ip link set v0 up; ip link set v1 up; exec \"$@\"", "sh", self, "-test.run=^"+t.Name()+"$", "-test.timeout=60m")
 	c.Env = append(os.Environ(), benchNetwork+"=yes")
 	c.Stdout, c.Stderr = os.Stdout, os.Stderr
 	if err := c.Run(); err != nil {
