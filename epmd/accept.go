@@ -44,8 +44,7 @@ func (a *acceptor) start() bool {
 func (a *acceptor) loop(ctx context.Context) {
 	pause := minAcceptPause
 	for ctx.Err() == nil {
-		if a.waiting.Add(1) > maxWaiting {
-			a.waiting.Add(-1)
+		if !a.beginWaiting() {
 			return
 		}
 		conn, err := a.listener.Accept()
@@ -67,6 +66,20 @@ func (a *acceptor) loop(ctx context.Context) {
 			return
 		}
 		a.serveConn(ctx, conn)
+	}
+}
+
+// beginWaiting reports false if enough others wait. It never counts a goroutine that will not accept,
+// because the last one in Accept would then start no successor, and the listener would go unserved.
+func (a *acceptor) beginWaiting() bool {
+	for {
+		n := a.waiting.Load()
+		if n >= maxWaiting {
+			return false
+		}
+		if a.waiting.CompareAndSwap(n, n+1) {
+			return true
+		}
 	}
 }
 
