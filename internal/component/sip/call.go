@@ -179,7 +179,7 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 		c.onProgress(r)
 	case r.StatusCode == statusIntervalTooSmall && c.session.raise(r):
 		c.dial(refusal{r})
-	case c.sdp.encryption == AllowEncryption && c.sdp.sealer != nil && slices.Contains([]int{415, 488, 606}, r.StatusCode):
+	case c.sdp.encryption == AllowEncryption && c.sdp.sealer != nil && mayRefuseSRTP(r.StatusCode, c.ringing):
 		c.sdp.offerSRTP(false)
 		clear(c.early)
 		c.dial(refusal{r})
@@ -192,6 +192,13 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 	default:
 		c.endUnanswered(refusal{r})
 	}
+}
+
+// mayRefuseSRTP reports whether a plain offer could succeed after a refusal. Providers do not agree on a
+// status for that, so any counts that comes before the phone rings and does not name another cause.
+func mayRefuseSRTP(status int, ringing bool) bool {
+	ofTheOffer, ofAnotherCause := []int{415, 488, 606}, []int{401, 404, 407, 408, 480, 486, 487, 503, 600}
+	return slices.Contains(ofTheOffer, status) || !ringing && status >= sip.StatusBadRequest && !slices.Contains(ofAnotherCause, status)
 }
 
 // onProgress takes early media from the latest provisional response that has usable SDP.

@@ -3,6 +3,7 @@ package sip
 import (
 	"bytes"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/emiago/sipgo/sip"
@@ -15,7 +16,8 @@ const maxChallenges = 4
 // authenticate retries the request if the response has a challenge that it can answer (RFC 3261 §22).
 func (t *transaction) authenticate(r *sip.Response) bool {
 	challenged := r.StatusCode == sip.StatusUnauthorized || r.StatusCode == sip.StatusProxyAuthRequired
-	if !challenged || t.abandoned || t.request.method == sip.CANCEL || t.retries == maxChallenges || !t.learnChallenges(r) {
+	permitted := t.authenticates == nil || slices.Contains(t.authenticates, t.request.method)
+	if !challenged || !permitted || t.abandoned || t.request.method == sip.CANCEL || t.retries == maxChallenges || !t.learnChallenges(r) {
 		return false
 	}
 	t.retries++

@@ -26,6 +26,8 @@ type exchange struct {
 	key, id   string                   // in Agent.exchanges, and the Call-ID
 	onRequest func(*sip.Request, link) // nil: it has no dialog
 	home      string                   // the Contact of a call that has reached the listener
+	// authenticates lists the methods whose challenges it responds to; nil: all.
+	authenticates []sip.RequestMethod
 
 	inbox  chan func()
 	closed chan struct{}

@@ -104,6 +104,12 @@ func (i *Invite) Accept(trunk Inbound) (*Phone, error) {
 	c.from, p.call = m.To().Value(), c
 	c.server.inOrder(m)
 	c.exchange = a.addExchange(incomingKey(m, m.From().Params), m.CallID().Value(), provider.account, c.serve)
+	// A proxy passes on the caller's own challenges, whose responses would let it guess the password or
+	// authorize a call. Only the backend causes a REFER, and only a caller of a registrar lacks the password.
+	c.authenticates = []sip.RequestMethod{sip.REFER}
+	if trunk.Registrar == nil {
+		c.authenticates = append(c.authenticates, sip.BYE)
+	}
 	if s := i.link.stream; s != nil && s.accepted() {
 		c.home = c.contact(i.link)
 	}

@@ -105,12 +105,17 @@ func TestKeysOutlastHoldsAndNewOffers(t *testing.T) {
 }
 
 func TestFarEndWithoutSRTP(t *testing.T) {
-	simulate(t, func(l *lab) {
-		c, invite := l.callSecurely(AllowEncryption)
-		l.Reply(invite, "488 Not Acceptable Here", "")
-		l.Reply(l.has(l.Expect("INVITE"), "RTP/AVP", "!crypto"), "200 OK", phoneSDP(4000, "0"))
-		c.reported("answered")
-	})
+	for _, status := range []string{"488 Not Acceptable Here", "400 Bad Request", "403 Forbidden", "500 Server Error", "603 Decline"} {
+		simulate(t, func(l *lab) {
+			c, invite := l.callSecurely(AllowEncryption)
+			l.Reply(invite, status, "")
+			l.Reply(l.has(l.Expect("INVITE"), "RTP/AVP", "!crypto"), "200 OK", phoneSDP(4000, "0"))
+			c.reported("answered")
+		})
+	}
+	if mayRefuseSRTP(486, false) || mayRefuseSRTP(603, true) {
+		t.Error("a person who is busy or has declined is called again")
+	}
 	for status, want := range map[string]string{"488 Not Acceptable Here": "ended rejected 488", "200 OK": "ended failed"} {
 		simulate(t, func(l *lab) {
 			c, invite := l.callSecurely(RequireEncryption)

@@ -83,6 +83,19 @@ func TestExtensionOfAPBX(t *testing.T) {
 		l.has(caller.Await(isRefer).Text, `username="620"`)
 		l.hangUp(caller)
 
+		// The caller could guess the password from a response to its own challenge.
+		caller = l.dial("8", "620", 200)
+		l.do(http.MethodDelete, "/telephony/call/"+l.inRooms(1)[0].ID, "", http.StatusNoContent)
+		isBye := func(m telephone.Message) bool { return strings.HasPrefix(m.First, "BYE") }
+		pbx.Reply(caller.Await(isBye), "401 Unauthorized", "", `WWW-Authenticate: Digest realm="caller", nonce="n"`)
+		time.Sleep(time.Second)
+		caller.Send("OPTIONS", "")
+		caller.Await(func(m telephone.Message) bool {
+			l.has(m.Text, "!Authorization")
+			return strings.HasPrefix(m.First, "SIP/2.0")
+		})
+		l.inRooms(0)
+
 		trunk := l.create("trunk", extension, "outbound", pbx.Address(), "udp")
 		call := l.create("call", `{"trunkId":%q,"phoneNumber":"700","callerId":"+15550100","roomId":"office"}`, trunk)
 		invite := pbx.Expect("INVITE")
