@@ -73,7 +73,7 @@ func (s *Service) accept(trunk Trunk, i *sip.Invite) (status int, cause string) 
 	if err := i.Check(trunk.MediaEncryption); err != nil {
 		return statusUnacceptable, err.Error()
 	}
-	c, rules := &caller{trunk: trunk, invite: i}, s.rulesOf(trunk.ID, i)
+	c, rules := &caller{trunk: trunk, invite: i}, s.rulesOf(trunk, i)
 	if len(rules) > 0 && !hasPIN(rules) {
 		rules = rules[:1]
 	}
@@ -318,7 +318,7 @@ func withDigit(pin string, key byte) string { return fmt.Sprintf("%.*s", maxPIN+
 // caller would not do, because callers choose their own numbers.
 func (c *caller) tryPIN(pin string) (rule Rule, checked bool) {
 	checked = c.service.failures.attempt(c.trunk.ID, func() (failed bool) {
-		rules := c.service.rulesOf(c.trunk.ID, c.invite)
+		rules := c.service.rulesOf(c.trunk, c.invite)
 		if at := slices.IndexFunc(rules, func(r Rule) bool { return r.PIN == pin }); at >= 0 {
 			rule = rules[at]
 		}

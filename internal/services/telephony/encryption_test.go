@@ -63,3 +63,14 @@ func TestEncryptedTrunks(t *testing.T) {
 		}
 	})
 }
+
+func TestPlainTrunkReachesNoRuleOfAnEncryptedNumber(t *testing.T) {
+	simulate(t, 1, nil, func(l lab) {
+		l.create("trunk", `{"direction":"inbound","numbers":["300"],"mediaEncryption":"require"}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+		l.create("rule", `{"roomId":"board","createRoom":true,"numbers":["300"]}`)
+		c := l.caller(0, "7", "300")
+		c.Target = "sip:200@10.77.0.1"
+		l.has(c.Request("INVITE", offer).First, "404")
+	})
+}

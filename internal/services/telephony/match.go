@@ -126,15 +126,26 @@ func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 }
 
 // rulesOf lists the rules that a call matches, the most specific first.
-func (s *Service) rulesOf(trunk string, i *sip.Invite) []Rule {
+func (s *Service) rulesOf(trunk Trunk, i *sip.Invite) []Rule {
 	rules := slices.DeleteFunc(oldestFirst(s.rules), func(r Rule) bool {
-		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk) || !allows(r.Callers, i.From)
+		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk.ID) || !allows(r.Callers, i.From)
 	})
 	called, _ := calledNumber(i, rules, func(r Rule) []string { return r.Numbers })
+	if called != i.To[0] && s.bypassesEncryption(trunk, called) {
+		called = i.To[0]
+	}
 	rules = slices.DeleteFunc(rules, func(r Rule) bool { return !allows(r.Numbers, called) })
 	rank := func(r Rule) int { return 4*min(1, len(r.TrunkIDs)) + 2*min(1, len(r.Callers)) + min(1, len(r.Numbers)) }
 	slices.SortStableFunc(rules, func(a, b Rule) int { return cmp.Compare(rank(b), rank(a)) })
 	return rules
+}
+
+// bypassesEncryption reports whether a call through a trunk would reach the rules of a number that only
+// another trunk has, which requires encryption.
+func (s *Service) bypassesEncryption(through Trunk, number string) bool {
+	has := func(t Trunk) bool { return t.Direction == Inbound && sharesNumber(t.calledAs(), []string{number}) }
+	return !has(through) && through.MediaEncryption != sip.RequireEncryption &&
+		slices.ContainsFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.MediaEncryption == sip.RequireEncryption && has(t) })
 }
 
 // switchboard implements sip.Switchboard.
