@@ -76,6 +76,19 @@ func TestOutputsWaitOnlyForLateTracks(t *testing.T) {
 	})
 }
 
+func TestBroadcastDoesNotWaitForDTX(t *testing.T) {
+	packets := scale(t, 5*time.Second)
+	simulate(t, func(l *lab) {
+		r, silence := l.listen("broadcast", Broadcast(Paced)), sounds.Clip(make([]float32, sounds.Rate)).Opus(t)
+		l.speak("ben", append(silence, silence[0][:1]), clean)
+		s := l.speak("ana", packets, clean)
+		time.Sleep(8 * time.Second)
+		if delay := r.delay(s, r.notes(), time.Second, 4*time.Second); delay > Delay+2*Paced {
+			l.Errorf("the broadcast waits %v", delay)
+		}
+	})
+}
+
 func TestFileGetsWhatWaitsAtItsEnd(t *testing.T) {
 	packets := scale(t, 3*time.Second)
 	simulate(t, func(l *lab) {

@@ -46,6 +46,7 @@ const (
 type Output struct {
 	wait        time.Duration // from the end of a piece until it is mixed
 	grace       time.Duration // is added to wait while a track lacks its audio
+	live        bool          // grace does not apply to a track in DTX, which would delay viewers on a clean network
 	period      time.Duration
 	backlog     time.Duration // how far the mix may fall behind before it skips
 	repair      time.Duration // the longest wait for a missing packet
@@ -62,14 +63,14 @@ func Stream(period time.Duration) Output {
 // Broadcast is a Stream that waits up to BroadcastDelay while a track is late.
 func Broadcast(period time.Duration) Output {
 	o := Stream(period)
-	o.grace, o.repair = BroadcastDelay-Delay, retransmissionWait
+	o.grace, o.repair, o.live = BroadcastDelay-Delay, retransmissionWait, true
 	return o
 }
 
 // File is a Stream that waits up to FileDelay while a track is late.
 func File() Output {
 	o := Broadcast(Paced)
-	o.grace, o.backlog = FileDelay-Delay, fileBacklog
+	o.grace, o.backlog, o.live = FileDelay-Delay, fileBacklog, false
 	return o
 }
 

@@ -17,6 +17,8 @@ const (
 	lookahead = int64(300 * time.Millisecond)
 	// maxWaiting bounds the packets of a publisher that sends faster than real time.
 	maxWaiting = 4096
+	// dtxSize is the largest Opus packet that stands for discontinuous transmission.
+	dtxSize = 2
 )
 
 // reader keeps the packets of a track until they are due, and gives them to a voice.
@@ -26,6 +28,8 @@ type reader struct {
 	log     *slog.Logger
 	waiting []component.Frame
 	newest  int64 // the time of the newest packet; 0: none has arrived
+	live    bool  // see Output
+	inDTX   bool  // by the newest packet
 	err     error // of the input
 }
 
@@ -34,7 +38,7 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	if o.grace > 0 {
 		input.Absorb(o.wait + o.grace - Paced)
 	}
-	return &reader{voice: v, input: input, log: s.Log()}
+	return &reader{voice: v, input: input, log: s.Log(), live: o.live}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
@@ -46,13 +50,14 @@ func (r *reader) receive() {
 	frames, r.err = r.input.Poll()
 	r.waiting = append(r.waiting, frames...)
 	if len(frames) > 0 {
-		r.newest = frames[len(frames)-1].At
+		last := frames[len(frames)-1]
+		r.newest, r.inDTX = last.At, len(last.Data) <= dtxSize
 	}
 }
 
 // lacks cannot tell a stalled connection from a publisher that pauses without muting its track.
 func (r *reader) lacks(until int64) bool {
-	return r.newest != 0 && r.newest < until && r.err == nil && r.track().MutedBy() == ""
+	return r.newest != 0 && r.newest < until && (!r.live || !r.inDTX) && r.err == nil && r.track().MutedBy() == ""
 }
 
 func (r *reader) mix(until int64) error {
