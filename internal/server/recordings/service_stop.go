@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -21,7 +22,10 @@ const meetingTime = 5 * time.Second
 // successorWait is short, because the other nodes may be stopping too.
 const successorWait = 2 * time.Second
 
-var errTimeOut = errors.New("the time for the stop has run out")
+var (
+	errTimeOut   = errors.New("the time for the stop has run out")
+	errContinued = errors.New("another node continues the recording")
+)
 
 // Ending is what a stop knows of the drain before it.
 type Ending struct {
@@ -80,11 +84,32 @@ func (s *Service) secureMeeting(ctx context.Context, u ledger.Unjoined) error {
 		return s.uploadPreliminary(ctx, u)
 	}
 	// A node that continues the recording late would replace the object with a file that lacks these parts.
-	uploadErr := s.uploadPreliminary(ctx, u)
-	if err := s.copyParts(ctx, u.Manifest); err != nil {
-		s.main.Warn("If another node continues this recording, it needs this node's disk", "room_id", u.Room, "component_id", u.Component, "reason", err)
+	// The copy and the upload run together, because either can take all the time that is left.
+	uploading, endUpload := context.WithCancelCause(ctx)
+	var copying sync.WaitGroup
+	copying.Go(func() {
+		err := s.copyParts(ctx, u.Manifest)
+		if err != nil {
+			s.main.Warn("If another node continues this recording, it needs this node's disk", "room_id", u.Room, "component_id", u.Component, "reason", err)
+			return
+		}
+		for uploading.Err() == nil && !s.isContinued(u) {
+			time.Sleep(10 * time.Millisecond)
+		}
+		endUpload(errContinued) // a slow upload must not replace the successor's file
+	})
+	err := s.uploadPreliminary(uploading, u)
+	endUpload(nil)
+	copying.Wait()
+	if errors.Is(context.Cause(uploading), errContinued) {
+		return nil
 	}
-	return uploadErr
+	return err
+}
+
+// isContinued reports whether another node has begun a later part of a recording.
+func (s *Service) isContinued(u ledger.Unjoined) bool {
+	return slices.ContainsFunc(s.Ledger.Stop(), func(o ledger.Unjoined) bool { return o.Room == u.Room && o.Component == u.Component && !o.Latest })
 }
 
 // mayMove reports whether another node may still begin to continue a recording.
