@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/trunk"
 )
 
 // exportedMember is an endpoint of this node as one other node knows it.
@@ -48,7 +49,7 @@ func (l *roomLink) describe(s MemberState) {
 // export returns a track's label, and makes its export if it has none.
 func (e *exportedMember) export(t *forward.Track) (label uint32) {
 	if n := e.node; e.tracks[t] == nil {
-		n.lastLabel++
+		n.lastLabel = trunk.NextLabel(n.lastLabel, t.Kind() == forward.Video)
 		e.tracks[t] = forward.NewExport(n.lastLabel, t, n.trunk)
 		n.exports[n.lastLabel] = e.tracks[t]
 	}

@@ -21,6 +21,7 @@ import (
 const (
 	lanes      = 16
 	repairSSRC = lanes
+	audioLanes = 4 // the first ones; see NextLabel
 
 	// pingPeriod lets a node tell within 700 ms that another has gone silent.
 	pingPeriod = int64(100 * time.Millisecond)
@@ -32,6 +33,16 @@ const (
 type Stream struct {
 	Label   uint32
 	Variant uint8
+}
+
+// NextLabel returns the first label after another that puts audio and video on different lanes. Audio
+// passes video at a full socket, which within one lane would look like a loss to the receiver.
+func NextLabel(last uint32, video bool) uint32 {
+	label := last + 1
+	for video == (label%lanes < audioLanes) {
+		label++
+	}
+	return label
 }
 
 // Counters outlive a trunk, for the next one to the same node.

@@ -123,6 +123,18 @@ func TestTrunkLeavesSlowDeliveriesToTheLane(t *testing.T) {
 	})
 }
 
+func TestAudioAndVideoShareNoLane(t *testing.T) {
+	kinds, label := map[uint32]bool{}, uint32(0)
+	for i := range 1000 {
+		video, last := i%7 > 1, label
+		label = NextLabel(last, video)
+		if was, used := kinds[label%lanes]; label <= last || used && was != video {
+			t.Fatalf("label %d follows %d, on a lane that has video: %v", label, last, was)
+		}
+		kinds[label%lanes] = video
+	}
+}
+
 // BenchmarkLanes forwards 16 tracks of one relay link to 20 subscribers each, whose cost is their
 // encryption. Compare its results for -cpu 1,2,….
 func BenchmarkLanes(b *testing.B) {
