@@ -117,7 +117,7 @@ func (l *life) upgrade() {
 // checklist sets the variables that a section of the production checklist names.
 func (l *life) checklist(m *machine, heading string) {
 	values := map[string]string{
-		"FJ_CHECK_ORIGIN": `"app.example.com ` + domain + `"`, "FJ_WEBHOOK_ALLOW": "public", "FJ_DIST_EXPECTED_NODES": "3",
+		"FJ_CHECK_ORIGIN": `"app.example.com ` + domain + `"`, "FJ_WEBHOOK_ALLOW": "public", "FJ_DIST_EXPECTED_NODES": "3", "FJ_MAX_FORWARDED_TRACKS": "820",
 		"FJ_LIVEKIT_KEYS": "", "FJ_CLUSTER_SECRET": "", // named, but not asked for
 	}
 	for _, name := range section(l.t, "docs/operate/checklist.md", heading).variables() {
