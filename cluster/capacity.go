@@ -119,7 +119,7 @@ func (c *Cluster) measureResources(opts Options) func() placement.Resources {
 	var cpu cpuload.Meter
 	cpu.Start(c.group)
 	busy := func() bool { return placement.Resources{CPUPercent: cpu.Percent()}.Busy() }
-	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts), BusyCPU: busy, Log: c.log}
+	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), BusyCPU: busy, Log: c.log}
 	if watcher.Media != nil {
 		c.group.Go("saturation", watcher.Run)
 	}
