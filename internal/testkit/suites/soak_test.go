@@ -150,11 +150,13 @@ func TestSoakAfterASignal(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer pipe.Close()
-			first.Process.Signal(signal)
+			if err := first.Process.Signal(signal); err != nil {
+				t.Fatal(err)
+			}
 			if first.Wait() == nil {
 				t.Error("the interrupted run succeeded")
 			}
-			io.Copy(io.Discard, pipe)
+			_, _ = io.Copy(io.Discard, pipe)                                    // until the processes have ended
 			if got := p.results()["a.TestB"].Result; got != want && got != "" { // the signal may precede the event of its start
 				t.Errorf("the running test is recorded as %q", got)
 			}
