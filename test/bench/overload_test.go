@@ -49,7 +49,10 @@ func TestBenchOverload(t *testing.T) {
 		inNamespace(t)
 		return
 	}
-	release, _ := testkit.ReleaseBinary(t, baseline)
+	release, found := testkit.ReleaseBinary(t, baseline)
+	if !found {
+		t.Fatal("the comparison needs a clone with release 0.5.0")
+	}
 	wanted := regexp.MustCompile(os.Getenv("CASES"))
 	mustRun(t, "ip", "link", "del", "v0")
 	for _, c := range []overloadCase{
