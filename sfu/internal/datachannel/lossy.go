@@ -27,8 +27,18 @@ func (c *Channels) deadline(m waiting, now time.Time) time.Time {
 
 func (c *Channels) dropExpired(now time.Time) {
 	if c.backlog.lossyBytes > 0 {
-		c.dropped += c.backlog.drop(func(f *flow, m waiting) bool { return f.lossy && now.After(c.deadline(m, now)) })
+		c.dropped += c.backlog.drop(func(f *flow, m waiting) bool { return f.lossy && c.hasExpired(f, m, now) })
 	}
+}
+
+// hasExpired takes the first message of a flow. A single small message is no surplus: it waits behind
+// a large reliable one, and leaves the flight at once. So it may spend lossyGrace in the backlog.
+func (c *Channels) hasExpired(f *flow, m waiting, now time.Time) bool {
+	deadline := c.deadline(m, now)
+	if len(f.messages) == 1 && len(m.payload) <= fragmentSize {
+		deadline = deadline.Add(lossyGrace)
+	}
+	return now.After(deadline)
 }
 
 func (c *Channels) queueLossy(m Message) {

@@ -104,7 +104,7 @@ func TestSourcesTakeTurns(t *testing.T) {
 			time.Sleep(330 * time.Millisecond)
 		}
 		got.check(t, 'r', 60, 250*time.Millisecond, 350*time.Millisecond)
-		got.check(t, 'l', 55, 250*time.Millisecond, 350*time.Millisecond)
+		got.check(t, 'l', 60, 250*time.Millisecond, 350*time.Millisecond)
 		waiting, taken := c.Backlog()
 		for _, file := range "abcd" {
 			got.check(t, byte(file), 37, time.Minute, time.Minute)
