@@ -2,6 +2,7 @@ import type { Capture } from "./capture.js";
 import type { WebRTCEndpoint } from "./endpoint.js";
 import { FjordError } from "./errors.js";
 import { LocalTrack } from "./localtrack.js";
+import { isScreen } from "./participants.js";
 import { isIOS } from "./platform.js";
 import { Player, type Slot } from "./player.js";
 import type { Shown } from "./pool.js";
@@ -13,6 +14,14 @@ const layerFor = (height: number): TrackEncoding => (height > 450 ? "h" : height
 const LARGEST = 10_000; // pixels
 const SETTLE_MS = 150; // scrolling and resizing should not ask for key frames all the way
 const CHECK_MS = 1000;
+
+/** Video pixels for each CSS pixel. "screen" is `devicePixelRatio`, and "auto" is 1, or 2 where that ratio is above 2. */
+export type PixelDensity = number | "screen" | "auto";
+
+function densityOf(option: PixelDensity): number {
+  if (option === "auto") return devicePixelRatio > 2 ? 2 : Math.min(1, devicePixelRatio);
+  return option === "screen" ? devicePixelRatio : option;
+}
 
 /** A track's id, or a device. */
 export type Attachable = string | (Capture & { mutedBy?: MutedBy });
@@ -51,8 +60,11 @@ export class Playback<P, T> {
 
   constructor(
     private readonly endpoint: WebRTCEndpoint<P, T>,
-    private readonly options: { adaptive: boolean; pauseUnattached: boolean; playsAudio: boolean },
+    private readonly options: { adaptive: boolean; pauseUnattached: boolean; playsAudio: boolean; pixelDensity: PixelDensity },
   ) {
+    const density = options.pixelDensity;
+    if (density !== "screen" && density !== "auto" && !(Number.isFinite(density) && density > 0))
+      throw new TypeError(`pixelDensity must be a positive number, "screen" or "auto", not ${density}.`);
     endpoint.on("changed", this.update);
     if (options.pauseUnattached) endpoint.on("trackAdded", this.holdBack).on("trackReady", this.holdBack);
   }
@@ -209,11 +221,16 @@ export class Playback<P, T> {
   /** Asks for each video at the height of its largest visible element, and pauses it if it has none. */
   private measure(): void {
     const heights = new Map<Attachable, number>();
+    const remote = this.endpoint.getRemoteTracks();
     for (const { element, inView, slots } of this.players.values()) {
       const page = element.ownerDocument;
-      const visible = inView && !page.hidden ? Math.ceil(element.clientHeight * devicePixelRatio) : 0;
-      const height = page.pictureInPictureElement === element || !this.options.adaptive ? LARGEST : visible;
-      for (const { source } of slots) heights.set(source, Math.max(height, heights.get(source) ?? 0));
+      const visible = inView && !page.hidden ? element.clientHeight : 0;
+      const largest = page.pictureInPictureElement === element || !this.options.adaptive;
+      for (const { source } of slots) {
+        const track = typeof source === "string" ? remote[source] : undefined;
+        const density = densityOf(track && isScreen(track) ? "screen" : this.options.pixelDensity); // text must stay readable
+        heights.set(source, Math.max(largest ? LARGEST : Math.ceil(visible * density), heights.get(source) ?? 0));
+      }
     }
     if (this.endpoint.pool) {
       this.endpoint.pool.show(this.shownVideos(heights));

@@ -1,4 +1,4 @@
-import { type Attachable, Playback } from "./attach.js";
+import { type Attachable, type PixelDensity, Playback } from "./attach.js";
 import { Capture } from "./capture.js";
 import { SOCKET_PATH, socketUrl } from "./dialer.js";
 import { Emitter } from "./emitter.js";
@@ -45,6 +45,8 @@ export type CreateConfig<P, T> = {
   reconnect?: ReconnectConfig | boolean;
   /** Attached videos follow the size and visibility of their elements. Default: true. */
   adaptive?: boolean;
+  /** Scales the size at which attached videos are requested. Screen shares always use "screen", which is the default. */
+  pixelDensity?: PixelDensity;
   /** Which tracks arrive without `subscribe`. Default: true, all. */
   autoSubscribe?: AutoSubscribe;
   /**
@@ -84,6 +86,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     reconnect,
     autoSubscribe,
     adaptive = true,
+    pixelDensity = "screen",
     pool,
     rosterPages,
     pauseUnattached = false,
@@ -99,7 +102,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
       rosterPages,
       dtx,
     });
-    this.playback = new Playback(this.endpoint, { adaptive, pauseUnattached, playsAudio: Boolean(pool) });
+    this.playback = new Playback(this.endpoint, { adaptive, pauseUnattached, playsAudio: Boolean(pool), pixelDensity });
     if (pool) this.roomAudio = new RoomAudio(this.endpoint, (track, element) => this.playback.play(track, element));
     this.endpoint.observer = (event, args) => this.passOn(event, args);
     this.endpoint

@@ -67,6 +67,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   hidden = false;
   readonly selection: Subscriptions<P, T>;
   negotiation?: Negotiation<P, T>;
+  /** Why this browser has no media connection. The session continues, because messages need none. */
+  unsupported?: FjordError;
   /** Set while the server maps tracks onto a fixed pool of m-lines. */
   pool?: Pool<P, T>;
   /** The ids of the tracks and endpoints for which a pool reserves audio slots. */
@@ -168,6 +170,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.hidden = data.hidden === true;
         this.wantsStats = data.playbackStats === true;
         this.setPermissions(data.permissions ?? defaultPermissions);
+        if (typeof RTCPeerConnection !== "function") this.continueWithoutMedia();
         this.pool = data.pool && this.makePool(data.pool);
         // With a pool or tracks of others a round begins anyway, and ours go with it.
         if (!this.pool && this.roster.local.tracks.size && !data.otherEndpoints.some((e) => Object.keys(e.tracks ?? {}).length))
@@ -175,6 +178,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         break;
       case "offerData":
         this.negotiation ??= this.negotiate(data.integratedTurnServers);
+        if (!this.negotiation) break;
         if (this.wantsStats) this.meter ??= this.measure(this.negotiation.connection);
         this.negotiation.offer(data);
         break;
@@ -240,12 +244,26 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     }
   }
 
-  private negotiate(turnServers: TurnServer[]): Negotiation<P, T> {
-    return new Negotiation(turnServers, this.extended, this.roster, {
-      send: this.send,
-      failed: (message) => this.emit("connectionError", message),
-      ready: (track) => this.trackReady(track),
-    });
+  private negotiate(turnServers: TurnServer[]): Negotiation<P, T> | undefined {
+    try {
+      return new Negotiation(turnServers, this.extended, this.roster, {
+        send: this.send,
+        failed: (message) => this.emit("connectionError", message),
+        ready: (track) => this.trackReady(track),
+      });
+    } catch (error) {
+      this.continueWithoutMedia(error);
+      return undefined;
+    }
+  }
+
+  private continueWithoutMedia(cause?: unknown): void {
+    this.unsupported ??= new FjordError(
+      "unsupported",
+      "This browser cannot send or receive audio and video: WebRTC is missing or turned off.",
+      cause,
+    );
+    for (const own of this.roster.local.tracks.values()) own.settle(this.unsupported);
   }
 
   private makePool(size: PoolSize): Pool<P, T> {
@@ -342,6 +360,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     local.tracks.set(trackId, own);
     this.send("renegotiateTracks");
     this.emit("localTrackAdded", { trackId, track, stream, trackMetadata: rawMetadata, simulcastConfig, maxBandwidth });
+    // A refusal removes the track, whose id the caller is about to use.
+    if (this.unsupported) queueMicrotask(own.settle.bind(own, this.unsupported));
     return { trackId, accepted };
   }
 
@@ -455,7 +475,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.joined = this.connecting = false;
     clearTimeout(this.returnTimer);
     this.negotiation?.connection.close();
-    this.negotiation = this.meter = this.pool = undefined;
+    this.negotiation = this.meter = this.pool = this.unsupported = undefined;
     this.outbox.failAll();
     for (const own of this.roster.local.tracks.values()) own.detach();
   }

@@ -1,4 +1,4 @@
-export type { Attachable } from "./attach.js";
+export type { Attachable, PixelDensity } from "./attach.js";
 export { Call, type CallOptions, type JoinOptions, join } from "./call.js";
 export { Capture } from "./capture.js";
 export { type ConnectConfig, type CreateConfig, FishjamClient, FishjamClient as JellyfishClient, type SignalingUrl } from "./client.js";

@@ -4,4 +4,7 @@ export const isIOS = (): boolean =>
 
 export const isMobile = (): boolean => isIOS() || /Android/.test(navigator.userAgent);
 
+/** Safari, and every browser on iOS. */
+export const isWebKit = (): boolean => isIOS() || /^(?!.*(Chrom|Android)).*Safari\//.test(navigator.userAgent);
+
 export const isFirefox = (): boolean => /Firefox\//.test(navigator.userAgent);

@@ -1,3 +1,5 @@
+import { isWebKit } from "./platform.js";
+
 /** A track that was attached to an element. Playback keeps these fields current. */
 export interface Slot {
   /** Unknown until the track is negotiated, and kept through outages. */
@@ -32,7 +34,9 @@ export class Player<S extends Slot> {
     readonly element: HTMLMediaElement,
     private readonly hooks: { blockedChanged(): void; visibilityChanged(): void; speakerId(): string },
   ) {
-    Object.assign(element, { autoplay: true, playsInline: true, srcObject: null });
+    // In Low Power Mode, Safari draws a play button over a video that has `autoplay`. `feed` starts it instead.
+    const autoplay = !(isWebKit() && element.localName === "video");
+    Object.assign(element, { autoplay, playsInline: true, srcObject: null });
     const on = (target: EventTarget, events: string[], listener: () => unknown) => {
       for (const event of events) target.addEventListener(event, listener, { signal: this.listeners.signal, capture: true });
     };

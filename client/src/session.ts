@@ -434,7 +434,8 @@ export class Session<P, T> {
     this.attempts = this.attemptsAtReturn = 0;
     this.dialer.dismiss();
     this.probe.reset();
-    this.setState("connected", "Connected.");
+    const { unsupported } = this.endpoint;
+    this.setState("connected", unsupported?.toString() ?? "Connected.", unsupported);
   }
 
   private ping(): void {

@@ -1,8 +1,9 @@
 import { FjordError } from "./errors.js";
 
 export function mediaDevices(): MediaDevices {
-  if (!navigator.mediaDevices) throw new FjordError("no-https", "Cameras, microphones and screens need HTTPS.");
-  return navigator.mediaDevices;
+  if (navigator.mediaDevices) return navigator.mediaDevices;
+  if (globalThis.isSecureContext) throw new FjordError("unsupported", "This browser gives pages no camera and no microphone.");
+  throw new FjordError("no-https", "Cameras, microphones and screens need HTTPS.");
 }
 
 /** Browsers show names, and more than one of each, only once the page may use a device. */

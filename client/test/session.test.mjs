@@ -331,3 +331,28 @@ test("an encrypted track is reported, and not added", async (t) => {
   await clock.advance(1000);
   assert.deepEqual(got, [["ana", "mic", "track-encrypted", 0]]);
 });
+
+class BlockedConnection {
+  constructor() {
+    throw new Error("blocked by a policy");
+  }
+}
+
+for (const [name, value] of Object.entries({ missing: undefined, blocked: BlockedConnection })) {
+  test(`where RTCPeerConnection is ${name}, the client says so and keeps its messages`, async (t) => {
+    const { clock, server } = simulate(t);
+    Object.defineProperty(globalThis, "RTCPeerConnection", { value, configurable: true });
+    const client = new FishjamClient({ reconnect: true });
+    const messages = [];
+    client.on("message", ({ message }) => messages.push(message));
+    client.connect({ url: "a.test", token: "token", peerMetadata: {} });
+    await clock.advance(2000);
+    await assert.rejects(client.addTrack({ kind: "audio" }, {}), { code: "unsupported" });
+    server.socket.drop();
+    await clock.advance(30_000);
+    server.send("message", { message: "hello" });
+    await clock.advance(100);
+    assert.deepEqual([client.state.status, client.state.error?.code], ["connected", "unsupported"]);
+    assert.deepEqual([messages, server.joins.length], [["hello"], 1]);
+  });
+}

@@ -23,7 +23,7 @@ async function renewToken() {
 export const PAGE_SIZE = 16;
 
 /** @type {Call<unknown, unknown>} Other peers choose their metadata, so nothing is known of it. */
-export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, rosterPages: true, dtx: true });
+export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, rosterPages: true, dtx: true, pixelDensity: "auto" });
 
 /** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };
