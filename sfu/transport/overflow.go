@@ -39,6 +39,13 @@ func (o *overflows) note(now int64) {
 	}
 }
 
+// occurredWithin reports whether any overflow has begun less than a duration ago.
+func (o *overflows) occurredWithin(duration, now int64) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.last != 0 && now-o.last < duration
+}
+
 // Overflowing reports whether the kernel keeps dropping datagrams because the node reads them too late.
 // It takes a time of Now.
 func (s *Socket) Overflowing(now int64) bool { return now < s.overflows.lastingUntil.Load() }

@@ -20,6 +20,12 @@ const (
 	// more, but would then hand most of them to other goroutines. More readers make smaller batches.
 	readerRate    = 15_000
 	balancePeriod = int64(time.Second)
+
+	// Each socket has a receive buffer of its own. For spreadFor after a small one has overflowed,
+	// the clients are spread over up to spreadFactor times as many sockets, and at most spreadLimit.
+	spreadFor    = int64(time.Minute)
+	spreadFactor = 8
+	spreadLimit  = 32
 )
 
 // readers are the sockets that share the media port, each with a goroutine. The first one also sends.
@@ -32,13 +38,14 @@ type readers struct {
 	mu      sync.Mutex
 	further []*udpPort // beginning with feedbackSocket
 	active  int        // readers of media
-	most    int        // 0: their number cannot change
+	needed  int        // for the rate of datagrams; active is larger while the clients are spread
+	most    int        // bounds needed; 0: the number of readers cannot change
 	since   int64
 }
 
 // start begins to read the media port.
 func (r *readers) start(s *Socket) {
-	r.active = 1
+	r.active, r.needed = 1, 1
 	first := s.newInbox(&s.udpPort)
 	r.addMedia(first)
 	port, err := joinPort(s)
@@ -83,15 +90,29 @@ func readersFor(rate int64, active, most int) int {
 	return needed
 }
 
-// balance fits the number of readers to the load, once in each balancePeriod.
+// spread is the number of readers for a number that the rate needs. After an overflow, their buffers
+// together come closer to the size that was requested.
+func spread(s *Socket, needed int, now int64) int {
+	if !s.overflows.occurredWithin(spreadFor, now) {
+		return needed
+	}
+	factor := min(kernelBuffer/max(s.kernelState().ReceiveBuffer, 1), spreadFactor)
+	return max(needed, min(needed*factor, spreadLimit))
+}
+
+// balance fits the number of readers to the rate once in each balancePeriod, and to an overflow at once.
 func (r *readers) balance(s *Socket, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.most == 0 || now-r.since < balancePeriod {
+	if r.most == 0 {
 		return
 	}
-	wanted := readersFor(r.datagrams.Swap(0)*int64(time.Second)/(now-r.since), r.active, r.most)
-	if r.since = now; wanted == r.active {
+	if now-r.since >= balancePeriod {
+		r.needed = readersFor(r.datagrams.Swap(0)*int64(time.Second)/(now-r.since), r.needed, r.most)
+		r.since = now
+	}
+	wanted := spread(s, r.needed, now)
+	if wanted == r.active {
 		return
 	}
 	if err := r.resize(s, wanted); err != nil && s.Context().Err() == nil {

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -105,7 +106,7 @@ func (c overloadCase) measure(t *testing.T, name string, v overloadVariant, bina
 		}
 		free := window(2 * time.Second)
 		if v.stock {
-			shrinkBuffers(t, node.Pid)
+			defer keepBuffersSmall(t, node.Pid)()
 		}
 		counters := func() [2]float64 {
 			return [2]float64{node.Metric("fjord_sfu_unsent_packets_total"), node.Metric("fjord_sfu_dropped_packets_total")}
@@ -162,16 +163,33 @@ func (c overloadCase) limit(t *testing.T, node *spanlab.Node, free loadtest.Step
 	return func() { shape("change", 10e9) }
 }
 
-// shrinkBuffers gives the UDP sockets of a process the buffers of a stock kernel. The limits are
-// settings of the whole machine, which a test must not change.
-func shrinkBuffers(t *testing.T, pid int) {
+// keepBuffersSmall gives the UDP sockets of a process the buffers of a stock kernel, also those that it
+// opens later. The limits are settings of the whole machine, which a test must not change.
+func keepBuffersSmall(t *testing.T, pid int) (end func()) {
 	process, err := unix.PidfdOpen(pid, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = unix.Close(process) }()
+	if shrinkBuffers(process, pid) == 0 {
+		t.Fatal("the server has no UDP socket")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var shrinking sync.WaitGroup
+	shrinking.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) { // a stock buffer takes longer to fill
+			shrinkBuffers(process, pid)
+		}
+	})
+	return func() {
+		cancel()
+		shrinking.Wait()
+		_ = unix.Close(process)
+	}
+}
+
+// shrinkBuffers takes the pidfd and the pid of a process, and returns the number of its UDP sockets.
+func shrinkBuffers(process, pid int) (shrunk int) {
 	entries, _ := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
-	shrunk := 0
 	for _, e := range entries {
 		number, _ := strconv.Atoi(e.Name())
 		fd, err := unix.PidfdGetfd(process, number, 0)
@@ -185,9 +203,7 @@ func shrinkBuffers(t *testing.T, pid int) {
 		}
 		_ = unix.Close(fd)
 	}
-	if shrunk == 0 {
-		t.Fatal("the server has no UDP socket")
-	}
+	return shrunk
 }
 
 // splitServer has the publishers join at one node, and the viewers at another one, whose usage it reports.
