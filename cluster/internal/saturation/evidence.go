@@ -29,6 +29,12 @@ const (
 	limitedShare = 0.7
 	// longQueue is the time that the bytes in the kernel's send queue take at the current rate.
 	longQueue = 20 * time.Millisecond
+	// A queue that takes standingQueue, and is still longer a period later, is no burst. It must also exceed
+	// neighbourQueue, which is more than Linux holds for one address on the link that does not respond.
+	standingQueue  = 150 * time.Millisecond
+	neighbourQueue = 256 << 10
+	// Congestion control empties such a queue within seconds, so impaired viewers count for growthLasts after it.
+	growthLasts = 6 * time.Second
 
 	// These generous rates, in datagrams per second, add up to more than a node's regular input.
 	videoRate, audioRate, clientRate = 1500, 150, 100
@@ -44,7 +50,8 @@ type reading struct {
 	// The rest is read only after a sign of trouble.
 	census  *mediaload.Census
 	cpu     cpuTimes
-	busyCPU bool // the process uses most of its CPUs, or is throttled
+	busyCPU bool      // the process uses most of its CPUs, or is throttled
+	grewAt  time.Time // see lastGrowth
 }
 
 // suspicious reports whether the next periods need a census.
@@ -75,10 +82,12 @@ type audience struct {
 	lossyRooms                     int
 	packets, bytes                 int64
 	mostPackets                    int64 // to one viewer
+	seconds                        float64
 }
 
 func compareViewers(before, now reading) (a audience) {
-	seconds, lossyRooms := now.at.Sub(before.at).Seconds(), map[string]bool{}
+	a.seconds = now.at.Sub(before.at).Seconds()
+	lossyRooms := map[string]bool{}
 	for id, v := range now.census.Viewers {
 		was, known := before.census.Viewers[id]
 		packets, bytes, lost := v.Packets-was.Packets, v.Bytes-was.Bytes, v.Lost-was.Lost
@@ -92,7 +101,7 @@ func compareViewers(before, now reading) (a audience) {
 			a.lossy++
 			a.impaired++
 			lossyRooms[id.Room] = true
-		case v.Estimate < v.Offered && float64(8*bytes) < limitedShare*float64(v.Offered)*seconds:
+		case v.Estimate < v.Offered && float64(8*bytes) < limitedShare*float64(v.Offered)*a.seconds:
 			a.impaired++
 		case !v.Reports:
 			a.silent++
@@ -105,6 +114,21 @@ func compareViewers(before, now reading) (a audience) {
 // most reports whether a number of viewers is at least two thirds of all.
 func (a audience) most(n int) bool { return n >= minViewers && 3*n >= 2*a.count }
 
+// bytesIn is what the viewers are sent in a time.
+func (a audience) bytesIn(d time.Duration) float64 { return float64(a.bytes) * d.Seconds() / a.seconds }
+
+// lastGrowth returns the time of the last reading at which a standing queue had grown.
+func lastGrowth(before, now reading) time.Time {
+	if before.census == nil || now.census == nil || now.queued <= max(before.queued, neighbourQueue) {
+		return before.grewAt
+	}
+	viewers := compareViewers(before, now)
+	if viewers.count < minViewers || float64(before.queued) < viewers.bytesIn(standingQueue) {
+		return before.grewAt
+	}
+	return now.at
+}
+
 // isShortOfCPU needs more than drops, because a flood causes those too.
 func isShortOfCPU(before, now reading, viewers audience) bool {
 	dropped := now.media.Dropped - before.media.Dropped + now.media.KernelDropped - before.media.KernelDropped
@@ -115,8 +139,8 @@ func isShortOfCPU(before, now reading, viewers audience) bool {
 	return dropped >= minPackets && !flooded && (now.busyCPU || now.cpu.starvedSince(before.cpu))
 }
 
-// isLinkFull needs the viewers to confirm what the kernel shows, because a burst that is only delayed also
-// fills the queue and the send buffer. Limited viewers alone mean nothing, since many have slow networks.
+// isLinkFull needs the viewers to confirm a queue that does not grow, because a burst that is only delayed
+// also fills it and the send buffer. Limited viewers alone mean nothing, since many have slow networks.
 func isLinkFull(before, now reading, viewers audience) bool {
 	unsent := now.media.Unsent - before.media.Unsent
 	if unsent >= minPackets && unsent > 2*viewers.mostPackets && 20*unsent >= viewers.packets {
@@ -124,11 +148,13 @@ func isLinkFull(before, now reading, viewers audience) bool {
 	}
 	refused := now.udp.refused - before.udp.refused
 	refuses := refused >= minPackets && 100*refused >= viewers.packets
-	queues := now.queued > 0 && float64(now.queued) >= float64(viewers.bytes)*longQueue.Seconds()/now.at.Sub(before.at).Seconds()
+	queues := now.queued > 0 && float64(now.queued) >= viewers.bytesIn(longQueue)
 	switch {
+	case now.grewAt.Equal(now.at):
+		return true
 	case refuses && now.queued > 0 && viewers.most(viewers.impaired+viewers.silent):
 		return true
-	case refuses || queues:
+	case refuses || queues || now.at.Sub(now.grewAt) < growthLasts:
 		// Congestion control pauses some viewers, and the others then get all their video.
 		return viewers.impaired > 1 && 4*viewers.impaired >= viewers.count
 	}

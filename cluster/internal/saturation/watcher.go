@@ -46,6 +46,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 		case <-time.After(period): // a ticker would count a short period after a stall
 		}
 		now := w.read(root)
+		now.grewAt = lastGrowth(w.last, now)
 		w.note(judge(w.last, now), now.at)
 		w.last = now
 	}

@@ -135,6 +135,33 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
+func TestGrowingQueue(t *testing.T) {
+	// briefly has the queue grow for two periods, and then so many viewers get less video.
+	briefly := func(limited int) func(int64) load {
+		return func(p int64) load {
+			if p < 4 {
+				return load{queued: 3e5 * (p + 1)}
+			}
+			return load{limited: limited}
+		}
+	}
+	for name, c := range map[string]struct {
+		at   func(period int64) load
+		want string
+	}{
+		"viewers that do not slow down":  {func(p int64) load { return load{queued: 3e5 * (p + 1)} }, "[6]"},
+		"viewers that slow down":         {briefly(7), "[6]"},
+		"a queue that passes":            {briefly(0), "[]"},
+		"keyframes that drain":           {func(p int64) load { return load{queued: max(0, 9e5-1e5*(p%15))} }, "[]"},
+		"an address that is not present": {func(p int64) load { return load{queued: 7e4 * (p % 4)} }, "[]"},
+	} {
+		changes, log, _ := watch(t, 30, func(p int) load { return c.at(int64(p)) })
+		if fmt.Sprint(changes) != c.want {
+			t.Errorf("%s: changes in the periods %v, want %s\n%s", name, changes, c.want, log)
+		}
+	}
+}
+
 func TestDuration(t *testing.T) {
 	for name, c := range map[string]struct {
 		overloaded func(period int) bool
