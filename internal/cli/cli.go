@@ -21,6 +21,7 @@ type call struct {
 	args     []string // the positional arguments of the subcommand
 	settings []string // its flags that override variables
 	root     *urfave.Command
+	stdin    io.Reader
 	stdout   io.Writer
 	stderr   io.Writer
 	sys      config.System
@@ -34,6 +35,6 @@ type call struct {
 // Main runs the command that argv names and returns its exit status.
 func Main(argv []string, version string) int {
 	return dispatch(argv, call{
-		stdout: os.Stdout, stderr: os.Stderr, sys: config.OS(), getenv: os.Getenv, setenv: os.Setenv, version: version, installed: installedEnvFile,
+		stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, sys: config.OS(), getenv: os.Getenv, setenv: os.Setenv, version: version, installed: installedEnvFile,
 	})
 }

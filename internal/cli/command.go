@@ -13,10 +13,11 @@ import (
 
 // command is one subcommand.
 type command struct {
-	name    string
-	args    string // for the help text
-	summary string
-	flags   []urfave.Flag // its own, which override no variable
+	name     string
+	args     string // for the help text
+	summary  string
+	examples []string      // command lines for the help text
+	flags    []urfave.Flag // its own, which override no variable
 	// uses reports whether a variable affects the command. A command that has it accepts the
 	// flags of all variables, so that the server's command line works for the tools too.
 	uses func(config.Variable) bool
@@ -29,6 +30,9 @@ func commands() []command {
 		{name: "serve", args: "[flags]", summary: "run the media server (the default)", uses: allVariables, run: runServe},
 		{name: "config", args: "[flags]", summary: "validate the configuration and print the effective values, with secrets hidden", uses: allVariables, run: runConfig},
 		{name: "health", args: "[flags]", summary: "check whether the server on this machine is up: status 0 or 1", uses: localAPIVariables(), run: runHealth},
+		inviteCommand(),
+		streamKeyCommand(),
+		apiCommand(),
 		checkCommand(),
 		loadtestCommand(),
 		portsCommand(),
@@ -116,6 +120,8 @@ func (p *program) subcommand(cmd command) *urfave.Command {
 	switch cmd.name {
 	case "epmd": // Erlang's options follow their own rules
 		sub.SkipFlagParsing, sub.ShellComplete = true, completeEPMD
+	case "api":
+		sub.ShellComplete = completeAPI
 	case "rpc": // a function or an argument may start with a dash
 		sub.StopOnNthArg = new(1)
 	case "man", "version": // they ignore their arguments

@@ -28,6 +28,10 @@ Every command reads variables from a file with --env-file=<path>.
 {{.Usage}}
 {{with .Metadata.flags}}{{range .}}
   {{.String}}{{end}}
+{{end}}{{with .Metadata.examples}}
+Examples:
+{{range .}}
+  {{.}}{{end}}
 {{end}}{{call .Metadata.variables}}`
 )
 
@@ -55,7 +59,7 @@ func addHelp(sub *urfave.Command, cmd command) {
 		flags = slices.Concat(flags, []urfave.Flag{envFileFlag(cmd)})
 	}
 	sub.CustomHelpTemplate = commandHelp
-	sub.Metadata = map[string]any{"flags": flags, "variables": func() string { return variablesHelp(cmd) }}
+	sub.Metadata = map[string]any{"flags": flags, "examples": cmd.examples, "variables": func() string { return variablesHelp(cmd) }}
 	sub.CommandNotFound = showHelp // in `ping --help NODE` the parser takes NODE for a help topic
 }
 

@@ -33,6 +33,19 @@ func askServer(ctx context.Context, cfg config.Config, method, path string, body
 
 // callServer is askServer for a body of any size, which the caller closes.
 func callServer(ctx context.Context, cfg config.Config, method, path string, body []byte, want int) (*http.Response, error) {
+	request, err := newRequest(ctx, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
+	if err != nil {
+		return nil, err
+	}
+	response, err := sendToServer(cfg, request)
+	if err != nil || response.StatusCode == want {
+		return response, err
+	}
+	return nil, refusalOf(cfg, response)
+}
+
+// sendToServer returns the response of this machine's server, whatever its status.
+func sendToServer(cfg config.Config, request *http.Request) (*http.Response, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // no proxy: it is ourselves
 	if cfg.ACME.Used() {
 		// The certificate may be missing, or readable only by the server's user. The connection
@@ -45,27 +58,29 @@ func callServer(ctx context.Context, cfg config.Config, method, path string, bod
 		}
 		transport.TLSClientConfig = pinned
 	}
-	response, err := roundTrip(ctx, transport, method, serverURL(cfg)+path, string(cfg.ServerAPIToken), body)
+	response, err := transport.RoundTrip(request) // no client: it would follow redirects, with the token
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Try --env-file, --port or --domain.", cfg.Port), err}
 	}
-	if err != nil || response.StatusCode == want {
-		return response, err
-	}
+	return response, err
+}
+
+// refusalOf reads and closes a response with an unexpected status.
+func refusalOf(cfg config.Config, response *http.Response) error {
 	status := response.StatusCode
 	defer func() { _ = response.Body.Close() }()
 	answer, err := readAnswer(response)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	err = &statusError{status, answer}
 	if status == http.StatusUnauthorized {
-		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
+		return &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
 	}
 	if status == http.StatusBadRequest && bytes.HasPrefix(answer, []byte(plainToTLS)) {
-		return nil, &otherSettingsError{fmt.Sprintf("The server on port %d uses HTTPS. Give this command its variables (--env-file), with FJ_DOMAIN or FJ_SSL_CERT_PATH.", cfg.Port), err}
+		return &otherSettingsError{fmt.Sprintf("The server on port %d uses HTTPS. Give this command its variables (--env-file), with FJ_DOMAIN or FJ_SSL_CERT_PATH.", cfg.Port), err}
 	}
-	return nil, err
+	return err
 }
 
 // statusError is a response with an unexpected status.
@@ -110,6 +125,14 @@ func readAnswer(response *http.Response) ([]byte, error) {
 }
 
 func roundTrip(ctx context.Context, transport *http.Transport, method, url, token string, body []byte) (*http.Response, error) {
+	request, err := newRequest(ctx, method, url, token, body)
+	if err != nil {
+		return nil, err
+	}
+	return transport.RoundTrip(request) // no client: it would follow redirects, with the token
+}
+
+func newRequest(ctx context.Context, method, url, token string, body []byte) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -120,7 +143,7 @@ func roundTrip(ctx context.Context, transport *http.Transport, method, url, toke
 	if len(body) > 0 {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	return transport.RoundTrip(request) // no client: it would follow redirects, with the token
+	return request, nil
 }
 
 // otherSettingsError says which setting of a tool is probably not the server's: most

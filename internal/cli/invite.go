@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	urfave "github.com/urfave/cli/v3"
+
+	"github.com/fjord-media/fjord/room"
+)
+
+// inviteArgs are the flags of fjord invite.
+type inviteArgs struct {
+	json     bool
+	lifetime map[string]any // the request's fields; nil: the server's default
+}
+
+// invitationLinks is the output of fjord invite --json.
+type invitationLinks struct {
+	RoomID    room.ID    `json:"roomId"`
+	URL       string     `json:"url"`
+	HostURL   string     `json:"hostUrl,omitempty"`
+	ExpiresAt *time.Time `json:"expiresAt"` // null: with the room
+}
+
+func inviteCommand() command {
+	var a inviteArgs
+	return command{
+		name: "invite", args: "[flags] ROOM", summary: "print links to a call for guests and for hosts; creates a missing room",
+		uses: localAPIVariables(),
+		run: func(c call) int {
+			return runWithRoom(c, "invite", func(server restClient, r openedRoom) error { return a.run(c, server, r) })
+		},
+		flags: []urfave.Flag{
+			valueFlag("valid", "time", "how long the links last: up to 30d, or forever for as long as the room exists (default 24h)", a.setLifetime),
+			switchFlag("json", "print roomId, url, hostUrl and expiresAt as JSON", &a.json),
+		},
+		examples: []string{"fjord invite standup", "fjord invite --valid=7d standup", "fjord invite --json standup | jq -r .url"},
+	}
+}
+
+func (a *inviteArgs) setLifetime(value string) error {
+	if value == "forever" {
+		a.lifetime = map[string]any{"permanent": true}
+		return nil
+	}
+	valid, err := durationOrSeconds(value)
+	if number, inDays := strings.CutSuffix(value, "d"); inDays {
+		var days uint64
+		days, err = strconv.ParseUint(number, 10, 16)
+		valid = time.Duration(days) * 24 * time.Hour
+	}
+	if err != nil || valid < time.Second || valid > room.MaxInvitationSeconds*time.Second {
+		return errors.New("want a time from 1s to 30d, such as 2h or 7d, or forever")
+	}
+	a.lifetime = map[string]any{"validSeconds": int64(valid / time.Second)}
+	return nil
+}
+
+func (a inviteArgs) run(c call, server restClient, r openedRoom) error {
+	links, err := a.makeLinks(server, r)
+	if err != nil {
+		return err
+	}
+	defer noteIfLocal(c, links.URL)
+	if a.json {
+		return json.NewEncoder(c.stdout).Encode(links)
+	}
+	text := "Guests: " + links.URL + "\n"
+	if links.HostURL != "" {
+		text += "Hosts:  " + links.HostURL + "\n"
+	}
+	until := "the room is deleted"
+	if links.ExpiresAt != nil {
+		until = links.ExpiresAt.Local().Format("2006-01-02 15:04 MST")
+	}
+	_, err = fmt.Fprintf(c.stdout, "%sValid until %s.\n", text, until)
+	return err
+}
+
+// makeLinks makes the same links as the dashboard: guests may chat, unless a node is too old for that.
+func (a inviteArgs) makeLinks(server restClient, r openedRoom) (invitationLinks, error) {
+	path := r.path() + "/invitation"
+	if r.node != "" {
+		path = "/cluster/nodes/" + url.PathEscape(r.node) + path
+	}
+	invite := func(fields map[string]any) (links invitationLinks, err error) {
+		maps.Copy(fields, a.lifetime)
+		err = server.ask(http.MethodPost, path, fields, &links)
+		links.RoomID, links.URL = r.ID, publicURL(server, links.URL)
+		return links, err
+	}
+	host, err := invite(map[string]any{"host": true})
+	if refused, ok := errors.AsType[*refusalError](err); ok && refused.status == http.StatusNotImplemented {
+		server.warn("there is no host link and no chat, because the cluster has a node of an older release")
+		return invite(map[string]any{})
+	}
+	if err != nil {
+		return host, err
+	}
+	links, err := invite(map[string]any{"chat": true})
+	links.HostURL = host.URL
+	return links, err
+}

@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
+	"github.com/fjord-media/fjord/room"
+)
+
+// runWithRoom runs a command whose only argument is a room, which it creates if necessary.
+func runWithRoom(c call, name string, run func(restClient, openedRoom) error) int {
+	if len(c.args) != 1 || strings.TrimSpace(c.args[0]) == "" {
+		if len(c.args) > 1 {
+			_, _ = fmt.Fprintf(c.stderr, "fjord %s: %v\n", name, invalidRoomID(strings.Join(c.args, " ")))
+		}
+		_, _ = fmt.Fprintf(c.stderr, "Usage: fjord %s [flags] ROOM\n", name)
+		return exitUsage
+	}
+	return runWithServer(c, name, func(server restClient) error {
+		r, err := openRoom(server, room.ID(c.args[0]))
+		if err != nil {
+			return err
+		}
+		return run(server, r)
+	})
+}
+
+// openedRoom is a room that exists.
+type openedRoom struct {
+	ID     room.ID
+	Config struct{ VideoCodec string }
+	node   string // the other node that has it, if the server does not route requests
+}
+
+func (r openedRoom) path() string { return "/room/" + url.PathEscape(string(r.ID)) }
+
+// openRoom looks before it creates, because a draining server still has rooms, and LiveKit's rooms may have any name.
+func openRoom(server restClient, id room.ID) (openedRoom, error) {
+	r, found, err := findRoom(server, id)
+	if found || err != nil {
+		return r, err
+	}
+	if !id.Valid() {
+		return r, invalidRoomID(string(id))
+	}
+	var created struct{ Room openedRoom }
+	failed := server.ask(http.MethodPost, "/room", map[string]any{"roomId": id}, &created)
+	if failed == nil && created.Room.ID != id {
+		server.warn(fmt.Sprintf("the new room's id is %s, because Fishjam's request routing generates all ids", created.Room.ID))
+		id = created.Room.ID
+	}
+	r, found, err = findRoom(server, id) // it may be on another node, or another request may have created it
+	switch {
+	case found:
+		return r, nil
+	case failed != nil:
+		return r, failed
+	case err != nil:
+		return r, err
+	}
+	return r, fmt.Errorf("the room %s was deleted right after its creation", id)
+}
+
+func findRoom(server restClient, id room.ID) (r openedRoom, found bool, err error) {
+	r.ID = id
+	err = server.ask(http.MethodGet, r.path(), nil, &r)
+	refused, ok := errors.AsType[*refusalError](err)
+	if ok && (refused.status == http.StatusNotFound || strings.HasPrefix(refused.text, "Invalid room ID")) {
+		r.node = refused.node
+		return r, r.node != "", nil
+	}
+	return r, err == nil, err
+}
+
+// invalidRoomID suggests the id that the dashboard would make of a name. The commands do not use it
+// unasked, because two names can give the same id.
+func invalidRoomID(name string) error {
+	const rule = "a room's id may contain only the letters A to Z, digits, hyphens and underscores"
+	unaccented := strings.Map(func(r rune) rune {
+		if unicode.IsMark(r) {
+			return -1
+		}
+		return r
+	}, norm.NFKD.String(name))
+	words := strings.FieldsFunc(unaccented, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && r != '_' && r != '-' })
+	if id := room.ID(strings.Join(words, "-")); id.Valid() {
+		return fmt.Errorf("%s, so write %s instead of %q", rule, id, name)
+	}
+	return fmt.Errorf("%s, unlike %q", rule, name)
+}
+
+// publicURL gives an address in a response the scheme with which clients reach the server.
+func publicURL(server restClient, address string) string {
+	address = strings.TrimPrefix(address, "http://")
+	if strings.HasPrefix(address, "https://") {
+		return address
+	}
+	return diagnostics.PublicURL(server.cfg, address)
+}
+
+// noteIfLocal says that other devices cannot use a URL on loopback.
+func noteIfLocal(c call, link string) {
+	u, err := url.Parse(link)
+	if err == nil && diagnostics.IsLoopback(u.Hostname()) {
+		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, see \"Try it from your phone\" in the manual.\n", u.Hostname())
+	}
+}
