@@ -27,8 +27,8 @@ func TestDocsJoinTokens(t *testing.T) {
 func TestDocsWebinar(t *testing.T) {
 	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host}
 	terminal.Serve(t, "fjord", "127.0.0.1:5002")
-	requests := strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Run a webinar", 4), "\n")
-	mustMatch(t, "the peers", terminal.Run(t, requests+" && true"), `"identity":"speaker-1".*"hidden":true`)
+	requests := strings.Join(testkit.Doc(t, "docs/guides/meeting.md", "Run a webinar", 3), "\n")
+	mustMatch(t, "the peers", terminal.Run(t, requests+" && true"), `(?s)"identity":"speaker-1".*"hidden":true`)
 }
 
 func TestDocsWebhooks(t *testing.T) {

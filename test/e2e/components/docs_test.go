@@ -19,7 +19,7 @@ import (
 // TestDocsCamera types the documented way from a camera to players, word for word.
 func TestDocsCamera(t *testing.T) {
 	camera.Start(t, camera.Options{Port: 8554, Sound: "aac"})
-	lines := testkit.Doc(t, "docs/guides/camera.md", "Add the camera", 5)
+	lines := testkit.Doc(t, "docs/guides/camera.md", "Add the camera", 4)
 	if _, answer := followGuide(t, lines[0], lines[1:]); strings.Contains(answer, "errors") || strings.Count(answer, `{"data":`) != 3 {
 		t.Fatal(answer)
 	}
@@ -55,19 +55,18 @@ func TestDocsFiles(t *testing.T) {
 	testkit.Within(t, limit, "both play, again and again", func() bool { return v.seen("video") > 150 && v.seen("audio") > 250 })
 }
 
-// apiShell is a terminal in which the user has defined a guide's function api.
+// apiShell is a terminal in which the user types a guide's requests.
 type apiShell struct {
 	t        *testing.T
 	terminal testkit.Terminal
-	api      string
 }
 
-// run types commands, and returns what they print. A response with errors fails the test.
+// run types commands, and returns what they print. A request that fails, or draws a warning, fails the test.
 func (s apiShell) run(commands ...string) string {
 	s.t.Helper()
-	// With &&, the terminal runs the last line in the shell that has the function.
-	out := s.terminal.Run(s.t, strings.Join(slices.Concat([]string{s.api}, commands, []string{"true && true"}), "\n"))
-	if strings.Contains(out, `"errors"`) {
+	// With &&, the terminal runs the last line in the shell that has the variables.
+	out := s.terminal.Run(s.t, strings.Join(slices.Concat(commands, []string{"true && true"}), "\n"))
+	if strings.Contains(out, "fjord api: ") || strings.Contains(out, "warning: ") {
 		s.t.Fatalf("%q: %s", commands, out)
 	}
 	return out
@@ -79,13 +78,13 @@ func (s apiShell) await(command, text string) {
 	testkit.Within(s.t, limit, command+" prints "+text, func() bool { return strings.Contains(s.run(command), text) })
 }
 
-// followGuide starts a guide's server, and types its first requests, which begin with the function api.
+// followGuide starts a guide's server, and types its first requests.
 func followGuide(t *testing.T, server string, requests []string) (shell apiShell, printed string) {
 	t.Helper()
-	testkit.NeedTools(t, "curl", "jq")
-	shell = apiShell{t: t, terminal: testkit.Terminal{Dir: t.TempDir()}, api: requests[0]}
+	testkit.NeedTools(t, "jq")
+	shell = apiShell{t: t, terminal: testkit.Terminal{Dir: t.TempDir()}}
 	shell.terminal.Serve(t, server, "127.0.0.1:5002")
-	return shell, shell.run(requests[1:]...)
+	return shell, shell.run(requests...)
 }
 
 // publishIn has an encoder take the place of the guide's browser.
@@ -97,13 +96,13 @@ func publishIn(t *testing.T, room string) {
 
 func TestDocsRecording(t *testing.T) {
 	shell, printed := followGuide(t, testkit.Doc(t, "docs/guides/recording.md", "Start a server", 1)[0],
-		testkit.Doc(t, "docs/guides/recording.md", "Start a meeting", 3))
+		testkit.Doc(t, "docs/guides/recording.md", "Start a meeting", 1))
 	if !strings.Contains(printed, "http://127.0.0.1:5002/call#") {
 		t.Errorf("no invitation: %s", printed)
 	}
 	publishIn(t, "standup")
 	shell.run(testkit.Doc(t, "docs/guides/recording.md", "Start the recording", 1)...)
-	shell.await(`api GET /local-recording | jq '.data.recordings[]?.files[]? | select(.size > 20000) | .name'`, "composed.mp4")
+	shell.await(`fjord api GET /local-recording | jq '.data.recordings[]?.files[]? | select(.size > 20000) | .name'`, "composed.mp4")
 	shell.run(testkit.Doc(t, "docs/guides/recording.md", "Stop the recording", 1)...)
 
 	download := testkit.Doc(t, "docs/guides/recording.md", "Download the files", 4)
@@ -118,7 +117,7 @@ func TestDocsRecording(t *testing.T) {
 
 func TestDocsRTMP(t *testing.T) {
 	shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/rtmp.md", "Start a server", 1)[0],
-		testkit.Doc(t, "docs/guides/rtmp.md", "Start the stream", 4))
+		testkit.Doc(t, "docs/guides/rtmp.md", "Start the stream", 3))
 	shell.run(testkit.Doc(t, "docs/guides/rtmp.md", "Receive it", 1)...)
 	if m := avsync.Decode(t, filepath.Join(shell.terminal.Dir, "show.flv")); len(m.Frames) < 10 || m.Frames[0].Width != 1280 || len(m.Audio) < 4*avsync.AudioRate {
 		t.Errorf("%d frames and %d samples", len(m.Frames), len(m.Audio))
@@ -127,17 +126,17 @@ func TestDocsRTMP(t *testing.T) {
 
 func TestDocsHLS(t *testing.T) {
 	shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/hls.md", "Start a server", 1)[0],
-		testkit.Doc(t, "docs/guides/hls.md", "Start the stream", 4))
+		testkit.Doc(t, "docs/guides/hls.md", "Start the stream", 3))
 	publishIn(t, "show")
-	shell.await("api GET /room/show", `"playable":true`)
+	shell.await("fjord api GET /room/show", `"playable":true`)
 	shell.await(testkit.Doc(t, "docs/guides/hls.md", "Watch it", 1)[0], "#EXTM3U")
 }
 
 func TestDocsPhone(t *testing.T) {
 	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
 	port := testkit.FreePortText(t)
-	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 4)
-	dial[2] = strings.Replace(dial[2], "sip.example.com", provider(t, "provider"), 1)
+	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 3)
+	dial[1] = strings.Replace(dial[1], "sip.example.com", provider(t, "provider"), 1)
 	shell, _ := followGuide(t, "FJ_SIP_DIAL_IN=true FJ_SIP_PORT="+port+" "+server, dial)
 	call := testkit.Doc(t, "docs/guides/sip.md", "Follow the call and hang up", 2)
 	shell.await(call[0], `"answered"`)
@@ -149,5 +148,5 @@ func TestDocsPhone(t *testing.T) {
 	caller := telephone.NewCaller(t, "127.0.0.1:"+port, "+15550111", "+15550100")
 	caller.Call(telephone.NewPhone(t))
 	caller.Press("4711#")
-	shell.await("api GET /room/office", `"sip_+15550111"`)
+	shell.await("fjord api GET /room/office", `"sip_+15550111"`)
 }

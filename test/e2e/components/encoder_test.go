@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -168,7 +169,11 @@ func TestRTMPFloodUnderAMemoryCap(t *testing.T) {
 
 func TestDocsRTMPEncoder(t *testing.T) {
 	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish over RTMP", 2)
-	_, key := followGuide(t, commands[0], append(testkit.Doc(t, "docs/guides/whip.md", "Publish with ffmpeg", 5)[:4], "echo KEY=$KEY"))
-	testkit.Terminal{Env: []string{strings.TrimSpace(key[strings.Index(key, "KEY="):])}}.Type(t, commands[1])
+	_, printed := followGuide(t, commands[0], testkit.Doc(t, "docs/guides/whip.md", "Publish with OBS", 1))
+	settings := regexp.MustCompile(`RTMP server: rtmp://127.0.0.1:1935/live\nStream key: +(\S+)`).FindStringSubmatch(printed)
+	if settings == nil {
+		t.Fatal(printed)
+	}
+	testkit.Terminal{Env: []string{"KEY=" + settings[1]}}.Type(t, commands[1])
 	(&node{t: t, Fjord: testkit.Reach("http://localhost:5002")}).playWHEP("stage").shows(anyBrightness)
 }

@@ -26,7 +26,7 @@ func startWithVideo(t *testing.T, env map[string]string) (n *node, room string) 
 // typed runs a documented command against the node, and returns what it prints.
 func (n *node) typed(command string) string {
 	n.t.Helper()
-	return testkit.Terminal{Env: []string{"FJORD=" + n.API, "FJ_SERVER_API_TOKEN=" + testkit.Token}}.Run(n.t, command)
+	return testkit.Terminal{Env: []string{"FJ_PORT=" + n.API[strings.LastIndex(n.API, ":")+1:], "FJ_SERVER_API_TOKEN=" + testkit.Token}}.Run(n.t, command)
 }
 
 // signedPath reads the response to a request for a signed URL.
