@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/component/media/ingest"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
@@ -204,6 +205,22 @@ func TestSampleTimes(t *testing.T) {
 	})
 }
 
+func TestAudioContinuesWhileTheVideoPauses(t *testing.T) {
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		client, closed := inRoom(t, seatlab.NewRoom(t)).dial("192.0.2.1")
+		_, _ = client.Write(append(request("publish", secret), media(0, 100)...))
+		for ms := uint32(100); ms < 13_000; ms += 100 {
+			time.Sleep(100 * time.Millisecond)
+			if _, err := client.Write(tag(message.TypeAudio, ms, "\xaf\x01\x01\x18\x20\x07")); err != nil {
+				t.Fatalf("closed after %d ms: %v", ms, err)
+			}
+		}
+		if text := <-closed; !strings.Contains(text, "no media for 10s") {
+			t.Errorf("without audio too, the encoder gets %q", text)
+		}
+	})
+}
+
 func TestStreamThatCannotBePublished(t *testing.T) {
 	for want, data := range map[string][]byte{
 		"set the encoder's video encoding to H.264": tag(message.TypeVideo, 0, "\x90hvc1"),
@@ -256,7 +273,7 @@ func FuzzConnection(f *testing.F) {
 			t.Errorf("the error may quote a key: %v", err)
 		}
 		seat := seatlab.NewRoom(t).NewSource("encoder").Seat
-		out := &tracks{seat: seat, abort: func(error) {}, source: ingest.NewSource(device, seat, nil, func(err error) error { return err })}
+		out := &tracks{seat: seat, source: ingest.NewSource(device, seat, nil, func(err error) error { return err })}
 		r := newChunkReader(bytes.NewReader(data), 1<<16)
 		for m, err := r.next(); err == nil; m, err = r.next() {
 			if r.reserved < 0 || r.reserved > r.limit {

@@ -50,19 +50,17 @@ func (*Stream) Check(component.Options) (map[string]any, error) { return map[str
 
 // Run implements component.Kind. It returns nil when the encoder disconnects.
 func (s *Stream) Run(ctx context.Context, seat *component.Seat, _ component.Options) error {
-	reading, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
-	defer run.OnDone(reading, run.LogPanic, func() { _ = s.conn.Close() })()
-	t := &tracks{seat: seat, abort: abort, source: ingest.NewSource(device, seat, s.transcoders, func(err error) error { return err })}
+	defer run.OnDone(ctx, run.LogPanic, func() { _ = s.conn.Close() })()
+	t := &tracks{seat: seat, source: ingest.NewSource(device, seat, s.transcoders, func(err error) error { return err })}
 	defer t.close()
 	s.limited.N, s.chunks.limit, s.chunks.in = math.MaxInt64, component.MaxUnitBytes, bufio.NewReaderSize(s.chunks.in, readBuffer)
-	switch err := s.receive(reading, t); {
+	switch err := s.receive(ctx, t); {
 	case ctx.Err() != nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("the encoder has sent no media for %v", silenceLimit)
 	default:
-		return cmp.Or(context.Cause(reading), err)
+		return err
 	}
 }
 

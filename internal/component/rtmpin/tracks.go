@@ -27,7 +27,6 @@ var (
 type tracks struct {
 	seat   *component.Seat
 	source *ingest.Source
-	abort  func(error)
 	clock  ingest.Clock
 	// latest is the timestamp of the latest tag, which both tracks share. It does not wrap around.
 	latest int64
@@ -111,7 +110,7 @@ func (t *tracks) beginVideo() (err error) {
 		err = t.video.Publish()
 	}
 	if err == nil {
-		t.source.Watchdog.Connected(t.abort)
+		t.source.Watchdog.Connected(func(error) {}) // the audio continues without video, and silenceLimit ends a dead stream
 		t.seat.Go("watchdog", t.source.Watchdog.Run)
 	}
 	return err

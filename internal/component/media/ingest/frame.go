@@ -2,7 +2,11 @@ package ingest
 
 import (
 	"bytes"
+	"image"
 	"slices"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h265"
 
 	"github.com/fjord-media/fjord/internal/component"
 )
@@ -23,6 +27,21 @@ var (
 	MJPEG = Codec{"MJPEG", "mjpeg", "MJPG", ""}
 	MPEG4 = Codec{"MPEG-4", "mpeg4", "FMP4", ""}
 )
+
+// frameSize is that of the newest SPS among parameter sets. It is zero without one.
+func (c Codec) frameSize(sets [][]byte) image.Point {
+	for _, set := range slices.Backward(sets) {
+		var avc h264.SPS
+		var hevc h265.SPS
+		switch {
+		case c == H264 && h264.NALUType(set[0]&0x1f) == h264.NALUTypeSPS && avc.Unmarshal(set) == nil:
+			return image.Pt(avc.Width(), avc.Height())
+		case c == H265 && h265.NALUType(set[0]>>1&0x3f) == h265.NALUType_SPS_NUT && hevc.Unmarshal(set) == nil:
+			return image.Pt(hevc.Width(), hevc.Height())
+		}
+	}
+	return image.Point{}
+}
 
 // Frame is a video frame in any codec.
 type Frame struct {

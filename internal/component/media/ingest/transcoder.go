@@ -30,9 +30,17 @@ type transcoder struct {
 	process *process // nil unless one has started and stop has not been called
 	failure error
 	retry   time.Time
+	kept    *slot // for the next start, see interrupt
+}
+
+// slot is a result of ffmpeg.Transcoders.Reserve.
+type slot struct {
+	program string
+	release func()
 }
 
 type process struct {
+	slot   atomic.Pointer[slot] // nil once it is released or kept
 	ctx    context.Context
 	cancel func()
 	queue  chan []byte
@@ -63,19 +71,20 @@ func (t *transcoder) start(ctx context.Context, input, output []string, read fun
 		return t.failure
 	}
 	c := t.source
-	program, release, err := c.transcoders.Reserve()
+	reserved, err := t.reserve()
 	if err != nil {
 		return err
 	}
 	p := &process{queue: make(chan []byte, maxQueued), done: make(chan struct{})}
+	p.slot.Store(reserved)
 	p.ctx, p.cancel = context.WithCancel(ctx)
-	command := ffmpeg.Command(p.ctx, program, slices.Concat(
+	command := ffmpeg.Command(p.ctx, reserved.program, slices.Concat(
 		[]string{"-probesize", "32", "-analyzeduration", "1", "-protocol_whitelist", "pipe"}, input, []string{"-i", "pipe:0"},
 		output, []string{"-flush_packets", "1", "pipe:1"})...)
 	command.Stdin, command.WaitDelay = p, time.Second
 	if !c.seat.Go("transcoder", func(context.Context) error {
 		defer close(p.done)
-		defer release()
+		defer p.release()
 		defer p.cancel()
 		c.countTranscoder(1)
 		defer c.countTranscoder(-1)
@@ -83,11 +92,26 @@ func (t *transcoder) start(ctx context.Context, input, output []string, read fun
 		return nil
 	}) {
 		p.cancel()
-		release()
+		p.release()
 		return context.Canceled
 	}
 	t.process, t.failure = p, nil
 	return nil
+}
+
+func (t *transcoder) reserve() (*slot, error) {
+	if kept := t.kept; kept != nil {
+		t.kept = nil
+		return kept, nil
+	}
+	program, release, err := t.source.transcoders.Reserve()
+	return &slot{program, release}, err
+}
+
+func (p *process) release() {
+	if s := p.slot.Swap(nil); s != nil {
+		s.release()
+	}
 }
 
 func (p *process) run(command *ffmpeg.Process, read func(io.Reader) error) error {
@@ -130,6 +154,13 @@ func (t *transcoder) write(data []byte) error {
 	p.queued.Add(int64(len(data)))
 	p.queue <- data
 	return nil
+}
+
+// interrupt stops a running process, and keeps its slot, which a source that waits for one would
+// otherwise take. The caller calls start next.
+func (t *transcoder) interrupt() {
+	t.kept = t.process.slot.Swap(nil)
+	t.stop()
 }
 
 func (t *transcoder) stop() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"image"
 	"io"
 	"slices"
 	"sync/atomic"
@@ -43,6 +44,7 @@ type Video struct {
 
 	direct     *component.H264 // nil unless frames are passed through
 	transcoder transcoder
+	size       image.Point  // of the frames that ffmpeg gets
 	pending    [][]byte     // parameter sets for the next frame for ffmpeg
 	pts        int64        // of the latest frame for ffmpeg
 	latest     uint32       // its timestamp
@@ -193,6 +195,13 @@ func (v *Video) passThrough(f Frame) {
 // transcode passes a frame to ffmpeg. Its error says why ffmpeg does not run.
 func (v *Video) transcode(ctx context.Context, f Frame) error {
 	frames := []Frame{f}
+	if f.entry {
+		size := v.codec.frameSize(v.sets)
+		if v.transcoder.running() && v.size != (image.Point{}) && size != v.size { // ffmpeg would scale to its first size
+			v.transcoder.interrupt()
+		}
+		v.size = size
+	}
 	if !v.transcoder.running() {
 		if len(v.opening) > 0 && !f.Empty {
 			frames = v.opening
@@ -201,6 +210,7 @@ func (v *Video) transcode(ctx context.Context, f Frame) error {
 			return err
 		}
 		v.direct, v.synced, v.opening, v.opened = nil, false, nil, true
+		v.size = v.codec.frameSize(v.sets)
 	}
 	for _, f := range frames {
 		if !v.synced && !f.entry {
