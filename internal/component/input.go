@@ -29,6 +29,7 @@ type Frame struct {
 	At        int64  // on the room's clock, that of Seat.Now
 	Timestamp uint32 // of RTP
 	Key       bool
+	Hidden    bool     // it is only for the decoder, see Input.UseCache
 	NALs      [][]byte // of H.264 and H.265; none is empty
 	Data      []byte   // of other codecs
 }
@@ -47,6 +48,8 @@ type Input struct {
 	settled   bool   // its time is known
 	ready     []Frame
 	unsettled []Frame // without At
+
+	shownFrom int64 // 0: no frame is Hidden
 
 	dropped int
 	logged  time.Time
@@ -129,6 +132,14 @@ func (in *Input) Track() *sfu.Track { return in.tap.Track() }
 
 // RequestKeyFrame asks the publisher for a keyframe, at most twice a second.
 func (in *Input) RequestKeyFrame() { in.tap.RequestKeyFrame() }
+
+// UseCache begins a video whose publisher sends no keyframe on request with its last keyframe, however
+// old. The frames from before the call are Hidden. Call it before Read.
+func (in *Input) UseCache() {
+	if in.tap.UseCache() {
+		in.shownFrom = in.seat.Now() - int64(timeline.Step)
+	}
+}
 
 // Absorb is timeline.Track.Absorb.
 func (in *Input) Absorb(jitter time.Duration) { in.clock.Absorb(jitter) }
@@ -229,6 +240,7 @@ func (in *Input) add(m sfu.Media) {
 func (in *Input) settle() {
 	for _, f := range in.unsettled {
 		f.At = in.clock.Time(f.Timestamp)
+		f.Hidden = in.shownFrom != 0 && f.At < in.shownFrom
 		in.ready = append(in.ready, f)
 	}
 	clear(in.unsettled)

@@ -38,6 +38,8 @@ type Tap struct {
 	newest   int64
 	finished bool
 
+	usesCache bool // see UseCache
+
 	// of the reader
 	held    []tapped // in order, not returned yet
 	given   []Media
@@ -134,6 +136,9 @@ func (p *Tap) Forward(variant int, batch []*rtp.Packet) {
 		return
 	}
 	at := time.Now()
+	if p.usesCache && p.variant == none {
+		p.takeCache(variant, at)
+	}
 	for _, packet := range batch {
 		p.take(variant, packet, at)
 	}

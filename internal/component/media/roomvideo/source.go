@@ -45,6 +45,9 @@ func (d *director) subscribe(tracks []*sfu.Track) {
 		now := d.now()
 		s := &source{track: t, input: d.seat.Open(t, timeline.Live), heard: now, requested: now - int64(keyFramePeriod/2)}
 		d.sources[t] = s
+		if d.ConstantSize { // other outputs may pass frames through, and so cannot hide any
+			s.input.UseCache()
+		}
 		d.group.Go("input", func(ctx context.Context) error {
 			defer s.input.Close()
 			for {

@@ -38,6 +38,7 @@ type tile struct {
 	chained     bool      // the next frame can be decoded without a keyframe
 	newest      int64     // the time of the last frame that was pushed
 	pending     []int64   // times of frames that are queued or in the decoder
+	hidden      int64     // the time of the last frame that is decoded, but not drawn
 	busySince   time.Time // when pending was last empty
 	decoded     []*image
 	spare       []*image
@@ -102,6 +103,9 @@ func (t *tile) push(f component.Frame) {
 	// ffmpeg needs increasing timestamps, and returns them in milliseconds.
 	const ms = int64(time.Millisecond)
 	f.At = max(f.At/ms*ms, t.newest+ms)
+	if f.Hidden {
+		t.hidden = f.At
+	}
 	if len(t.pending) == 0 {
 		t.busySince = time.Now()
 	}
@@ -241,6 +245,11 @@ func (t *tile) deliver(ctx context.Context, m *image) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.pending = slices.DeleteFunc(t.pending, func(at int64) bool { return at <= m.at })
+	if t.hidden != 0 && m.at <= t.hidden {
+		t.spare = append(t.spare, m)
+		t.changed.Broadcast()
+		return
+	}
 	if m.at <= t.position { // it replaces all that wait
 		t.spare, t.decoded = append(t.spare, t.decoded...), t.decoded[:0]
 	}
