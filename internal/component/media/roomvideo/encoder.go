@@ -32,10 +32,14 @@ type encoder struct {
 
 func startEncoder(ctx context.Context, group *run.Group, program string, s size, f Format, zero int64, emit func([][]byte, int64)) (*encoder, error) {
 	e := &encoder{size: s, zero: zero}
+	rateControl, padding := "-crf 23", ""
+	if f.ConstantBitrate {
+		rateControl, padding = fmt.Sprintf("-b:v %dk", f.bitrate), ":nal-hrd=cbr"
+	}
 	// x264 is given a frame rate for its level and rate control only: frames keep their timestamps.
-	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 -crf 23 -maxrate %[2]dk -bufsize %[2]dk
-		-x264-params fps=%[1]d -g 1000 -force_key_frames expr:isnan(prev_forced_t)+gte(t,prev_forced_t+%[3]f)+lt(t,%[4]f) -sc_threshold 0
-		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, min(fullRate, cmp.Or(f.maxRate, fullRate)), f.bitrate, f.keyFrameInterval.Seconds()-0.01, f.KeyFramesFor.Seconds())
+	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 %[5]s -maxrate %[2]dk -bufsize %[2]dk
+		-x264-params fps=%[1]d%[6]s -g 1000 -force_key_frames expr:isnan(prev_forced_t)+gte(t,prev_forced_t+%[3]f)+lt(t,%[4]f) -sc_threshold 0
+		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, min(fullRate, cmp.Or(f.maxRate, fullRate)), f.bitrate, f.keyFrameInterval.Seconds()-0.01, f.KeyFramesFor.Seconds(), rateControl, padding)
 	var err error
 	if e.process, err = startProcess(ctx, group, program, "", output, func(r *bufio.Reader) error { return e.read(r, emit) }); err != nil {
 		return nil, err

@@ -19,6 +19,8 @@ const (
 type Format struct {
 	// KeyFramesFor is how long, from the start, every frame is a keyframe.
 	KeyFramesFor time.Duration
+	// ConstantBitrate pads the video to its bitrate, as streaming services require.
+	ConstantBitrate bool
 
 	Layout           string
 	size             size
