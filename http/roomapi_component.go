@@ -97,6 +97,10 @@ func componentFault(rooms room.Service, used []string, cfg room.ComponentConfig,
 // componentRefusal is the answer to a component that a room refused, in the original's
 // words; "": it did not.
 func componentRefusal(err error, id room.ID, kind string) (status int, text string) {
+	noFFmpeg := "The options 'transcode', 'compose' and 'meetingFile' and the type 'rtmp' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"
+	if reason := reasonIn(err, room.ErrNoFFmpeg); reason != "" {
+		noFFmpeg = "The ffmpeg of the room's node (FJ_FFMPEG) is incomplete" + reason
+	}
 	return errorTexts{
 		{room.ErrComponentCodec, fmt.Sprintf("Incompatible video codec enforced in room %s", id)},
 		{room.ErrComponentLimit, fmt.Sprintf("Reached %s components limit in room %s", kind, id)},
@@ -114,7 +118,7 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 		{room.ErrNoCredentials, "S3 credentials has to be passed either by request or at application startup as envs"},
 		{room.ErrTwoCredentials, fmt.Sprintf(conflicting, "credentials")},
 		{room.ErrTwoPrefixes, fmt.Sprintf(conflicting, "path prefix")},
-		{room.ErrNoFFmpeg, "The options 'transcode', 'compose' and 'meetingFile' and the type 'rtmp' need ffmpeg, which is not installed on the room's node (FJ_FFMPEG)"},
+		{room.ErrNoFFmpeg, noFFmpeg},
 		{room.ErrNoDiskSpace, "Not enough disk space for recordings"},
 	}.find(err)
 }

@@ -2012,7 +2012,9 @@ type ServerMessage_RecordingFinished struct {
 	NodeAddress string `protobuf:"bytes,5,opt,name=node_address,json=nodeAddress,proto3" json:"node_address,omitempty"`
 	// Set if the recording continued after a move or a restart. location is then its first part,
 	// and GET /local-recording/{room_id}/{component_id} lists all.
-	PartCount     *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
+	PartCount *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
+	// Set if the files play, but lack something, such as a video that could not be decoded.
+	Problem       *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2089,7 +2091,14 @@ func (x *ServerMessage_RecordingFinished) GetPartCount() uint32 {
 	return 0
 }
 
-// Writing or uploading failed. Fields 1 to 5 and 8 are those of RecordingFinished.
+func (x *ServerMessage_RecordingFinished) GetProblem() string {
+	if x != nil && x.Problem != nil {
+		return *x.Problem
+	}
+	return ""
+}
+
+// Writing or uploading failed. Fields 1 to 5, 8 and 9 are those of RecordingFinished.
 type ServerMessage_RecordingFailed struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	RoomId      string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -2102,6 +2111,7 @@ type ServerMessage_RecordingFailed struct {
 	// RecordingFinished follows when it succeeds.
 	Retrying      bool    `protobuf:"varint,7,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	PartCount     *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
+	Problem       *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2190,6 +2200,13 @@ func (x *ServerMessage_RecordingFailed) GetPartCount() uint32 {
 		return *x.PartCount
 	}
 	return 0
+}
+
+func (x *ServerMessage_RecordingFailed) GetProblem() string {
+	if x != nil && x.Problem != nil {
+		return *x.Problem
+	}
+	return ""
 }
 
 // The call of a SIP component has a new state. It may follow RoomDeleted.
@@ -2387,7 +2404,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xa8/\n" +
+	"\fserver.proto\x12\afishjam\"\xfe/\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2532,7 +2549,7 @@ const file_server_proto_rawDesc = "" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
 	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
-	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xd5\x01\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\x80\x02\n" +
 	"\x11RecordingFinished\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2540,8 +2557,11 @@ const file_server_proto_rawDesc = "" +
 	"\blocation\x18\x04 \x01(\tR\blocation\x12!\n" +
 	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x12\"\n" +
 	"\n" +
-	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01B\r\n" +
-	"\v_part_count\x1a\x87\x02\n" +
+	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01\x12\x1d\n" +
+	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01B\r\n" +
+	"\v_part_countB\n" +
+	"\n" +
+	"\b_problem\x1a\xb2\x02\n" +
 	"\x0fRecordingFailed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2551,8 +2571,11 @@ const file_server_proto_rawDesc = "" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x1a\n" +
 	"\bretrying\x18\a \x01(\bR\bretrying\x12\"\n" +
 	"\n" +
-	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01B\r\n" +
-	"\v_part_count\x1a\xd6\x01\n" +
+	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01\x12\x1d\n" +
+	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01B\r\n" +
+	"\v_part_countB\n" +
+	"\n" +
+	"\b_problem\x1a\xd6\x01\n" +
 	"\x10CallStateChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x14\n" +

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
@@ -15,6 +16,9 @@ func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (C
 		return Component{}, err
 	}
 	request, err := l.checkComponent(r.Config, cfg)
+	if err == nil {
+		err = component.CheckNew(request.kind, request.config.Options)
+	}
 	if err != nil {
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}

@@ -73,9 +73,10 @@ func causedByRooms(p overview.Problem) bool {
 	return p.Kind == overview.KindUpload && p.Setting == "" || p.Kind == overview.KindNoMedia || p.Kind == overview.KindOverload
 }
 
-// fails reports whether a problem gives status 1. Small buffers never do, because a container cannot change them.
+// fails reports whether a problem gives status 1. Small buffers never do, because a container cannot change them,
+// and neither does an incomplete ffmpeg, which an installation may not need.
 func (a checkArgs) fails(p overview.Problem) bool {
-	return (a.strict && p.Kind != overview.KindSocketBuffers || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
+	return (a.strict && p.Kind != overview.KindSocketBuffers && p.Kind != overview.KindFFmpeg || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
 }
 
 // excuse makes warnings of the errors that are not faults of the installation: those that rooms cause, those

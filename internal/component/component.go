@@ -21,6 +21,15 @@ type Kind interface {
 	Run(ctx context.Context, s *Seat, o Options) error
 }
 
+// CheckNew calls the optional method CheckNew of a kind. That may refuse a new component for a reason
+// that must not end one which moves or is restored.
+func CheckNew(k Kind, o Options) error {
+	if checker, ok := unwrap(k).(interface{ CheckNew(Options) error }); ok {
+		return checker.CheckNew(o)
+	}
+	return nil
+}
+
 // Errors of Check.
 var (
 	ErrFileNotFound      = roomerr.New("file_not_found", 404, "", "file does not exist")

@@ -28,11 +28,26 @@ type Progress struct {
 	// Err is why an output has Ended incomplete, or why it is still Ending.
 	Err     error
 	NoMedia bool
-	Faults  []error // of a stream, by destination
+	// Problem is what is wrong with an output that works nevertheless. From Ending on, it is what the
+	// output lacks. Lasting counts the causes that have lasted for LastingProblem.
+	Problem string
+	Lasting int
+	// Of a stream, by destination.
+	Faults       []error
+	Destinations []Destination
 	// Of a file that has reached its destination.
 	Location string // a URL, or a path on this node
 	Size     int64
 	Duration time.Duration
+}
+
+// Destination is the state of one server of a stream. Its times are in Unix nanoseconds. Its JSON is
+// part of the formats state-3 and egress-1.
+type Destination struct {
+	Live  bool  `json:"live,omitempty"`
+	Began int64 `json:"began,omitempty"` // when it was first live
+	// Failed is the start of an outage that has lasted for LastingProblem, or when the stream failed. It is 0 again once the destination is live.
+	Failed int64 `json:"failed,omitempty"`
 }
 
 // Reporter receives Progress, and must not block. It may be nil.

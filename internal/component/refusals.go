@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -33,15 +35,21 @@ func (s *Seat) Refusal(t *sfu.Track) error {
 // problemProperty is a component's "problem". Its lock comes before Seat.mu.
 type problemProperty struct {
 	mu      sync.Mutex
-	parts   string // see Problems
+	parts   map[*Problems]map[string]string // causes by part
 	refused string
+	history problemHistory
 }
 
-func (p *problemProperty) setParts(s *Seat, text string) {
+func (p *problemProperty) setParts(of *Problems, causes map[string]string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.parts = text
-	p.show(s)
+	if p.parts == nil {
+		p.parts = map[*Problems]map[string]string{}
+	}
+	if p.parts[of] = causes; len(causes) == 0 {
+		delete(p.parts, of)
+	}
+	p.show(of.seat)
 }
 
 // admit removes the tracks that the endpoint cannot have, and shows why. p.mu is held.
@@ -64,7 +72,16 @@ func (p *problemProperty) admit(s *Seat, tracks []*sfu.Track) []*sfu.Track {
 }
 
 func (p *problemProperty) show(s *Seat) {
-	if text := strings.Trim(p.parts+"; "+p.refused, "; "); text != "" {
+	causes := map[string]string{}
+	for _, parts := range p.parts {
+		maps.Copy(causes, parts)
+	}
+	text := strings.Trim(strings.Join(slices.Sorted(maps.Values(causes)), "; ")+"; "+p.refused, "; ")
+	if p.refused != "" {
+		causes["refused tracks"] = p.refused
+	}
+	p.history.update(text, causes)
+	if text != "" {
 		s.Set("problem", text)
 	} else {
 		s.Set("problem", nil)

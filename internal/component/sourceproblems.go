@@ -3,7 +3,6 @@ package component
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -87,14 +86,23 @@ func (p *Problems) Disconnected(err error) {
 	p.show()
 }
 
-func (p *Problems) show() {
-	p.seat.problem.setParts(p.seat, strings.Join(slices.Sorted(maps.Values(p.causes)), "; "))
+// Clear removes all problems, when the code that has reported them ends before its component.
+func (p *Problems) Clear() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.causes) > 0 {
+		clear(p.causes)
+		p.show()
+	}
 }
 
-func cause(err error) string {
-	text := err.Error()
-	if len(text) > maxProblem {
-		text = text[:maxProblem] + "…"
+func (p *Problems) show() { p.seat.problem.setParts(p, maps.Clone(p.causes)) }
+
+func cause(err error) string { return shorten(err.Error(), maxProblem) }
+
+func shorten(text string, limit int) string {
+	if len(text) > limit {
+		text = text[:limit] + "…"
 	}
 	return strings.ToValidUTF8(text, "?")
 }

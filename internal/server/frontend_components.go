@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -31,6 +32,10 @@ func (f *frontend) components() map[string]component.Kind {
 	program := sync.OnceValue(f.ffmpeg)
 	transcoders := sync.OnceValue(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
 	f.encoders.transcoders = transcoders
+	needsFFmpeg := func(name string) bool { return name != room.ComponentSIP && name != room.ComponentFile }
+	if (cfg.RTMPPort != 0 || slices.ContainsFunc(cfg.ComponentsUsed, needsFFmpeg)) && program() != "" {
+		f.encoders.probe = ffmpeg.NewProbe(program())
+	}
 	for _, name := range cfg.ComponentsUsed {
 		switch name {
 		case room.ComponentFile:
@@ -45,11 +50,11 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
 				Library: f.recordings.Library, Ledger: &f.recordings.Ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
-				Progress: f.reportProgress,
+				Probe: f.encoders.probe, Progress: f.reportProgress,
 			}
 			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
 		case room.ComponentRTMP:
-			kinds[name] = rtmp.Kind{FFmpeg: program(), Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress}
+			kinds[name] = rtmp.Kind{FFmpeg: program(), Probe: f.encoders.probe, Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
 	}

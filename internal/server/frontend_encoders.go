@@ -32,6 +32,7 @@ var errStreamKey = errors.New("invalid stream key")
 type encoders struct {
 	ingress     *httpapi.LiveKitIngress    // nil: no FJ_LIVEKIT_KEYS
 	transcoders func() *ffmpeg.Transcoders // shared with cameras and files
+	probe       *ffmpeg.Probe              // nil unless a component may need ffmpeg
 }
 
 func (f *frontend) openIngress() (err error) {
@@ -47,6 +48,9 @@ func (f *frontend) openIngress() (err error) {
 }
 
 func (f *frontend) serveEncoders() {
+	if probe := f.encoders.probe; probe != nil {
+		f.group.Go("ffmpeg probe", func(ctx context.Context) error { probe.Run(ctx, f.main); return nil })
+	}
 	if f.encoders.ingress != nil {
 		f.encoders.ingress.Start(f.group, f.cluster().Anywhere())
 	}

@@ -105,6 +105,9 @@ func recordingDetails(r room.Recording) etf.Map {
 	if r.PartCount > 0 {
 		m = append(m, entry("part_count", r.PartCount))
 	}
+	if r.Problem != "" {
+		m = append(m, entry("problem", r.Problem))
+	}
 	return m
 }
 

@@ -50,6 +50,9 @@ func recordingMap(r room.Recording) etf.Map {
 	if r.PartCount > 0 {
 		m = append(m, etf.M(etf.Atom("part_count"), r.PartCount)...)
 	}
+	if r.Problem != "" {
+		m = append(m, etf.M(etf.Atom("problem"), []byte(r.Problem))...)
+	}
 	return m
 }
 
@@ -63,7 +66,7 @@ func parseTopicEvent(t etf.Term) (room.Event, error) {
 	parts, _ := etf.AsInt(field(m, "part_count"))
 	r := room.Recording{
 		ID: room.ID(text("room_id")), Component: text("component_id"), Type: text("type"),
-		Location: text("location"), NodeAddress: text("node_address"), PartCount: int(parts),
+		Location: text("location"), NodeAddress: text("node_address"), PartCount: int(parts), Problem: text("problem"),
 	}
 	switch {
 	case r.ID == "":

@@ -6,7 +6,7 @@ import { explain } from "./errors.js";
 import { info, request } from "./invitation.js";
 import { hasComponent, showHint } from "./notices.js";
 
-/** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problem?: string}} Recording */
+/** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problem?: string, warning?: string}} Recording */
 /** @typedef {{files: {name: string, path: string, size: number}[], unavailableParts: number}} Files */
 
 const POLL_MS = 2000;
@@ -30,7 +30,7 @@ function size(bytes) {
 }
 
 /** @param {Recording} recording */
-function makeRow({ id, startedAt, state, problem = "" }, newest = false) {
+function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = false) {
   const [downloads, failure] = [make("div"), make("p", { className: "bad", role: "alert" })];
   /** @param {(found: Files) => void} use A path expires, so each click requests new ones. */
   const withFiles = async (use) => {
@@ -53,7 +53,7 @@ function makeRow({ id, startedAt, state, problem = "" }, newest = false) {
   if (state === "finished") downloads.append(make("button", { type: "button", onclick: () => withFiles(show) }, "Show the files"));
   if (state === "finished" && newest) void withFiles(show);
   const time = new Date(startedAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
-  return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, problem), downloads, failure);
+  return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, `${problem} ${warning}`.trim()), downloads, failure);
 }
 
 /** A recording has run since the page was loaded. */
@@ -88,7 +88,7 @@ function update(list) {
   }));
   arrange(byId("recording-list"), [...rows.values()]);
   const isNew = recordings && !before.has(JSON.stringify(newest));
-  if (isNew && newest?.state === "finished" && !newest.problem) showHint("The recording is ready. Download it in the host tools.");
+  if (isNew && newest?.state === "finished" && !newest.problem) showHint(`The recording is ready. Download it in the host tools. ${newest.warning ?? ""}`.trim());
   recordings = list;
 }
 

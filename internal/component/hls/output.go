@@ -88,6 +88,7 @@ func (o *output) splitIfDue() {
 		o.seat.Crash(err)
 		return
 	}
+	old.NoteProblem(o.seat.Problem().Past)
 	old.Finish(o.failure)
 	a.use(o.disk.header)
 	o.disk.archive, o.failure = a, nil
@@ -114,6 +115,7 @@ func (o *output) finish(err error) {
 	if err = cmp.Or(o.failure, err); err == nil && o.disk.parts == 0 {
 		err = store.ErrNoMedia
 	}
+	o.upload.NoteProblem(o.seat.Problem().Past)
 	o.upload.Finish(err)
 }
 

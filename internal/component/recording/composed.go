@@ -28,6 +28,11 @@ const (
 	videoEndWait = 2200 * time.Millisecond
 )
 
+var (
+	errLastFrames = errors.New("the last frames of the composed video are missing, because ffmpeg did not finish in time")
+	errNoVideo    = errors.New("the composed file has audio without video, because ffmpeg delivered no frame")
+)
+
 // composed is the file of the whole room: all videos in one, and the mixed audio.
 //
 // Samples are held instead of written in two cases. Audio waits for the first video frame, which
@@ -230,8 +235,7 @@ func (c *composed) writeSample(s composedSample) error {
 			encoding = "OPUS"
 		}
 		c.audio = c.describe(sfu.Audio, encoding, sound.Rate, s.At)
-		q := c.recording.sequence
-		q.kind.Progress.Report(q.options, component.Progress{Component: q.seat.ID(), Stage: component.Active, Began: c.audio.Wallclock})
+		c.recording.sequence.progress.report(component.Progress{Stage: component.Active, Began: c.audio.Wallclock})
 	}
 	if err := c.writer.AddAudio(s.At, s.Data, s.duration, false); !errors.Is(err, mediafile.ErrLate) {
 		return err
@@ -258,10 +262,14 @@ func (c *composed) close(ctx context.Context, end int64) error {
 	defer cancel()
 	if err := c.drawing.StopAndWait(ctx); err != nil {
 		seat.Log().Warn("The last frames of the composed video are missing: ffmpeg did not finish in time", "reason", err)
+		seat.NoteLoss("last frames", errLastFrames)
 	}
 	c.mu.Lock()
 	c.closed = true
 	err := c.write(cmp.Or(end, math.MaxInt64))
+	if c.audio != nil && c.video == nil && !c.recording.sequence.options.Is("audioOnly") {
+		seat.NoteLoss("no video", errNoVideo)
+	}
 	c.mu.Unlock()
 	return cmp.Or(err, c.mediaFile.close())
 }

@@ -192,6 +192,7 @@ func (j Joiner) Release(room, part string) {
 func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 	d := readOrder(text)
 	p := component.Progress{Component: o.Component, Stage: component.Ended, Err: o.Err, NoMedia: errors.Is(o.Err, store.ErrNoMedia), Size: r.Size, Duration: r.Duration}
+	p.Problem = o.Problem
 	if o.Retrying {
 		p.Stage = component.Ending
 	}
@@ -201,6 +202,11 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 		p.Location = target.URL(strings.TrimPrefix(o.Location, "s3://"+target.Bucket+"/"))
 	case target == nil:
 		p.Location = j.Library.exported(o.Location, d.Path)
+	}
+	// A file that plays and is where the request wanted it has not failed, whatever it lacks.
+	arrived := p.Location != "" && (o.Uploaded || d.Path == "" || strings.HasSuffix(p.Location, filepath.Join(ExportFolder, d.Path)))
+	if arrived && p.Err != nil && !o.Retrying {
+		p.Err, p.NoMedia, p.Problem = nil, false, component.JoinProblems(o.Err.Error(), o.Problem)
 	}
 	j.Progress.Report(d.Options, p)
 }

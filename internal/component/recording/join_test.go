@@ -2,6 +2,8 @@ package recording
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -11,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // On a full disk the delivery would fail for good, and the ledger retries only a join.
@@ -47,6 +51,32 @@ func TestJoinReportsPartsWithoutAComposedFile(t *testing.T) {
 		r, err := j.Join(t.Context(), ledger.Job{Manifest: ledger.Manifest{Parts: []ledger.Part{part}}})
 		if err != nil || r.Absent || !strings.HasSuffix(r.Faults, want) || want == "" && r.Faults != "" {
 			t.Errorf("%+v gives %+v (%v), want %q", part, r, err, want)
+		}
+	}
+}
+
+func TestFileThatPlaysIsNotAFailedEgress(t *testing.T) {
+	const local, inBucket = `{"options":{"egress":"e"}}`, `{"options":{"egress":"e","credentials":{"bucket":"b","region":"r"}}}`
+	lost := errors.New("a part is lost")
+	for name, c := range map[string]struct {
+		order   string
+		size    int64
+		outcome store.Outcome
+		want    string
+	}{
+		"on the disk":   {local, 1, store.Outcome{Err: lost}, "<nil> | a part is lost; slow"},
+		"in the bucket": {inBucket, 1, store.Outcome{Err: lost, Uploaded: true}, "<nil> | a part is lost; slow"},
+		"not uploaded":  {inBucket, 1, store.Outcome{Err: lost}, "a part is lost | slow"},
+		"not final":     {local, 1, store.Outcome{Err: lost, Retrying: true}, "a part is lost | slow"},
+		"no file":       {local, 0, store.Outcome{Err: lost}, "a part is lost | slow"},
+	} {
+		var got string
+		j := Joiner{Library: &Library{Root: t.TempDir()}, Uploads: store.New(t.Context(), store.Options{})}
+		j.Progress = func(p component.Progress) { got = fmt.Sprint(p.Err, " | ", p.Problem) }
+		c.outcome.Problem = "slow"
+		j.Notified(c.order, ledger.Result{Size: c.size}, c.outcome)
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
 }

@@ -71,13 +71,10 @@ func (q *sequence) prepareMeeting() (err error) {
 	if q.state.Began.IsZero() {
 		q.state.Began = time.Now()
 	}
-	q.report(component.Starting)
+	q.progress.report(component.Progress{Stage: component.Starting})
+	q.seat.WatchProblem(func(component.ProblemState) { q.progress.report(component.Progress{}) })
 	q.order, err = newOrder(q.options, q.seat.Room(), q.kind.Prefix, q.state.Began)
 	return err
-}
-
-func (q *sequence) report(stage component.Stage) {
-	q.kind.Progress.Report(q.options, component.Progress{Component: q.seat.ID(), Stage: stage})
 }
 
 // expectJoin precedes each part, and says which of its files are uploaded.

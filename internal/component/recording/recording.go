@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -28,6 +30,7 @@ type Kind struct {
 	Uploads     *store.Uploads
 	Ledger      *ledger.Ledger
 	FFmpeg      string // program; "": there is none
+	Probe       *ffmpeg.Probe
 	Progress    component.Reporter
 	HasSpace    func(folder string) bool // nil: always
 
@@ -72,6 +75,18 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	return properties, nil
 }
 
+// CheckNew is for component.CheckNew. It refuses only an egress, because other recordings have the
+// participants' videos in their own files, and report the missing encoder as their problem.
+func (k Kind) CheckNew(o component.Options) error {
+	if o.Text(component.EgressOption) == "" || o.Is("audioOnly") {
+		return nil
+	}
+	if err := k.Probe.Faults().Encoder; err != nil {
+		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
+	}
+	return nil
+}
+
 // playable reports whether the format is one that players open, and not Fishjam's.
 func playable(o component.Options) bool {
 	return o.Text("format") == "mp4" || o.Text("format") == "webm"
@@ -87,6 +102,7 @@ type recording struct {
 	participants *participants
 
 	sequence    *sequence
+	upload      *store.Upload
 	name        string
 	resumed     bool          // an earlier part has had a track
 	endPrevious func() ending // nil: no earlier part is running
@@ -247,6 +263,7 @@ func (r *recording) checkpoints(ctx context.Context) error {
 		case <-tick.C:
 		}
 		r.sequence.update(func(*state) {})
+		r.upload.NoteProblem(r.seat.Problem().Past)
 		if err := r.checkpoint(n%syncEvery == 0); err != nil {
 			return err
 		}

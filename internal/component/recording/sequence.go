@@ -31,10 +31,11 @@ type state struct {
 
 // sequence is the parts of one run.
 type sequence struct {
-	kind    Kind
-	seat    *component.Seat
-	options component.Options
-	order   order // with a meeting file
+	kind     Kind
+	seat     *component.Seat
+	options  component.Options
+	order    order // with a meeting file
+	progress progress
 
 	mu    sync.Mutex
 	state state
@@ -45,7 +46,7 @@ func (Kind) Overlaps() {}
 
 // Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	q := &sequence{kind: k, seat: s, options: o}
+	q := &sequence{kind: k, seat: s, options: o, progress: progress{seat: s, options: o, reporter: k.Progress}}
 	s.Restore(&q.state)
 	q.state.Ending = ending{}
 	if err := q.prepareMeeting(); err != nil {
@@ -145,13 +146,17 @@ func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, 
 func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload) (end ending) {
 	defer func() {
 		q.kind.Library.end(q.seat.Room(), r.name)
+		failure := cmp.Or(r.failure, component.Failure(ctx))
 		if r.continues() {
 			upload.Continue()
 		} else {
-			q.report(component.Ending)
+			q.progress.report(component.Progress{Stage: component.Ending, Err: failure})
 		}
-		upload.Finish(cmp.Or(r.failure, component.Failure(ctx)))
+		r.problems.Clear()
+		upload.NoteProblem(q.seat.Problem().Past)
+		upload.Finish(failure)
 	}()
+	r.upload = upload
 	r.record(ctx)
 	r.fail(r.checkpoint(true))
 	if r.boundary.end.Load() != 0 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
@@ -31,6 +32,7 @@ const (
 // Kind is the component type "rtmp".
 type Kind struct {
 	FFmpeg   string // program; "": there is none
+	Probe    *ffmpeg.Probe
 	Allow    addressrule.Rule
 	Progress component.Reporter
 
@@ -59,9 +61,19 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	return map[string]any{"urls": shown, "live": false, "subscribeMode": o.Text("subscribeMode")}, nil
 }
 
+// CheckNew is for component.CheckNew.
+func (k Kind) CheckNew(component.Options) error {
+	if err := k.Probe.Faults().Encoder; err != nil {
+		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
+	}
+	return nil
+}
+
 // state is what a run leaves to the next. It is part of the format state-3.
 type state struct {
-	WasLive bool `json:"wasLive,omitempty"`
+	WasLive      bool                    `json:"wasLive,omitempty"`
+	Destinations []component.Destination `json:"destinations,omitempty"`
+	Problem      string                  `json:"problem,omitempty"` // component.ProblemState.Past of all runs
 }
 
 // stream is one run of the component.
@@ -73,17 +85,25 @@ type stream struct {
 
 	mu           sync.Mutex
 	state        state
+	earlier      string // state.Problem at the start of the run
+	ended        bool
 	destinations []*destination
 	audio        []unit // waits for the video, which is composed later
 	video        []unit // waits for late audio
 	audioAt      int64  // of the newest unit
 }
 
+func (k Kind) newStream(s *component.Seat, o component.Options) *stream {
+	st := &stream{Kind: k, seat: s, options: o, problems: component.NewProblems(s)}
+	s.Restore(&st.state)
+	st.earlier = st.state.Problem
+	return st
+}
+
 // Run implements component.Kind. The run on the previous node has closed its connections, because
 // servers refuse a second publisher with the same key.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (err error) {
-	st := &stream{Kind: k, seat: s, options: o, problems: component.NewProblems(s)}
-	s.Restore(&st.state)
+	st := k.newStream(s, o)
 	k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Starting})
 	defer func() { st.end(ctx, err) }()
 	list, err := addresses(o)
@@ -100,13 +120,16 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 		d.metadata, d.continues = metadataOf(o), s.Suspended
 		st.destinations = append(st.destinations, d)
 	}
+	s.WatchProblem(func(component.ProblemState) { st.changed() })
 	for _, d := range st.destinations {
 		s.Go("destination", d.run)
 	}
 	s.Go("audio", func(ctx context.Context) error { return mix.Run(ctx, s, roommix.Broadcast(roommix.Paced), st.addAudio) })
 	s.Go("first connection", st.awaitFirst)
+	format := roomvideo.FormatOf(o)
+	format.ConstantBitrate = true
 	return roomvideo.Run(ctx, s, roomvideo.Options{
-		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Format: roomvideo.FormatOf(o), Emit: st.addVideo,
+		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Format: format, Emit: st.addVideo,
 	})
 }
 
@@ -147,32 +170,6 @@ func (st *stream) sendAudio(before int64) {
 	}
 }
 
-// faults has one entry for each destination. st.mu is held.
-func (st *stream) faults() (faults []error, live bool) {
-	for _, d := range st.destinations {
-		s := d.status()
-		faults, live = append(faults, s.fault), live || s.live
-	}
-	return faults, live
-}
-
-// changed follows each change of a destination's status.
-func (st *stream) changed() {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	faults, live := st.faults()
-	for i, fault := range faults {
-		st.problems.Update(fmt.Sprint("destination ", i), fault)
-	}
-	if st.seat.Set("live", live); live {
-		st.state.WasLive = true
-		st.seat.Save(st.state)
-	}
-	if st.state.WasLive {
-		st.Progress.Report(st.options, component.Progress{Component: st.seat.ID(), Stage: component.Active, Faults: faults})
-	}
-}
-
 func (st *stream) awaitFirst(ctx context.Context) error {
 	wait := cmp.Or(st.firstWait, firstWait)
 	select {
@@ -185,19 +182,5 @@ func (st *stream) awaitFirst(ctx context.Context) error {
 	if st.state.WasLive {
 		return nil
 	}
-	faults, _ := st.faults()
-	return errors.Join(append([]error{fmt.Errorf("no destination has accepted the stream within %s", wait)}, faults...)...)
-}
-
-func (st *stream) end(ctx context.Context, failure error) {
-	if st.seat.Suspended() {
-		return
-	}
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	failure = cmp.Or(failure, component.Failure(ctx))
-	faults, _ := st.faults()
-	st.Progress.Report(st.options, component.Progress{
-		Component: st.seat.ID(), Stage: component.Ended, Err: failure, NoMedia: failure == nil && !st.state.WasLive, Faults: faults,
-	})
+	return errors.New(component.JoinProblems(fmt.Sprintf("no destination has accepted the stream within %s", wait), st.seat.Problem().Current))
 }

@@ -105,17 +105,24 @@ func partCount(r room.Recording) *uint32 {
 	return new(uint32(r.PartCount))
 }
 
+func problemOf(r room.Recording) *string {
+	if r.Problem == "" {
+		return nil
+	}
+	return &r.Problem
+}
+
 func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
 	switch e := e.(type) {
 	case room.RecordingFinished:
 		m.Content = &pb.ServerMessage_RecordingFinished_{RecordingFinished: &pb.ServerMessage_RecordingFinished{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			PartCount: partCount(e.Recording),
+			PartCount: partCount(e.Recording), Problem: problemOf(e.Recording),
 		}}
 	case room.RecordingFailed:
 		m.Content = &pb.ServerMessage_RecordingFailed_{RecordingFailed: &pb.ServerMessage_RecordingFailed{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			Reason: e.Reason, Retrying: e.Retrying, PartCount: partCount(e.Recording),
+			Reason: e.Reason, Retrying: e.Retrying, PartCount: partCount(e.Recording), Problem: problemOf(e.Recording),
 		}}
 	default:
 		return false

@@ -10,6 +10,8 @@ type Recording struct {
 	NodeAddress string // FJ_HOST of the node that recorded it
 	// PartCount is set if the recording continued after a move or a restart. Location is then its first part.
 	PartCount int
+	// Problem says what the files lack although they play, such as a video that could not be decoded.
+	Problem string
 }
 
 // RecordingFinished says that a recording is complete at its location. It may follow RoomDeleted.

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -34,6 +35,7 @@ type Inputs struct {
 	Monitor  *sfu.Monitor // nil without media
 	TLSName  string       // the host advertised for media over TLS, if any
 	Uploads  *store.Uploads
+	FFmpeg   *ffmpeg.Probe // nil if no component needs the program, or there is none
 	Webhooks *httpapi.Webhooks
 	OldToken *OldTokenUse
 	// CookieSigns reports whether the node accepts a signing key that is derived from the API token and the cookie.

@@ -12,6 +12,9 @@ import (
 
 // RecordingOutcome notifies backends that a recording is complete or has failed. It does not block.
 func (s *Service) RecordingOutcome(o store.Outcome) {
+	if o.Err == nil && o.Problem != "" {
+		s.main.Warn("A recording has finished, but lacks media", "room_id", o.Room, "component_id", o.Component, "reason", o.Problem)
+	}
 	for _, e := range outcomeEvents(o, cmp.Or(o.Address, s.opts.Config.Host)) {
 		s.opts.Publish(o.Webhook, e)
 		s.noteHostRecording(e)
@@ -22,7 +25,7 @@ func (s *Service) RecordingOutcome(o store.Outcome) {
 func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
 	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
-	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts}
+	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts, Problem: valid(o.Problem)}
 	if o.Kind == room.ComponentHLS && o.Uploaded { // also with missing segments
 		events = append(events, room.HLSUploaded{ID: r.ID})
 	}

@@ -90,7 +90,8 @@ func (s *Service) secureMeeting(ctx context.Context, u ledger.Unjoined) error {
 	copying.Go(func() {
 		err := s.copyParts(ctx, u.Manifest)
 		if err != nil {
-			s.main.Warn("If another node continues this recording, it needs this node's disk", "room_id", u.Room, "component_id", u.Component, "reason", err)
+			s.main.Error("No other node has the parts of a meeting file. A node that continues the recording replaces the preliminary file with one that lacks them. "+
+				"Keep this node's disk, and start the node again", "room_id", u.Room, "component_id", u.Component, "reason", err)
 			return
 		}
 		for uploading.Err() == nil && !s.isContinued(u) {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,7 @@ type Recording struct {
 	StartedAt time.Time `json:"startedAt"`
 	State     string    `json:"state"`
 	Problem   string    `json:"problem,omitempty"`
+	Warning   string    `json:"warning,omitempty"` // what its files lack although they play
 }
 
 // Start lists the component that add returns. The component is valid even with an error.
@@ -116,22 +118,35 @@ func (x Index) List(ctx context.Context, r room.Room) []Recording {
 	ids, byID := starts(r)
 	for _, id := range ids {
 		entry := Recording{ID: id, StartedAt: time.UnixMilli(byID[id].At).UTC(), State: Running}
-		if !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == id }) {
+		if i := slices.IndexFunc(r.Components, func(c room.Component) bool { return c.ID == id }); i >= 0 {
+			current, _ := r.Components[i].Properties["problem"].(string)
+			entry.Warning = warning("The recording has a problem: %.*s.", current)
+		} else {
 			o := x.outcome(ctx, r, id, byID[id])
 			if entry.State = Processing; o != (outcome{}) {
 				entry.State = Finished
 			}
 			entry.Problem = problem(o, byID[id], r.Attributes[stopKey+id] != "")
+			entry.Warning = warning("The recording had a problem: %.*s.", o.Problem)
 		}
 		list = append(list, entry)
 	}
 	return list
 }
 
+func warning(format, cause string) string {
+	if cause == "" {
+		return ""
+	}
+	return fmt.Sprintf(format, maxFailure, cause)
+}
+
 func problem(o outcome, s start, stopped bool) string {
 	switch {
 	case o.Retrying:
 		return fmt.Sprintf("The recording is not complete yet: %s. The server keeps the files and retries.", o.Failure)
+	case o.Failure != "" && rank(path.Base(o.Location)) == 0: // the meeting file has reached its destination
+		return fmt.Sprintf("The recording plays, but is incomplete: %s.", o.Failure)
 	case o.Failure != "":
 		return fmt.Sprintf("The recording has failed: %s.", o.Failure)
 	case stopped:

@@ -111,3 +111,22 @@ func TestStoredListOpensWhole(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 }
+
+func TestHostLearnsWhatARecordingLacks(t *testing.T) {
+	l := &lab{room: room.Room{ID: "r", Components: []room.Component{{ID: "a", Properties: map[string]any{"problem": "slow"}}}}}
+	x := Index{Rooms: l, Events: l}
+	want := func(text string) {
+		t.Helper()
+		if got := x.List(t.Context(), l.room)[0]; got.Problem+"|"+got.Warning != text {
+			t.Errorf("%+v, want %q", got, text)
+		}
+	}
+	recording := l.start(t, "a")
+	want("|The recording has a problem: slow.")
+	_ = x.Stop(t.Context(), l.room, "a")
+	l.room.Components, recording.Problem, recording.Location = nil, "no video", recording.Location+"/meeting.mp4"
+	l.log(room.RecordingFinished{Recording: recording})
+	want("|The recording had a problem: no video.")
+	_ = Note(t.Context(), l, room.RecordingFailed{Recording: recording, Reason: "a part is lost"})
+	want("The recording plays, but is incomplete: a part is lost.|The recording had a problem: no video.")
+}

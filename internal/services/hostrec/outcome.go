@@ -36,10 +36,16 @@ type outcome struct {
 	Parts    int    `json:",omitzero"`
 	Failure  string `json:",omitzero"`
 	Retrying bool   `json:",omitzero"`
+	Problem  string `json:",omitzero"` // as in room.Recording
 }
 
-func failed(location string, parts int, reason string, retrying bool) outcome {
-	return outcome{Location: location, Parts: parts, Failure: fmt.Sprintf("%.*s", maxFailure, reason), Retrying: retrying}
+func finished(location string, parts int, problem string) outcome {
+	return outcome{Location: location, Parts: parts, Problem: fmt.Sprintf("%.*s", maxFailure, problem)}
+}
+
+func (o outcome) failed(reason string, retrying bool) outcome {
+	o.Failure, o.Retrying = fmt.Sprintf("%.*s", maxFailure, reason), retrying
+	return o
 }
 
 // Note stores the outcome that an event reports, if a host has started that recording.
@@ -48,9 +54,9 @@ func Note(ctx context.Context, rooms room.Service, e room.Event) error {
 	var o outcome
 	switch e := e.(type) {
 	case room.RecordingFinished:
-		id, o = e.Component, outcome{Location: e.Location, Parts: e.PartCount}
+		id, o = e.Component, finished(e.Location, e.PartCount, e.Problem)
 	case room.RecordingFailed:
-		id, o = e.Component, failed(e.Location, e.PartCount, e.Reason, e.Retrying)
+		id, o = e.Component, finished(e.Location, e.PartCount, e.Problem).failed(e.Reason, e.Retrying)
 	}
 	if id == "" || o.Retrying { // it could overtake the final outcome
 		return nil
@@ -116,8 +122,8 @@ func outcomeIn(message []byte, id string) (outcome, bool) {
 		return outcome{}, false
 	}
 	if e := m.GetRecordingFinished(); e.GetComponentId() == id {
-		return outcome{Location: e.GetLocation(), Parts: int(e.GetPartCount())}, true
+		return finished(e.GetLocation(), int(e.GetPartCount()), e.GetProblem()), true
 	}
 	e := m.GetRecordingFailed()
-	return failed(e.GetLocation(), int(e.GetPartCount()), e.GetReason(), e.GetRetrying()), e.GetComponentId() == id
+	return finished(e.GetLocation(), int(e.GetPartCount()), e.GetProblem()).failed(e.GetReason(), e.GetRetrying()), e.GetComponentId() == id
 }

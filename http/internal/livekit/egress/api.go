@@ -122,7 +122,7 @@ func refusal(err error, kind string) error {
 	case errors.Is(err, room.ErrComponentsDisabled):
 		return twirp.Errorf(twirp.FailedPrecondition, "add %s to FJ_COMPONENTS_USED on every node, and restart them", kind)
 	case errors.Is(err, room.ErrNoFFmpeg):
-		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg on the room's node: install it or set FJ_FFMPEG, and restart the node")
+		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it or set FJ_FFMPEG, and restart the node")
 	case errors.Is(err, room.ErrComponentLimit):
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording, or %d components", room.MaxComponents)
 	case errors.Is(err, room.ErrNoDiskSpace):

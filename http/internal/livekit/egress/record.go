@@ -53,6 +53,11 @@ type output struct {
 	Left      int64           `json:"left,omitempty"`    // its room
 	Missing   int64           `json:"missing,omitempty"` // when a node last found it gone without a report
 
+	// See component.Progress. Nodes of release 0.5.0 drop these fields.
+	Problem      string                  `json:"problem,omitempty"`
+	Lasting      int                     `json:"lasting,omitempty"`
+	Destinations []component.Destination `json:"destinations,omitempty"`
+
 	Error    string   `json:"error,omitempty"`
 	Faults   []string `json:"faults,omitempty"` // by destination
 	NoMedia  bool     `json:"noMedia,omitempty"`
@@ -72,7 +77,9 @@ func (r record) Merged(other record) record {
 	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
-		o := slices.MaxFunc([]output{a, b}, func(x, y output) int { return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated)) })
+		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
+			return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated), len(x.Problem)-len(y.Problem), len(x.Destinations)-len(y.Destinations))
+		})
 		o.Component, o.Began, o.Left, o.Missing = max(a.Component, b.Component), earliest(a.Began, b.Began), earliest(a.Left, b.Left), max(a.Missing, b.Missing)
 		r.Outputs[kind] = o
 	}
@@ -96,6 +103,28 @@ func (r record) Expired(now time.Time) bool {
 
 // lost reports whether the component or the node that delivers its file has vanished, and has not reported since.
 func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ended }
+
+// alerts reports whether a change needs a webhook although the status stays: a problem has become
+// lasting, a file or its delivery has failed, or a destination has failed or recovered.
+func (r record) alerts(before record) bool {
+	for kind, o := range r.Outputs {
+		was := before.Outputs[kind]
+		fileFails := kind == roomtype.ComponentRecording && o.Error != "" && o.Error != was.Error && !o.NoMedia
+		if fileFails || o.Lasting > was.Lasting || !slices.Equal(o.failedDestinations(), was.failedDestinations()) {
+			return true
+		}
+	}
+	return false
+}
+
+func (o output) failedDestinations() (list []int) {
+	for i, d := range o.Destinations {
+		if d.Failed != 0 {
+			list = append(list, i)
+		}
+	}
+	return list
+}
 
 func (o output) isAmong(components []roomtype.Component) bool {
 	return slices.ContainsFunc(components, func(c roomtype.Component) bool { return c.ID == o.Component })
@@ -158,28 +187,30 @@ func (r record) stage(now time.Time) component.Stage {
 func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	info := &lkpb.EgressInfo{}
 	_ = proto.Unmarshal(r.Info, info) // this package has encoded it
-	var failures []string
-	noMedia := true
+	var failures, problems []string
+	noMedia, delivered := true, false
 	for _, kind := range slices.Sorted(maps.Keys(r.Outputs)) {
 		o := r.at(kind, now)
 		if noMedia = noMedia && o.NoMedia; o.Error != "" && !o.NoMedia {
 			failures = append(failures, o.Error)
 		}
+		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
 		if kind == roomtype.ComponentRecording {
 			o.describeFile(info)
 		} else {
 			o.describeStreams(info)
 		}
 	}
-	info.UpdatedAt, info.Details = r.updated(now), strings.Join(failures, "; ")
+	info.UpdatedAt, info.Details = r.updated(now), component.JoinProblems(slices.Concat(failures, problems)...)
 	switch stage := r.stage(now); {
 	case stage != component.Ended:
 		info.Status = map[component.Stage]lkpb.EgressStatus{
 			component.Starting: lkpb.EgressStatus_EGRESS_STARTING, component.Active: lkpb.EgressStatus_EGRESS_ACTIVE, component.Ending: lkpb.EgressStatus_EGRESS_ENDING,
 		}[stage]
 		return info
-	case failures != nil:
-		info.Status, info.Error, info.Details, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, info.Details, "", http.StatusInternalServerError
+	case failures != nil && !delivered: // applications discard the file of a failed egress
+		info.Status, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, http.StatusInternalServerError
+		info.Error, info.Details = strings.Join(failures, "; "), component.JoinProblems(problems...)
 	case noMedia:
 		info.Status, info.Error, info.ErrorCode = lkpb.EgressStatus_EGRESS_ABORTED, "the egress has ended before it had media", http.StatusPreconditionFailed
 	default:
@@ -200,16 +231,25 @@ func (o output) describeFile(info *lkpb.EgressInfo) {
 
 func (o output) describeStreams(info *lkpb.EgressInfo) {
 	for i, s := range info.StreamResults {
-		if s.StartedAt, s.EndedAt = o.Began, o.Left; i < len(o.Faults) {
+		d := component.Destination{Began: o.Began} // from a node of release 0.5.0
+		if i < len(o.Destinations) {
+			d = o.Destinations[i]
+		}
+		if i < len(o.Faults) {
 			s.Error = o.Faults[i]
 		}
-		if o.Stage < component.Ended {
+		s.StartedAt, s.EndedAt = d.Began, cmp.Or(d.Failed, o.Left)
+		switch {
+		case d.Failed != 0:
+			s.Status, s.Error = lkpb.StreamInfo_FAILED, cmp.Or(s.Error, o.Error, "the destination does not receive the stream")
+		case o.Stage < component.Ended:
 			continue
+		case o.Error != "" || s.Error != "" && !d.Live:
+			s.Status, s.Error = lkpb.StreamInfo_FAILED, cmp.Or(s.Error, o.Error)
+		default:
+			s.Status = lkpb.StreamInfo_FINISHED
 		}
-		if s.Status, s.Error = lkpb.StreamInfo_FINISHED, cmp.Or(s.Error, o.Error); s.Error != "" {
-			s.Status = lkpb.StreamInfo_FAILED
-		}
-		s.Duration = o.Left - cmp.Or(o.Began, o.Left)
+		s.Duration = max(0, s.EndedAt-cmp.Or(d.Began, s.EndedAt))
 	}
 	if len(info.FileResults) == 0 {
 		info.Result = &lkpb.EgressInfo_Stream{Stream: &lkpb.StreamInfoList{Info: info.StreamResults}}

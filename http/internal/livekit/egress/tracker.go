@@ -75,7 +75,7 @@ func (t *Tracker) Report(p component.Progress) {
 	now := time.Now()
 	o := output{
 		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
-		Location: p.Location, Size: p.Size, Duration: int64(p.Duration),
+		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
 	}
 	for _, fault := range p.Faults {
 		o.Faults = append(o.Faults, textOf(fault))
@@ -96,10 +96,11 @@ func textOf(err error) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\n", "; "), "?") // protobuf refuses other text
 }
 
-// tell stores a change, and sends the webhook of a new stage. Its id is the same on every node.
+// tell stores a change, and sends the webhook of a new stage or of an alert. Its id is the same on every node.
 func (t *Tracker) tell(change record, now time.Time) {
 	t.telling.Lock()
 	defer t.telling.Unlock()
+	before := t.records.Local(sharedrecord.Selection{ID: change.Egress})
 	r := t.records.Put(change)
 	if r.Told == 0 {
 		first := r
@@ -107,14 +108,17 @@ func (t *Tracker) tell(change record, now time.Time) {
 		for kind, o := range r.Outputs {
 			first.Outputs[kind] = output{Stage: component.Starting, Updated: o.Updated}
 		}
-		t.send(first, "egress_started", now)
+		t.send(first, "egress_started", 0, now)
 	}
 	switch stage := r.stage(now); {
 	case stage <= max(r.Told, component.Starting):
+		if r.Told != component.Ended && len(before) > 0 && r.alerts(before[0]) {
+			t.send(r, "egress_updated", r.updated(now), now)
+		}
 	case stage == component.Ended:
-		t.send(r, "egress_ended", now)
+		t.send(r, "egress_ended", 0, now)
 	default:
-		t.send(r, "egress_updated", now)
+		t.send(r, "egress_updated", 0, now)
 	}
 	r.Told = r.stage(now)
 	t.records.Put(r)
@@ -124,14 +128,14 @@ func (t *Tracker) tell(change record, now time.Time) {
 	}
 }
 
-func (t *Tracker) send(r record, event string, now time.Time) {
+func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
 	info := r.describe(now)
 	if t.options.URL != "" {
-		t.options.Append(hooks.OfEgress(r.Room, event, info, t.options.URL, now))
+		t.options.Append(hooks.OfEgress(r.Room, event, info, revision, t.options.URL, now))
 	}
 	for _, h := range r.Hooks {
 		if slices.Contains(h.Include, event) || len(h.Include) == 0 && !slices.Contains(h.Exclude, event) {
-			t.options.Append(hooks.OfEgress(r.Room, event, info, hooks.OwnURL(h.URL, h.Key), now))
+			t.options.Append(hooks.OfEgress(r.Room, event, info, revision, hooks.OwnURL(h.URL, h.Key), now))
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -82,10 +83,11 @@ func (e *Encoder) Publish(ctx context.Context, activity string, media component.
 		p, err = e.service.options.Participants.Join(ctx, o)
 	}
 	if err != nil {
+		e.service.noteRefusal(e, fmt.Errorf("the encoder cannot join the room: %w", err))
 		return fmt.Errorf("ingress %s cannot join room %s: %w", e.ID, o.Room, err)
 	}
-	end := e.service.begin(e, p.Peer)
-	if err = p.Run(media, nil); errors.Is(err, participant.ErrClosed) {
+	started, end := e.service.begin(e, p.Peer)
+	if err = p.Run(e.watched(media, started), nil); errors.Is(err, participant.ErrClosed) {
 		err = nil
 	}
 	end(err)
@@ -93,6 +95,14 @@ func (e *Encoder) Publish(ctx context.Context, activity string, media component.
 		return fmt.Errorf("ingress %s: %w", e.ID, err)
 	}
 	return nil
+}
+
+// watched passes the problems of media code to the state of its stream.
+func (e *Encoder) watched(media component.Kind, started int64) component.Kind {
+	return endpoint.Func(func(ctx context.Context, seat *component.Seat) error {
+		seat.WatchProblem(func(p component.ProblemState) { e.service.noteProblem(e.ID, started, p.Current) })
+		return media.Run(ctx, seat, nil)
+	})
 }
 
 // AddPeer is for WHIP, after EnsureRoom. It returns the peer and its metadata. The caller decides whether the
@@ -116,7 +126,7 @@ func (e *Encoder) Owns(p room.Peer) bool {
 
 // Follow reports a stream over WHIP, from now until over is closed.
 func (e *Encoder) Follow(peer string, over <-chan struct{}) {
-	end := e.service.begin(e, peer)
+	_, end := e.service.begin(e, peer)
 	if !e.service.tasks.Go("ingress", func(ctx context.Context) error {
 		select {
 		case <-over:

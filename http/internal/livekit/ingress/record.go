@@ -54,6 +54,9 @@ type stream struct {
 	Started int64     `json:"started"`
 	Ended   int64     `json:"ended,omitempty"`
 	Error   string    `json:"error,omitempty"`
+	// Problem is what viewers lack although the encoder publishes. Revision counts its changes.
+	Problem  string `json:"problem,omitempty"`
+	Revision int    `json:"revision,omitempty"`
 }
 
 // ID implements sharedrecord.Record.
@@ -64,7 +67,9 @@ func (s stream) Group() string { return string(s.Room) }
 
 // Merged implements sharedrecord.Record.
 func (s stream) Merged(other stream) stream {
-	return slices.MaxFunc([]stream{s, other}, func(a, b stream) int { return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Ended, b.Ended)) })
+	return slices.MaxFunc([]stream{s, other}, func(a, b stream) int {
+		return cmp.Or(cmp.Compare(a.Started, b.Started), cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.Revision, b.Revision))
+	})
 }
 
 // Expired implements sharedrecord.Record.
@@ -75,7 +80,7 @@ func (s stream) Expired(now time.Time) bool {
 func (s stream) runs() bool { return s.Started != 0 && s.Ended == 0 }
 
 func (d definition) describe(s stream) *lkpb.IngressInfo {
-	state := &lkpb.IngressState{Error: s.Error, RoomId: s.RoomSID, StartedAt: s.Started, EndedAt: s.Ended}
+	state := &lkpb.IngressState{Error: cmp.Or(s.Error, s.Problem), RoomId: s.RoomSID, StartedAt: s.Started, EndedAt: s.Ended}
 	if s.runs() {
 		state.Status = lkpb.IngressState_ENDPOINT_PUBLISHING
 	} else if s.Error != "" {

@@ -91,21 +91,45 @@ func (s *Service) latest(id string) stream {
 }
 
 // begin first ends the stream that an encoder has replaced, so that the webhooks alternate.
-func (s *Service) begin(e *Encoder, peer string) (end func(error)) {
+func (s *Service) begin(e *Encoder, peer string) (started int64, end func(error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	previous := s.latest(e.ID)
 	s.finish(e.definition, previous.Started, nil)
-	started := max(time.Now().UnixNano(), previous.Started+1)
+	started = max(time.Now().UnixNano(), previous.Started+1)
 	s.own[e.ID] = started
 	s.notify("ingress_started", e.definition, stream{Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), RoomSID: e.roomSID, Peer: peer, Started: started})
-	return func(cause error) {
+	return started, func(cause error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.finish(e.definition, started, cause); s.own[e.ID] == started {
 			delete(s.own, e.ID)
 		}
 	}
+}
+
+// noteProblem does nothing unless that stream is the latest and runs.
+func (s *Service) noteProblem(id string, started int64, problem string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last := s.latest(id)
+	if last.Started == started && last.runs() && last.Problem != problem {
+		last.Problem, last.Revision = problem, last.Revision+1
+		s.store(last)
+	}
+}
+
+// noteRefusal shows why an encoder with the right key could not begin, unless another one publishes.
+// It sends no webhook, because no stream has started.
+func (s *Service) noteRefusal(e *Encoder, cause error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	previous := s.latest(e.ID)
+	if previous.runs() {
+		return
+	}
+	at := max(time.Now().UnixNano(), previous.Started+1)
+	s.store(stream{Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), Started: at, Ended: at, Error: strings.ToValidUTF8(cause.Error(), "?")})
 }
 
 // finish does nothing unless that stream is the latest and runs. s.mu is held.
@@ -122,10 +146,14 @@ func (s *Service) finish(d definition, started int64, cause error) {
 
 // notify omits the key, because the event log stores webhooks without encryption. s.mu is held.
 func (s *Service) notify(event string, d definition, changed stream) {
-	s.streams.Put(changed)
+	s.store(changed)
 	if d.Key = ""; s.options.WebhookURL != "" {
 		s.options.Append(hooks.OfIngress(changed.Room, event, d.describe(changed), s.options.WebhookURL, time.Now()))
 	}
+}
+
+func (s *Service) store(changed stream) {
+	s.streams.Put(changed)
 	select {
 	case s.changed <- struct{}{}:
 	default:

@@ -2,8 +2,8 @@ package roommix
 
 import (
 	"errors"
+	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -19,18 +19,24 @@ const (
 	maxWaiting = 4096
 	// dtxSize is the largest Opus packet that stands for discontinuous transmission.
 	dtxSize = 2
+	// audibleLoss is the number of packets, about a second, whose loss the component reports.
+	audibleLoss = 50
 )
 
 // reader keeps the packets of a track until they are due, and gives them to a voice.
 type reader struct {
 	voice
-	input   *component.Input
-	log     *slog.Logger
-	waiting []component.Frame
-	newest  int64 // the time of the newest packet; 0: none has arrived
-	live    bool  // see Output
-	inDTX   bool  // by the newest packet
-	err     error // of the input
+	input    *component.Input
+	seat     *component.Seat
+	problems *component.Problems
+	part     string // of problems
+	damaged  int    // packets in a row that could not be decoded
+	late     int    // packets that were dropped
+	waiting  []component.Frame
+	newest   int64 // the time of the newest packet; 0: none has arrived
+	live     bool  // see Output
+	inDTX    bool  // by the newest packet
+	err      error // of the input
 }
 
 func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
@@ -38,12 +44,15 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	if o.grace > 0 {
 		input.Absorb(o.wait + o.grace - Paced)
 	}
-	return &reader{voice: v, input: input, log: s.Log(), live: o.live}
+	return &reader{voice: v, input: input, seat: s, part: "audio " + t.ID(), problems: component.NewProblems(s), live: o.live}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
 
-func (r *reader) close() { r.input.Close() }
+func (r *reader) close() {
+	r.input.Close()
+	r.problems.Clear()
+}
 
 func (r *reader) receive() {
 	var frames []component.Frame
@@ -66,16 +75,32 @@ func (r *reader) mix(until int64) error {
 	}
 	done := 0
 	for ; done < len(r.waiting) && (r.waiting[done].At < until+lookahead || len(r.waiting)-done > maxWaiting); done++ {
-		switch failure := r.add(r.waiting[done].At, r.waiting[done].Data); {
-		case errors.Is(failure, errLate):
-			r.input.CountLate()
-		case failure != nil:
-			r.log.Debug("audio cannot be decoded", "track_id", r.track().ID(), "reason", failure)
-		}
+		r.note(r.add(r.waiting[done].At, r.waiting[done].Data))
 	}
 	r.waiting = slices.Delete(r.waiting, 0, done)
 	if errors.Is(r.err, io.EOF) && len(r.waiting) > 0 {
 		return nil
 	}
 	return r.err
+}
+
+// note takes the result of voice.add.
+func (r *reader) note(failure error) {
+	switch t := r.track(); {
+	case errors.Is(failure, errLate):
+		r.input.CountLate()
+		r.late++
+		if r.late == audibleLoss {
+			r.seat.NoteLoss("late "+t.ID(), fmt.Errorf("some audio of %s is left out: it arrived too late", t.Owner()))
+		}
+	case failure != nil:
+		r.seat.Log().Debug("audio cannot be decoded", "track_id", t.ID(), "reason", failure)
+		r.damaged++
+		if r.damaged >= audibleLoss {
+			r.problems.Report(r.part, fmt.Errorf("audio of %s is left out: it cannot be decoded: %w", t.Owner(), failure))
+		}
+	default:
+		r.damaged = 0
+		r.problems.Report(r.part, nil)
+	}
 }

@@ -134,7 +134,7 @@ func (l *Ledger) Settle(o store.Outcome) {
 	}
 	p := l.NewPart(o.Part)
 	p.Location, p.Uploaded, p.Empty = o.Location, o.Uploaded, errors.Is(o.Err, store.ErrNoMedia)
-	p.Composed, p.Bare = o.Excepted, o.NothingElse
+	p.Composed, p.Bare, p.Problem = o.Excepted, o.NothingElse, o.Problem
 	if o.Err != nil && !p.Empty {
 		p.Failure = o.Err.Error()
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -20,6 +21,7 @@ type Part struct {
 	Uploaded bool   `json:"uploaded,omitempty"`
 	Empty    bool   `json:"empty,omitempty"` // it has no media, and no directory
 	Failure  string `json:"failure,omitempty"`
+	Problem  string `json:"problem,omitempty"` // see store.Outcome; nodes of release 0.5.0 drop it
 	// Composed says that the part has left a file on its disk for the meeting file, and Bare that it has no other.
 	Composed bool `json:"composed,omitempty"`
 	Bare     bool `json:"bare,omitempty"`
@@ -46,7 +48,7 @@ type Manifest struct {
 func (m Manifest) merged(o Manifest) Manifest {
 	o.Parts = slices.Concat(m.Parts, o.Parts)
 	slices.SortStableFunc(o.Parts, func(a, b Part) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations)
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations, strings.Compare(b.Problem, a.Problem))
 	})
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
 	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))
@@ -82,6 +84,7 @@ func (m Manifest) outcome() store.Outcome {
 		} else if p.Failure != "" {
 			failures = append(failures, p.Name+": "+p.Failure)
 		}
+		o.Problem = component.JoinProblems(o.Problem, p.Problem)
 		if !p.Empty && len(m.Parts) > 1 {
 			o.Parts++
 		}

@@ -151,7 +151,7 @@ func (l *Ledger) settleMeeting(o store.Outcome) {
 	case e == nil || e.Meeting == nil: // the list of parts was lost
 		l.options.Report(o)
 	case o.Retrying:
-		o.Webhook = e.webhook
+		o.Webhook, o.Problem = e.webhook, e.outcome().Problem
 		l.options.Joiner.Notified(e.Meeting.order, Result{}, o)
 		l.options.Report(o)
 	case o.Err != nil:

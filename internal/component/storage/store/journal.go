@@ -50,6 +50,7 @@ type Entry struct {
 
 	Closed    bool   `json:"closed,omitempty"`    // the component has finished its files
 	Failure   string `json:"failure,omitempty"`   // why the recording is incomplete
+	Problem   string `json:"problem,omitempty"`   // see Outcome
 	Continued bool   `json:"continued,omitempty"` // see Outcome
 	Migrated  bool   `json:"migrated,omitempty"`  // from version 1
 }

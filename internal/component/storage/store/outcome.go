@@ -12,6 +12,8 @@ type Outcome struct {
 	Uploaded bool
 	// Err is nil when the recording is complete at Location.
 	Err error
+	// Problem says what the files lack although the recording has not failed, such as a video that could not be decoded.
+	Problem string
 	// Retrying means that the files are intact and that the node keeps trying to upload them.
 	// A second Outcome follows when it succeeds.
 	Retrying bool

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
 )
 
 // Options configure Uploads.
@@ -128,6 +129,17 @@ var ErrNoMedia = errors.New("no media was received")
 // Continue says, before Finish, that the component continues in another directory.
 func (up *Upload) Continue() { up.entry.Continued = true }
 
+// NoteProblem sets Outcome.Problem, before Finish. It writes a change to the journal, so that it outlasts a crash.
+func (up *Upload) NoteProblem(text string) {
+	if text != up.entry.Problem {
+		up.entry.Problem = text
+		_ = up.write() // a full disk ends the recording, which Finish reports
+	}
+}
+
+// interrupted is the problem of a recording that its component did not finish.
+const interrupted = "the recording was interrupted, because its node stopped abruptly"
+
 // Finish says that nothing more is written, and queues the upload. failure is why the recording
 // is incomplete, if it is; what was written is uploaded all the same.
 func (up *Upload) Finish(failure error) {
@@ -188,7 +200,7 @@ func (up *Upload) queue() {
 func (up *Upload) outcome(err error) Outcome {
 	e := up.entry
 	o := Outcome{Room: e.Room, Component: e.Component, Kind: e.Kind, Webhook: e.Webhook, Location: e.Mirror, Err: err}
-	o.Part, o.Continued = filepath.Base(up.Folder()), e.Continued
+	o.Part, o.Continued, o.Problem = filepath.Base(up.Folder()), e.Continued, e.Problem
 	if o.Location == "" {
 		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
 	}
@@ -240,6 +252,7 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 				u.options.Paused(up, up.entry)
 				continue
 			}
+			up.entry.Problem = component.JoinProblems(up.entry.Problem, interrupted)
 		}
 		u.mu.Lock()
 		u.open[up.journal] = up
