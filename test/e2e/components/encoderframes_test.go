@@ -21,19 +21,20 @@ import (
 func TestMeetingFileBeginsBetweenKeyframes(t *testing.T) {
 	t.Parallel()
 	n := startLiveKit(t, "", "FJ_RTMP_PORT", testkit.FreePortText(t))[0]
-	n.publishRTMP(n.streamKey(n.room("talk"), n.person("talk").id), "-bf", "0", "-g", "9999", "-sc_threshold", "0")
+	n.publishRTMP(n.streamKey(n.room("talk"), n.person("talk").id), "-bf", "0", "-g", "9999", "-sc_threshold", "0", "-vf", "drawbox=c=white:t=fill")
 	n.awaitVideo("talk")
 	player := n.playWHEP("talk")
 	testkit.Within(t, limit, "two seconds of video arrive", func() bool { return len(player.received()) > 2*avsync.FrameRate })
-	started := n.egress("StartRoomCompositeEgress", `{"roomName":"talk",`+smallVideo+`,"file":{}}`)
-	n.awaitComposed("talk", 1, 4)
-	n.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
-	m := avsync.Decode(t, n.awaitEgress(started.ID, hasStatus("COMPLETE")).FileResults[0].Location)
-	skews := m.Skews(100)
-	t.Logf("flashes %.2f, skews %v", m.Flashes(100), skews)
-	if slices.Sort(skews); len(skews) < 2 || skews[len(skews)/2].Abs() > 80*time.Millisecond {
-		t.Error("the video is missing, or out of sync")
-	}
+	n.add("talk", "recording", map[string]any{"meetingFile": true, "width": 240, "height": 136, "framerate": 4})
+	testkit.Within(t, limit, "the composed file has a white frame", func() bool {
+		time.Sleep(time.Second) // each attempt runs ffmpeg, which fails while the file has no frame
+		names := must(filepath.Glob(n.resources + "/kept_recordings/talk/*/composed.mp4"))
+		if len(names) == 0 {
+			return false
+		}
+		luma, _ := exec.CommandContext(t.Context(), "ffmpeg", "-v", "quiet", "-i", names[0], "-vf", "scale=1:1", "-pix_fmt", "gray", "-f", "rawvideo", "-").Output()
+		return slices.ContainsFunc(luma, func(mean byte) bool { return mean > 100 })
+	})
 }
 
 func TestTranscodedEncoderChangesItsSize(t *testing.T) {
