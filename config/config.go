@@ -36,6 +36,8 @@ type Config struct {
 
 	ProxyProtocolFrom []netip.Prefix // proxies whose PROXY protocol headers are accepted
 
+	CallFrameOrigins []string // may show the call page in a frame, each as scheme://host[:port]
+
 	OldSecretKeyBase Secret // what it signed stays valid; empty: none
 
 	ResourcesBasePath string // absolute path of recordings and HLS files

@@ -72,6 +72,13 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.CheckOrigin.String() },
 		},
 		{
+			Name: "FJ_CALL_FRAME_ORIGINS", Ancestor: noAncestor, Type: "origins", Default: "none",
+			Doc: "Sites that may [embed the call page](../guides/embed.md) in a frame, separated by spaces or commas, such as `https://example.com` or `*.example.com`. " +
+				"The dashboard can never be embedded.",
+			read: readCallFrameOrigins,
+			show: func(c Config) string { return strings.Join(c.CallFrameOrigins, " ") },
+		},
+		{
 			Name: "FJ_PROXY_PROTOCOL_FROM", Ancestor: noAncestor, Type: "addresses or networks", Default: "unset",
 			Doc:  "Proxies that may send the client's address in a [PROXY protocol](../operate/reverse-proxy.md#pass-tcp-through) header, separated by spaces or commas.",
 			read: readProxyProtocolFrom,

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
@@ -66,8 +67,10 @@ const pagePolicy = "default-src 'self'; connect-src 'self' ws: wss:; img-src 'se
 
 // callPolicy is that of the call page, which shows what strangers say. Peers
 // connect to the node that holds the room, whichever that is.
-const callPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self' ws: wss:; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+func callPolicy(frameOrigins []string) string {
+	return "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self' ws: wss:; " +
+		"base-uri 'none'; form-action 'none'; frame-ancestors " + cmp.Or(strings.Join(frameOrigins, " "), "'none'")
+}
 
 // pageRoutes serves the pages. All answers share a file's bytes: anybody may ask for
 // a page any number of times, and take none of it.
@@ -82,8 +85,12 @@ func (a *api) pageRoutes(r gin.IRoutes) {
 		if p.file == "openapi.json" {
 			plain = sync.OnceValues(func() ([]byte, error) { return openAPI(a.Release) })
 		}
+		policy := pagePolicy
+		if p.path == "/call" {
+			policy = callPolicy(a.frameOrigins)
+		}
 		r.GET(p.path, func(c *gin.Context) {
-			if err := p.serve(c, packed, plain); err != nil {
+			if err := p.serve(c, policy, packed, plain); err != nil {
 				a.errors.internalError(c, err)
 			}
 		})
@@ -99,7 +106,7 @@ func (a *api) frontPage(c *gin.Context) {
 		return
 	}
 	p := page{"/", "index.html", "text/html; charset=utf-8"}
-	if err := p.serve(c, nil, func() ([]byte, error) { return assets.Read(p.file) }); err != nil {
+	if err := p.serve(c, pagePolicy, nil, func() ([]byte, error) { return assets.Read(p.file) }); err != nil {
 		a.errors.internalError(c, err)
 	}
 }
@@ -117,7 +124,7 @@ func openAPI(release string) ([]byte, error) {
 // packed says whether the file is compressed with gzip.
 func (p page) packed() bool { return strings.HasSuffix(p.file, ".gz") }
 
-func (p page) serve(c *gin.Context, packed, plain func() ([]byte, error)) error {
+func (p page) serve(c *gin.Context, policy string, packed, plain func() ([]byte, error)) error {
 	if asked, query, _ := strings.Cut(c.Request.RequestURI, "?"); strings.HasSuffix(asked, "/") && p.path != "/" {
 		// A page's addresses are relative, to work below any path of a proxy.
 		to := url.URL{Path: ".." + p.path, RawQuery: query}
@@ -137,9 +144,7 @@ func (p page) serve(c *gin.Context, packed, plain func() ([]byte, error)) error 
 	if err != nil {
 		return fmt.Errorf("read page: %w", err)
 	}
-	policy := pagePolicy
 	if p.path == "/call" {
-		policy = callPolicy
 		c.Header("Referrer-Policy", "no-referrer")
 	}
 	c.Header("Content-Security-Policy", policy)

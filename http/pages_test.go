@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	httpapi "github.com/fjord-media/fjord/http"
 )
 
 // linked finds the files of ours that a page, or a module, needs.
@@ -94,6 +96,18 @@ func TestFrontPage(t *testing.T) {
 	for _, accept := range []string{"", "*/*", "application/json", "application/json, text/html"} {
 		if w := get("/", accept); w.Code != http.StatusNotFound || w.Body.String() != unknown.Body.String() {
 			t.Errorf("Accept %q: %d %s", accept, w.Code, w.Body)
+		}
+	}
+}
+
+func TestOnlyTheCallPageCanBeFramed(t *testing.T) {
+	api := newTestAPI(func(o *httpapi.Options) { o.CallFrameOrigins = []string{"https://a.example", "https://*.b.example"} })
+	for path, want := range map[string]string{"/call": "https://a.example https://*.b.example", "/dashboard": "'none'", "/docs": "'none'", "/": "'none'"} {
+		w, request := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
+		request.Header.Set("Accept", "text/html")
+		api.ServeHTTP(w, request)
+		if policy := w.Header().Get("Content-Security-Policy"); !strings.HasSuffix(policy, "; frame-ancestors "+want) {
+			t.Errorf("%s has the policy %q, want frame-ancestors %s", path, policy, want)
 		}
 	}
 }

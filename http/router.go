@@ -67,6 +67,9 @@ type Options struct {
 	Recorder hostrec.Recorder
 	// RequireSignedURLs closes /hls and /recording to requests without a signature or the token.
 	RequireSignedURLs bool
+	// CallFrameOrigins may show the call page in a frame. Each is a source of Content-Security-Policy,
+	// such as https://example.com. No other page can be framed.
+	CallFrameOrigins []string
 	// BindsInvitations reports whether a new invitation may be bound to the life of its room,
 	// which older nodes cannot read. nil: always.
 	BindsInvitations func() bool
@@ -123,6 +126,7 @@ type api struct {
 	Components room.ComponentService
 	Logger     *slog.Logger
 
+	frameOrigins    []string
 	token           apiToken
 	unauthenticated unauthenticatedBodies
 	warnings        *logx.Repeats
@@ -168,7 +172,7 @@ func newAPI(opts Options) *api {
 	a := &api{
 		Sockets: o.Sockets, Traffic: o.Traffic, Pages: o.Pages, Release: o.Release, Ready: o.Ready, LiveKit: o.LiveKit,
 		Admission: o.Admission, Telephony: o.Telephony, Components: o.Components, Logger: o.Logger,
-		token: apiToken{Token: o.Token, OldToken: o.OldToken}, warnings: logx.NewRepeats(o.Logger),
+		token: apiToken{Token: o.Token, OldToken: o.OldToken}, warnings: logx.NewRepeats(o.Logger), frameOrigins: o.CallFrameOrigins,
 	}
 	addresses := roomAddresses{Host: o.Host, PeerAddress: o.PeerAddress, NodeOfRoom: o.NodeOfRoom}
 	urls := urlSigner{Tokens: o.Tokens, RequireSignedURLs: o.RequireSignedURLs, token: a.token}

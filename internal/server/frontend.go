@@ -185,7 +185,7 @@ func (f *frontend) report() map[string]any { return f.reports.Report() }
 // extend adds to the API what the frontend serves.
 func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	cfg := f.cfg
-	o.PeerAddress = f.peerAddress
+	o.PeerAddress, o.CallFrameOrigins = f.peerAddress, cfg.CallFrameOrigins
 	o.PeersDisabled, o.ComponentsUsed = !cfg.WebRTC.Used, cfg.ComponentsUsed
 	if cfg.RESTChecksOrigin() {
 		o.Pages = &f.pages
