@@ -48,8 +48,8 @@ node() {
   local name=$1
   shift
   set -m
-  env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded \
-    "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$log/resources" "$@" \
+  env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded FJ_COMPONENTS_USED=recording \
+    "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$log/$name-resources" "$@" \
     "$fjord" </dev/null > >(prefix "$name") 2>&1 &
   set +m
   pids+=($!)
@@ -95,6 +95,7 @@ call() {
   link=$(curl -sS -X POST -H "$token" -d host=true "http://$address/room/$room/invitation" | grep -o 'http://[^"]*') || die "no link to the call"
   [ ! -t 1 ] || bold=$'\e[1m' plain=$'\e[0m'
   printf '\nOpen this link in a browser. It is a call with a test pattern in it:\n\n  %s\n\n' "$bold$link$plain"
+  echo '"Record" records it. Download the file before Ctrl-C, which deletes the recordings.'
   echo "In Firefox, first set media.peerconnection.ice.loopback to true in about:config."
 }
 

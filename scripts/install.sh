@@ -16,7 +16,8 @@ settings=$prefix/etc/fjord/fjord.env
 if [ -z "${PREFIX:-}" ] || [ "$prefix" = /usr ]; then settings=/etc/fjord/fjord.env; fi
 [ -x "$fjord" ] || { echo "install: $fjord is missing: run make build" >&2; exit 1; }
 
-install -D -m 755 "$fjord" "$to/bin/fjord"
+mkdir -p "$to/bin" # macOS has no install -D
+install -m 755 "$fjord" "$to/bin/fjord"
 # put TARGET installs standard input.
 put() { mkdir -p "$(dirname "$1")"; cat >"$1"; chmod 644 "$1"; }
 "$fjord" man | put "$to/share/man/man1/fjord.1"

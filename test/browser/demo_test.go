@@ -29,6 +29,12 @@ func TestDemoCall(t *testing.T) {
 	ana.join("")
 	ana.sees("Test pattern")
 	ana.hears("Test pattern")
+	ana.click("Record")
+	ana.says("body", "Stop recording")
+	ana.hears("Test pattern")
+	ana.click("Stop recording")
+	ana.click("Host tools")
+	ana.says("#recordings", "Download meeting.")
 	ana.quiet()
 	ana.close()
 
