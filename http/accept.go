@@ -35,5 +35,6 @@ func takesJSON(accept string) bool {
 
 func abortNotAcceptable(c *gin.Context) {
 	c.Abort()
+	advise(c.Writer, "the header 'Accept' must allow application/json, and '_format' can only be json")
 	writeDetail(c.Writer, http.StatusNotAcceptable)
 }

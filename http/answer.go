@@ -89,6 +89,7 @@ func writeBodyError(w http.ResponseWriter, err error) {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		w.Header().Set("Connection", "close")
+		advise(w, fmt.Sprintf("a body may have %d bytes, and %d below /call", maxBody, maxUnauthenticatedBody))
 		writeDetail(w, http.StatusRequestEntityTooLarge)
 	case errors.Is(err, errBodyTooMany):
 		writeError(w, http.StatusRequestEntityTooLarge,
@@ -98,6 +99,7 @@ func writeBodyError(w http.ResponseWriter, err error) {
 		w.Header().Set("Retry-After", "1")
 		writeDetail(w, http.StatusServiceUnavailable)
 	default:
+		advise(w, "the body is not valid for its Content-Type; fjord api gives the position of a mistake in JSON")
 		writeDetail(w, http.StatusBadRequest)
 	}
 }

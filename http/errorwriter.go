@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strconv"
 
 	"github.com/gin-gonic/gin"
 
@@ -23,11 +22,11 @@ type errorWriter struct {
 	addresses roomAddresses
 }
 
-// warn reports a problem with a request in a Warning header (RFC 7234 §5.5) and in the log.
+// warn reports a problem with a request in a Warning header and in the log.
 // It does not use the body, which stays Fishjam's. The caller bounds the length of text.
 func (e errorWriter) warn(c *gin.Context, text string) {
 	h := c.Writer.Header()
-	h.Add("Warning", "299 - "+strconv.QuoteToASCII(text))
+	advise(c.Writer, text)
 	h.Set("Access-Control-Expose-Headers", "Warning")
 	route := c.Request.Method + " " + c.FullPath()
 	e.warnings.Log(slog.LevelWarn, route+" "+text, route+": "+text, "request_id", h.Get("X-Request-Id"))
@@ -61,7 +60,7 @@ func (e errorWriter) roomFailed(c *gin.Context, id room.ID, err error) {
 	switch {
 	case refuseTooLarge(c, err), refuseNotStored(c, id, err):
 	case errors.Is(err, room.ErrNotFound):
-		e.writeRoomError(c, roomerr.Status(room.ErrNotFound), "Room "+string(id)+" does not exist", id)
+		e.writeRoomError(c, room.ErrNotFound, "Room "+string(id)+" does not exist", id)
 	case texts.refuse(c.Writer, err), refuseDeclared(c.Writer, err):
 	default:
 		e.internalError(c, err)
@@ -77,15 +76,25 @@ func (e errorWriter) internalError(c *gin.Context, err error) {
 
 // writeRoomError is writeError that names the other node which has the room. Without request
 // routing, a node would otherwise say both that a room exists and that it does not.
-func (e errorWriter) writeRoomError(c *gin.Context, status int, text string, id room.ID) {
+func (e errorWriter) writeRoomError(c *gin.Context, err error, text string, id room.ID) {
+	var name, address string
+	found, advice := false, noRoomAdvice
 	if e.token.tokenFault(c.Request) == "" { // other clients may not make the node search the cluster
-		if name, address, found := e.addresses.nodeOf(c.Request.Context(), id); found {
-			c.Header("Fjord-Room-Address", address)
-			writeJSON(c.Writer, status, map[string]string{"errors": text, "fishjam_address": address, "node": name})
-			return
-		}
+		name, address, found = e.addresses.nodeOf(c.Request.Context(), id)
 	}
-	writeError(c.Writer, status, text)
+	if found {
+		advice = elsewhereAdvice
+	}
+	if errors.Is(err, room.ErrNotFound) {
+		adviseIfAsked(c.Writer, c.Request, advice)
+	}
+	adviseOn(c.Writer, err)
+	if !found {
+		writeError(c.Writer, roomerr.Status(err), text)
+		return
+	}
+	c.Header("Fjord-Room-Address", address)
+	writeJSON(c.Writer, roomerr.Status(err), map[string]string{"errors": text, "fishjam_address": address, "node": name})
 }
 
 // refuseNotStored responds to a room.ErrNotStored, and reports whether err is one.
@@ -94,6 +103,7 @@ func refuseNotStored(c *gin.Context, id room.ID, err error) bool {
 		return false
 	}
 	text := fmt.Sprintf("Cannot store the change of room %s%s; retry the request", id, reasonIn(err, room.ErrNotStored))
+	advise(c.Writer, "a node cannot write its state file in FJ_RESOURCES_BASE_PATH; see fjord check")
 	writeError(c.Writer, roomerr.Status(room.ErrNotStored), text)
 	return true
 }

@@ -125,6 +125,7 @@ func (a *fileAPI) archiveFailed(c *gin.Context, err error, notFound gin.HandlerF
 }
 
 func recordingNotFound(c *gin.Context) {
+	advise(c.Writer, recordingAdvice)
 	writeError(c.Writer, http.StatusNotFound, "Recording not found")
 }
 
@@ -200,7 +201,14 @@ func (a *fileAPI) earlierFile(c *gin.Context, id, name string) {
 	serveContent(c, name, file.ModTime(), file)
 }
 
-func fileNotFound(c *gin.Context) { writeError(c.Writer, http.StatusNotFound, "File not found") }
+func fileNotFound(c *gin.Context) {
+	if strings.HasPrefix(c.FullPath(), localRecordingPath) {
+		advise(c.Writer, "use a file's 'path' from GET /local-recording")
+	} else {
+		advise(c.Writer, streamAdvice)
+	}
+	writeError(c.Writer, http.StatusNotFound, "File not found")
+}
 
 // serveFile answers with a file below folder, links that lead out excluded.
 func serveFile(c *gin.Context, folder, name string) {

@@ -197,6 +197,7 @@ func (a *operatorAPI) forgetNode(c *gin.Context) {
 	}
 	switch {
 	case errors.Is(err, ErrUnknownNode):
+		advise(c.Writer, nodeNameAdvice)
 		writeError(c.Writer, http.StatusNotFound, "Node "+name+" is not known")
 	case errors.Is(err, ErrLinkedNode):
 		writeError(c.Writer, http.StatusConflict, "Node "+name+" is linked")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,12 +41,18 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 		return
 	}
 	unchecked, _ := p.options().(map[string]any)
-	if fault := componentFault(a.Rooms, a.ComponentsUsed, room.ComponentConfig{Type: kind, Options: unchecked}, r); fault != "" {
-		if len(r.Components) >= room.MaxComponents {
-			a.errors.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
-		}
+	wanted := room.ComponentConfig{Type: kind, Options: unchecked}
+	if fault := componentFault(a.Rooms, a.ComponentsUsed, wanted, r); fault != "" {
 		if fault == disabledComponent(kind) {
 			a.errors.warn(c, howToEnable(kind))
+		}
+		switch err := wanted.Rule().Admits(r.Config, r.Components, kind); { // also what the next attempt would meet
+		case len(r.Components) >= room.MaxComponents:
+			a.errors.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
+		case errors.Is(err, room.ErrComponentCodec):
+			a.errors.warn(c, codecAdvice(kind))
+		case err != nil:
+			advise(c.Writer, "a room has one component of this type at a time: delete the other with DELETE /room/{room_id}/component/{id}")
 		}
 		writeError(c.Writer, http.StatusBadRequest, fault)
 		return
@@ -74,11 +81,6 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 
 func disabledComponent(kind string) string {
 	return fmt.Sprintf("Components of type %s are disabled on this Fishjam", kind)
-}
-
-// howToEnable explains disabledComponent, whose text is Fishjam's.
-func howToEnable(kind string) string {
-	return "add " + kind + " to FJ_COMPONENTS_USED on the room's node, and restart it"
 }
 
 // componentFault is what a room or this node has against a component. used is FJ_COMPONENTS_USED.
@@ -133,6 +135,11 @@ func (a *roomAPI) componentFailed(c *gin.Context, id room.ID, kind string, err e
 		if errors.Is(err, room.ErrFileType) && reasonIn(err, room.ErrFileType) == "" {
 			a.errors.warn(c, "the file is empty, or its content is not video or audio in a known format")
 		}
+		if errors.Is(err, room.ErrFileNotFound) {
+			adviseIfAsked(c.Writer, c.Request, noFileAdvice)
+			a.errors.warnings.Log(slog.LevelWarn, noFileAdvice, "a component's file was not found: "+noFileAdvice, "room_id", id)
+		}
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, status, text)
 		return
 	}
@@ -162,6 +169,7 @@ func (a *roomAPI) deleteComponent(c *gin.Context) {
 func (a *roomAPI) noComponent(c *gin.Context, status int, id room.ID, component string, err error) {
 	operations.NoteCause(c.Request.Context(), err)
 	if errors.Is(err, room.ErrComponentNotFound) {
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, status, fmt.Sprintf("Component %s does not exist", component))
 		return
 	}
@@ -185,6 +193,7 @@ func (a *roomAPI) subscribe(c *gin.Context) {
 	}
 	switch err := a.Components.Subscribe(c.Request.Context(), id, component, ids); {
 	case errors.Is(err, room.ErrSubscribeMode):
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, roomerr.Status(room.ErrSubscribeMode), fmt.Sprintf("Component %s option `subscribe_mode` is set to :auto", component))
 		return
 	case errors.Is(err, room.ErrComponentType):

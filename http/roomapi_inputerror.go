@@ -33,6 +33,7 @@ func (a *roomAPI) refuseOptions(c *gin.Context, err error) {
 	case !errors.As(err, &bad):
 		a.errors.internalError(c, err)
 	case bad.Fault == room.FieldMissing:
+		advise(c.Writer, fmt.Sprintf("send '%s' within 'options'; /docs has the options of each type", bad.Field))
 		writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("Required field %q missing", bad.Field))
 	case slices.Contains([]string{"options.format", "options.framerate", "options.loop"}, bad.Field):
 		a.errors.warn(c, err.Error())

@@ -48,8 +48,10 @@ func (a *roomAPI) apply(c *gin.Context, actions ...room.Action) {
 	case err == nil:
 		noContent(c)
 	case errors.Is(err, room.ErrTrackNotFound):
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, roomerr.Status(room.ErrTrackNotFound), fmt.Sprintf("Peer %s has no track %s", peer, c.Param("track_id")))
 	case errors.Is(err, room.ErrPeerNotConnected):
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, roomerr.Status(room.ErrPeerNotConnected), fmt.Sprintf("Peer %s is not connected", peer))
 	default:
 		a.peerFailed(c, id, peer, err)

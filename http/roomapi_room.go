@@ -24,6 +24,7 @@ type createdJSON struct {
 func (a *roomAPI) createRoom(c *gin.Context) {
 	cfg, err := roomConfig(paramsOf(c.Request), a.IgnoreRoomID)
 	if err != nil {
+		advise(c.Writer, roomFieldAdvice(err))
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
@@ -75,8 +76,9 @@ func (a *roomAPI) createFailed(c *gin.Context, id room.ID, err error) {
 	case ending == "":
 		a.errors.internalError(c, err)
 	case errors.Is(err, room.ErrExists):
-		a.errors.writeRoomError(c, status, text, id)
+		a.errors.writeRoomError(c, room.ErrExists, text, id)
 	default:
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, status, text)
 	}
 }

@@ -20,7 +20,7 @@ func (a *roomAPI) createStreamKey(c *gin.Context) {
 		return
 	}
 	if r.Config.PeerDisconnectedTimeout != nil || r.Config.PeerlessPurgeTimeout != nil {
-		c.Writer.Header().Add("Warning", `299 - "the key ends when a timeout of the room removes its peer"`)
+		advise(c.Writer, "the key ends when a timeout of the room removes its peer")
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{map[string]string{"streamKey": a.Tokens.StreamKey(claims)}})
 }

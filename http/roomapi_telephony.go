@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/wire/operations"
+	"github.com/fjord-media/fjord/room"
 )
 
 // phoneHandler returns the response's data, or nil for 204.
@@ -35,18 +36,25 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 			a.errors.warn(c, fmt.Sprintf("'%s' has no effect on this %s trunk", field, t.Direction))
 		}
 		t, err := s.PutTrunk(ctx, t)
+		if err == nil && t.Direction == telephony.Inbound {
+			a.warnOfDialIn(c)
+		}
 		return showTrunk(t), err
 	})
 	route("POST", "trunk", http.StatusCreated, putTrunk)
 	route("PUT", "trunk/:id", http.StatusOK, putTrunk)
 	route("GET", "trunk", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Trunks(ctx), showTrunk), nil })
 	route("DELETE", "trunk/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return nil, s.DeleteTrunk(ctx, c.Param("id")) })
-	route("POST", "rule", http.StatusCreated, withBody(func(ctx context.Context, _ *gin.Context, r telephony.Rule) (any, error) {
+	route("POST", "rule", http.StatusCreated, withBody(func(ctx context.Context, c *gin.Context, r telephony.Rule) (any, error) {
 		if err := s.CheckTrunks(ctx, r); err != nil { // LiveKit's service accepts such a rule
 			return nil, err
 		}
 		r.RoomConfig = nil
 		r, err := s.AddRule(ctx, r)
+		if err == nil {
+			a.warnOfDialIn(c)
+			a.warnOfRuleRoom(c, r)
+		}
 		return showRule(r), err
 	}))
 	route("GET", "rule", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Rules(ctx), showRule), nil })
@@ -66,6 +74,34 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	route("POST", "call/:id/transfer", http.StatusOK, withBody(func(ctx context.Context, c *gin.Context, r telephony.Referral) (any, error) {
 		return command(ctx, c, telephony.Command{Transfer: &r})
 	}))
+}
+
+func (a *roomAPI) warnOfDialIn(c *gin.Context) {
+	if !a.Telephony.DialsIn() {
+		a.errors.warn(c, "this node takes no calls from phones: set FJ_SIP_DIAL_IN=true, and restart it")
+	}
+}
+
+// warnOfRuleRoom reports a rule that would refuse its callers, or send them to a room that the user has not meant.
+// Neither is an error: LiveKit's rooms may have any name, and the room may be created later.
+func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
+	id := room.ID(r.Room)
+	if !id.Valid() {
+		if r.Room != "" {
+			a.errors.warn(c, "'roomId' has a space or another character that POST /room refuses, so callers reach only a LiveKit room with exactly that name")
+		}
+		return
+	}
+	if r.CreateRoom {
+		return
+	}
+	_, err := a.Rooms.Get(c.Request.Context(), id)
+	if !errors.Is(err, room.ErrNotFound) {
+		return
+	}
+	if _, _, elsewhere := a.addresses.nodeOf(c.Request.Context(), id); !elsewhere {
+		advise(c.Writer, "the rule refuses callers while its room does not exist: create the room, or use a rule with 'createRoom': true")
+	}
 }
 
 func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, error)) phoneHandler {
@@ -102,6 +138,7 @@ func (a *roomAPI) servePhones(c *gin.Context, status int, handle phoneHandler) {
 		writeError(c.Writer, http.StatusServiceUnavailable, "A node has not responded in time")
 	case roomerr.Status(err) != 0:
 		operations.NoteCause(ctx, err)
+		adviseOn(c.Writer, err)
 		writeError(c.Writer, roomerr.Status(err), err.Error())
 	default:
 		a.refuseOptions(c, err)

@@ -28,6 +28,7 @@ func (t errorTexts) find(err error) (status int, text string) {
 func (t errorTexts) refuse(w http.ResponseWriter, err error) bool {
 	status, text := t.find(err)
 	if text != "" {
+		adviseOn(w, err)
 		writeError(w, status, text)
 	}
 	return text != ""
@@ -38,6 +39,7 @@ func (t errorTexts) refuse(w http.ResponseWriter, err error) bool {
 func refuseDeclared(w http.ResponseWriter, err error) bool {
 	for _, declared := range roomerr.In(err) {
 		if declared.Status != 0 {
+			adviseOn(w, err)
 			writeError(w, declared.Status, declared.Text)
 			return true
 		}

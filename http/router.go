@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
 	"net/http"
+	"sync"
 
 	"github.com/gin-gonic/gin"
 
@@ -191,7 +193,6 @@ func (a *api) routes() *gin.Engine {
 	r := gin.New()
 	r.UseRawPath = true // %2F inside an id stays inside the id
 	r.RedirectTrailingSlash = false
-	r.NoRoute(notFound)
 	r.Use(a.timeRoute)
 
 	auth := r.Group("/", acceptJSON, a.token.bearer, a.checkFields)
@@ -203,5 +204,10 @@ func (a *api) routes() *gin.Engine {
 	a.files.routes(r, auth)
 	a.operator.routes(r, auth)
 	a.pageRoutes(r)
+	known := sync.OnceValue(r.Routes)
+	r.NoRoute(func(c *gin.Context) {
+		advise(c.Writer, routeAdvice(known(), cmp.Or(c.Request.URL.RawPath, c.Request.URL.Path)))
+		notFound(c)
+	})
 	return r
 }

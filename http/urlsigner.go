@@ -118,6 +118,7 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	case signed:
 		writeError(c.Writer, http.StatusForbidden, "Invalid signature: the URL was changed, or signed with a key that this node does not have (FJ_SECRET_KEY_BASE)")
 	default:
+		advise(c.Writer, "POST /hls/{room_id}/url, /recording/{room_id}/url or {path}/url of a recording's file returns a signed URL; streams need one only with FJ_REQUIRE_SIGNED_URLS")
 		writeError(c.Writer, http.StatusUnauthorized, fault+": this file requires a signed URL or the API token")
 	}
 	return viewer{}, false

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/fjord-media/fjord/room"
 )
@@ -41,6 +42,21 @@ func roomConfig(p params, serverID bool) (room.Config, error) {
 		}
 	}
 	return cfg, nil
+}
+
+// roomFieldAdvice is for those of Fishjam's texts that can show a value of the kind that they ask for.
+func roomFieldAdvice(err error) string {
+	switch field, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "Expected "), " "); field {
+	case "maxPeers":
+		return "'maxPeers' must be an integer without quotes, 0 or more; leave it out for no limit"
+	case "peerlessPurgeTimeout", "peerDisconnectedTimeout":
+		return "'" + field + "' must be whole seconds without quotes, 1 or more; leave it out for no timeout"
+	case "videoCodec":
+		return "'videoCodec' must be h264 or vp8 in lower case; leave it out to allow all codecs"
+	case "webhookUrl":
+		return "'webhookUrl' must begin with http:// or https://"
+	}
+	return ""
 }
 
 func parseRoomID(cfg *room.Config, v any) error {

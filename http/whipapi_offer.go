@@ -91,8 +91,12 @@ func (a *whipAPI) authenticateOffer(w http.ResponseWriter, r *http.Request, path
 
 // refuseBearer also logs the refusal, because encoders show little of a response.
 func (a *whipAPI) refuseBearer(w http.ResponseWriter, r *http.Request, status int, text string, id room.ID) {
-	a.warnings.Log(slog.LevelWarn, fmt.Sprintf("bearer %.200s %.100s", text, id), "refused a WHIP or WHEP request", "reason", text,
-		"room_id", fmt.Sprintf("%.100s", id), "remote", r.RemoteAddr, "request_id", w.Header().Get("X-Request-Id"))
+	details := []any{"reason", text, "room_id", fmt.Sprintf("%.100s", id), "remote", r.RemoteAddr, "request_id", w.Header().Get("X-Request-Id")}
+	if status == http.StatusUnauthorized || status == http.StatusNotFound {
+		details = append(details, "advice", streamKeyAdvice)
+		adviseIfAsked(w, r, streamKeyAdvice)
+	}
+	a.warnings.Log(slog.LevelWarn, fmt.Sprintf("bearer %.200s %.100s", text, id), "refused a WHIP or WHEP request", details...)
 	writeError(w, status, text)
 }
 
@@ -250,6 +254,7 @@ func (a *whipAPI) refuseNegotiation(ctx context.Context, w http.ResponseWriter, 
 		video := "VP8, H264, VP9, AV1 or H265"
 		if r, _ := a.Rooms.Get(ctx, id); r.Config.VideoCodec != nil {
 			video = strings.ToUpper(*r.Config.VideoCodec)
+			advise(w, "a room that is created without 'videoCodec' takes all video codecs")
 		}
 		writeError(w, http.StatusUnprocessableEntity, fmt.Sprintf("%.300v. This room has Opus audio and %s video", err, video))
 	}
@@ -317,6 +322,7 @@ func (a *whipAPI) offerFailed(ctx context.Context, w http.ResponseWriter, r *htt
 	case refuseEntry(w, err):
 		return
 	case errors.Is(err, room.ErrPeerConnected):
+		advise(w, "each encoder and player needs its own peer; fjord stream-key ROOM adds one")
 		writeError(w, http.StatusConflict, "peer already connected")
 		return
 	case errors.Is(err, room.ErrPeerType), errors.Is(err, room.ErrIdentityTaken):

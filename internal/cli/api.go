@@ -56,6 +56,7 @@ func runAPI(c call) int {
 		if err != nil {
 			return err
 		}
+		server.wantsAdvice = true
 		return server.request(method, path, body, func(response *http.Response) error { return printResponse(c.stdout, response) })
 	})
 }

@@ -54,6 +54,7 @@ func TestAPITakesInputAsUsersTypeIt(t *testing.T) {
 		{`POST|/room/a/component|{"type":"recording"}`, 1, "", "warning: add recording to FJ_COMPONENTS_USED"},
 		{`GET|/room/café 100% #1`, 1, "", "404 Not Found: Room café 100% #1 does not exist"},
 		{`GET|/room/a%20b`, 1, "", "Room a b does not exist"},
+		{`GET|/room/b`, 1, "", "warning: create the room with POST /room"},
 		{`GET|/nothing`, 1, "", "404 Not Found\n"},
 		{`GET|“/room”`, 1, "", "typographic quotes"},
 		{`POST|/room|@$DIR/wrong.json`, 1, "", "wrong.json, at line 2, column 10"},

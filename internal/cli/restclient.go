@@ -24,6 +24,8 @@ const responseLimit = time.Minute
 type restClient struct {
 	cfg    config.Config
 	stderr io.Writer
+	// wantsAdvice asks for advice on a missing room too, which is noise for a command that creates it.
+	wantsAdvice bool
 }
 
 // runWithServer runs a command that uses the REST API, and prints its error.
@@ -47,6 +49,9 @@ func (r restClient) request(method, path string, body []byte, read func(*http.Re
 	request, err := newRequest(ctx, method, serverURL(r.cfg)+path, string(r.cfg.ServerAPIToken), body)
 	if err != nil {
 		return err
+	}
+	if r.wantsAdvice {
+		request.Header.Set("Prefer", "advice")
 	}
 	if r.bypassesHTTPSProxy() { // the server takes the scheme of its links from the request
 		request.Header.Set("X-Forwarded-Proto", "https")

@@ -109,6 +109,6 @@ func publicURL(server restClient, address string) string {
 func noteIfLocal(c call, link string) {
 	u, err := url.Parse(link)
 	if err == nil && diagnostics.IsLoopback(u.Hostname()) {
-		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, see \"Try it from your phone\" in the manual.\n", u.Hostname())
+		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, follow \"Try it from your phone\" in the manual (docs/start/phone.md).\n", u.Hostname())
 	}
 }

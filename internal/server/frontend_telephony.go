@@ -28,7 +28,7 @@ func (f *frontend) openTelephony() (err error) {
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
 		Records:  f.keys.RecordOptions(f.recordings.Uploads, log),
-		Draining: f.draining, AwaitsAgent: f.awaitsAgent,
+		Draining: f.draining, AwaitsAgent: f.awaitsAgent, DialIn: f.cfg.SIP.DialIn,
 		Running: func(id room.ID) bool { return f.cluster().Owns(id) },
 	})
 	return err
@@ -56,5 +56,5 @@ func (f *frontend) startTelephony() error {
 	if f.telephony == nil {
 		return nil
 	}
-	return f.telephony.Start(f.cfg.SIP.DialIn)
+	return f.telephony.Start()
 }

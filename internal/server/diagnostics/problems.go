@@ -28,7 +28,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, recordProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, recordProblems, dialInProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -51,6 +51,19 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))
 	}
 	return append(list, ExampleSecrets(s.in.Config)...)
+}
+
+// dialInProblems say that the node would not take the calls of a stored trunk. They do not count if the
+// operator has turned dial-in off, as on a node that the provider never calls.
+func dialInProblems(_ context.Context, s *Reporter) []overview.Problem {
+	if s.in.Config.IsSet("FJ_SIP_DIAL_IN") || s.in.HasInboundTrunks == nil || !s.in.HasInboundTrunks() {
+		return nil
+	}
+	return []overview.Problem{{
+		Severity: overview.SeverityWarning, Kind: overview.KindDialIn,
+		Text: "There is an inbound SIP trunk, but this node takes no calls from phones.",
+		Fix:  "Set FJ_SIP_DIAL_IN=true, or false if only other nodes should take them, and restart the node.",
+	}}
 }
 
 // isLocalSetup reports whether nothing suggests that clients come from other machines: the server advertises

@@ -46,6 +46,8 @@ type Inputs struct {
 	Disk      diskspace.Disk // of FJ_RESOURCES_BASE_PATH
 	// UnreadableRecords counts, by kind, the stored records that no key of this node opens. It may be nil.
 	UnreadableRecords func() map[string]int
+	// HasInboundTrunks may be nil.
+	HasInboundTrunks func() bool
 
 	Certificate *domain.Manager // nil without ACME
 	Addresses   *domain.Media   // nil without WebRTC

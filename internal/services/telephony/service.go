@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,6 +51,7 @@ type Options struct {
 	Rooms        Rooms
 	Records      sharedrecord.Options
 	Draining     func() bool
+	DialIn       bool // the node takes calls from phones
 	// Running reports without waiting whether this node has a room.
 	Running func(room.ID) bool
 	// AwaitsAgent reports whether an agent is about to join a room.
@@ -90,13 +92,21 @@ func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, e
 	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand, claimsRequest: s.registrar.serve}
 }
 
-// Start follows the start of the cluster. With dialIn, it opens the SIP port.
-func (s *Service) Start(dialIn bool) error {
-	s.options.Group.Go("registrations", func(ctx context.Context) error { return s.registrar.run(ctx, dialIn) })
-	if !dialIn {
+// Start follows the start of the cluster. With Options.DialIn, it opens the SIP port.
+func (s *Service) Start() error {
+	s.options.Group.Go("registrations", func(ctx context.Context) error { return s.registrar.run(ctx, s.options.DialIn) })
+	if !s.options.DialIn {
 		return nil
 	}
 	return s.options.Agent.Listen(switchboard{s})
+}
+
+// DialsIn reports whether this node takes calls from phones.
+func (s *Service) DialsIn() bool { return s.options.DialIn }
+
+// HasInboundTrunks reads this node's copy. A nil Service has none.
+func (s *Service) HasInboundTrunks() bool {
+	return s != nil && slices.ContainsFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.Direction == Inbound })
 }
 
 // takesCalls reports whether the node connects a phone to a room, which may be "" for a new one. A draining

@@ -131,6 +131,7 @@ const (
 	KindFFmpeg        = "ffmpeg"
 	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
+	KindDialIn        = "dial_in"
 	KindUpload        = "upload"
 	KindWebhook       = "webhook"
 	KindReplication   = "replication"
