@@ -41,7 +41,7 @@ func TestDashboardComponents(t *testing.T) {
 	choose("file", `document.querySelector("#file-path").value = "none.h264"`)
 	d.shoot("component", 390, 844, "light")
 	d.click("Add")
-	d.says("#component-fault", "File not found")
+	d.says("#component-fault", "File not found", "FJ_RESOURCES_BASE_PATH")
 	d.do("fill", map[string]any{"selector": "#file-path", "text": "bars.h264"}, nil)
 	d.click("Add")
 	d.says("#rooms", "File plays", "bars.h264")

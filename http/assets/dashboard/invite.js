@@ -1,6 +1,7 @@
-// The dialog with a link to a call.
+// The dialogs that let participants and encoders into a room.
 import { ask } from "./api.js";
 import { $, copy } from "./dom.js";
+import { short } from "./format.js";
 import { qr } from "./qr.js";
 import { request } from "./session.js";
 import { guarded } from "./view.js";
@@ -65,6 +66,29 @@ function showLinks({ url, expiresAt }, host) {
   }
   draw($("qr"), qr(url));
 }
+
+// makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
+export const makeStreamKey = (path, room) => guarded(async () => {
+  const { ports } = await request("GET", "/cluster/ports");
+  const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, { type: "webrtc", exempt: true });
+  const { streamKey } = await request("POST", `${path}/peer/${peer.id}/stream_key`).catch(async (e) => {
+    await request("DELETE", `${path}/peer/${peer.id}`);
+    throw e;
+  });
+  const rtmp = ports.find((p) => p.name === "rtmp");
+  $("whip-url").value = `${location.protocol}//${socket.replace(/\/socket\/peer\/websocket$/, "")}/whip/${encodeURIComponent(room.id)}`;
+  $("rtmp-server").hidden = !rtmp || Number(rtmp.reached.split(":").pop() || rtmp.port) !== rtmp.port; // a proxy may expect RTMPS
+  $("rtmp-url").value = rtmp ? `rtmp://${rtmp.reached || `${location.hostname}:${rtmp.port}`}/live` : "";
+  $("stream-key").value = streamKey;
+  $("encoder-codec").hidden = room.config.videoCodec !== "vp8";
+  $("encoder-peer").textContent = short(peer.id);
+  $("key-copied").textContent = "";
+  $("copy-stream-key").onclick = async () => {
+    await copy(streamKey, $("encoder"));
+    $("key-copied").textContent = "Copied.";
+  };
+  $("encoder").showModal();
+});
 
 // draw paints a pixel for each module, and the margin that readers want.
 function draw(canvas, rows) {

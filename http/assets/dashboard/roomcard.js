@@ -28,7 +28,7 @@ export function forgetCards() {
   for (const [key, { item }] of large) if (!item.isConnected) large.delete(key);
 }
 
-export function roomCard(place, room, { join, invite, add, watch, change, message, removePeer, removeComponent, removeRoom }) {
+export function roomCard(place, room, { join, invite, streamKey, add, watch, change, message, removePeer, removeComponent, removeRoom }) {
   const peers = room.peers.map((p) => ({
     text: [shorten(p.attributes?.name), p.identity, shorten(p.metadata?.name), p.id, p.node].join(" "),
     cells: () => peerCells(room, p, { change, message, removePeer }),
@@ -45,6 +45,7 @@ export function roomCard(place, room, { join, invite, add, watch, change, messag
       action(`invite ${room.id}`, "Invite", invite),
       action(`join ${room.id}`, "Add a peer here", join),
       action(`add ${room.id}`, "Add a camera or a stream", add),
+      action(`key ${room.id}`, "Make a stream key", streamKey),
       peers.length ? action(`message ${room.id}`, "Message to all", () => message()) : "",
       action(`end ${room.id}`, "End the room", removeRoom, "bad")),
   ].filter(Boolean);

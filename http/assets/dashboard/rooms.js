@@ -3,7 +3,7 @@ import { nodeAt, ownNode } from "./cluster.js";
 import { addComponent, play } from "./components.js";
 import { $, el } from "./dom.js";
 import { short, whole } from "./format.js";
-import { invite } from "./invite.js";
+import { invite, makeStreamKey } from "./invite.js";
 import { clusterRooms } from "./older.js";
 import { pager } from "./pager.js";
 import { watch } from "./rates.js";
@@ -39,6 +39,7 @@ function card({ node, address, room, locked, waitingRoom }) {
   const peerPath = (id) => `${path}/peer/${encodeURIComponent(id)}`;
   return roomCard(place, { ...room, locked, waitingRoom }, {
     invite: () => invite(path),
+    streamKey: () => (path.startsWith("/room/") ? makeStreamKey(path, room) : say(`Open the dashboard of ${place} to make a stream key.`)),
     join: () => joinWith({ id: room.id, path, place }),
     add: () => addComponent((what) => request("POST", `${path}/component`, what).then(refreshRooms)),
     watch: () => (node === ownNode() ? play(room.id, `/hls/${encodeURIComponent(room.id)}`) : say(`Open the dashboard of ${place} to watch it.`)),

@@ -44,6 +44,15 @@ export function say(line, className = "") {
   $("message").hidden = !line; // first: what is hidden is not read aloud
   $("message").className = className;
   $("said").textContent = line;
+  if (!line) $("warned").replaceChildren();
+}
+
+// showWarnings adds to that line, until the next action begins.
+export function showWarnings(texts) {
+  for (const text of texts.filter((t) => !$("warned").textContent.includes(t))) {
+    $("message").hidden = false;
+    $("warned").append(el("div", { className: "warn" }, `Warning: ${text}`));
+  }
 }
 
 // guarded does what a button is for, and says why if it fails.
