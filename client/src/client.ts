@@ -60,6 +60,8 @@ export type CreateConfig<P, T> = {
   pauseUnattached?: boolean;
   /** The microphone sends next to nothing while it is silent (Opus DTX). Default: false. */
   dtx?: boolean;
+  /** UDP always goes through the server's TURN, which delays the first media by a round trip. Default: false. */
+  relayOnly?: boolean;
 };
 
 const isPeer = <P, T>(endpoint: Endpoint<P, T>): endpoint is Peer<P, T> => endpoint.type === "webrtc";
@@ -91,6 +93,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     rosterPages,
     pauseUnattached = false,
     dtx,
+    relayOnly,
   }: CreateConfig<P, T> = {}) {
     super();
     this.reconnect = reconnect === true ? {} : reconnect || { maxAttempts: 0 };
@@ -101,6 +104,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
       pool,
       rosterPages,
       dtx,
+      relayOnly,
     });
     this.playback = new Playback(this.endpoint, { adaptive, pauseUnattached, playsAudio: Boolean(pool), pixelDensity });
     if (pool) this.roomAudio = new RoomAudio(this.endpoint, (track, element) => this.playback.play(track, element));

@@ -41,6 +41,7 @@ export type Config<P, T> = {
   pool?: PoolOption;
   rosterPages?: boolean;
   dtx?: boolean;
+  relayOnly?: boolean;
 };
 
 // After a node has failed, its peers join again within seconds of each other.
@@ -78,6 +79,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private readonly roster: Roster<P, T>;
   private readonly targets = new Map<string, { variant: TrackEncoding; height?: number }>();
   private connecting = false;
+  private needsTurn = false; // until the end of the call
   private wantsStats = false;
   private meter?: PlaybackMeter;
   private estimation = 0n;
@@ -123,6 +125,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   sendConnect(metadata: P, rejoin?: Rejoin): void {
     this.setMetadata(metadata);
     this.connecting = true;
+    if (rejoin?.cause === "media-failed") this.needsTurn = true; // a firewall may pass ICE, but media only in TURN
     this.send("connect", { ...this.connectData(), fjordRejoin: rejoin, fjordMessages: this.messageCursor });
   }
 
@@ -246,7 +249,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
 
   private negotiate(turnServers: TurnServer[]): Negotiation<P, T> | undefined {
     try {
-      return new Negotiation(turnServers, this.extended, this.roster, {
+      return new Negotiation(turnServers, this.extended, !this.config.relayOnly && !this.needsTurn, this.roster, {
         send: this.send,
         failed: (message) => this.emit("connectionError", message),
         ready: (track) => this.trackReady(track),
@@ -474,6 +477,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   suspend(): void {
     this.joined = this.connecting = false;
     clearTimeout(this.returnTimer);
+    if (this.negotiation?.direct === false) this.needsTurn = true;
     this.negotiation?.connection.close();
     this.negotiation = this.meter = this.pool = this.unsupported = undefined;
     this.outbox.failAll();
@@ -493,7 +497,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     others.clear();
     this.roster.speakers = [];
     this.targets.clear();
-    this.hidden = false;
+    this.hidden = this.needsTurn = false;
     this.permissions = defaultPermissions; // those of this call must not block a device before the next
     this.markChanged();
   };

@@ -1,11 +1,12 @@
 import { FjordError } from "./errors.js";
+import { hasConfiguration, iceConfiguration, missingCandidates, prefersDirect } from "./icepath.js";
 import { ENCODINGS } from "./layers.js";
 import { Liveness } from "./liveness.js";
 import type { LocalTrack } from "./localtrack.js";
-import { iceServer, type OfferData, type SdpAnswer, type Send, type TurnServer } from "./protocol.js";
+import type { OfferData, SdpAnswer, Send, TurnServer } from "./protocol.js";
 import { addReceivers } from "./receivers.js";
 import type { Roster } from "./roster.js";
-import { withLipSync, withoutRedundancy, withReceiverRtt } from "./sdp.js";
+import { withLipSync, withoutAddresses, withoutRedundancy, withReceiverRtt } from "./sdp.js";
 import type { Track } from "./track.js";
 
 // Tracks have no event for a new size, as after applyConstraints or when a shared window is resized.
@@ -17,6 +18,9 @@ export class Negotiation<P, T> {
   readonly liveness: Liveness;
   /** The browser's error, once a step has failed. */
   failure?: string;
+  /** UDP goes to the server without TURN. */
+  direct = false;
+  private foundPath = false;
   // Steps run in the order of the server's events, though each waits for the browser.
   private steps: Promise<void> = Promise.resolve();
   private unanswered?: { offer: { sdpOffer: RTCSessionDescriptionInit }; tracks: LocalTrack<P, T>[]; askedAgain: boolean };
@@ -33,14 +37,16 @@ export class Negotiation<P, T> {
   constructor(
     public turnServers: TurnServer[],
     private readonly extended: boolean,
+    allowDirect: boolean,
     private readonly roster: Roster<P, T>,
     private readonly hooks: { send: Send; ready(track: Track<P, T>): void; failed(message: string): void },
   ) {
-    this.connection = new RTCPeerConnection({
-      bundlePolicy: "max-bundle",
-      iceTransportPolicy: "relay",
-      iceServers: turnServers.map(iceServer),
-    });
+    // Code that wraps the constructor gets the same configuration as from Fishjam's SDKs.
+    this.connection = new RTCPeerConnection({ bundlePolicy: "max-bundle", ...iceConfiguration(turnServers, false) });
+    if (extended && allowDirect && prefersDirect(turnServers)) this.useDirect(); // Fishjam has only TURN
+    this.connection.oniceconnectionstatechange = () => {
+      this.foundPath ||= ["connected", "completed"].includes(this.connection.iceConnectionState);
+    };
     this.liveness = new Liveness(this.connection, extended);
     this.connection.onconnectionstatechange = () => {
       if (this.connection.connectionState === "failed") hooks.failed("The media connection has failed.");
@@ -106,7 +112,9 @@ export class Negotiation<P, T> {
       // A slow client is asked again. Either copy may be answered, so both must be the same.
       if (this.unanswered) this.unanswered.askedAgain = true;
       else this.unanswered = await this.createOffer(data);
-      if (!this.closed()) this.hooks.send("sdpOffer", this.unanswered.offer);
+      if (this.closed()) return;
+      const { offer } = this.unanswered;
+      this.hooks.send("sdpOffer", this.extended ? { ...offer, sdpOffer: withoutAddresses(offer.sdpOffer) } : offer);
     });
   }
 
@@ -120,6 +128,7 @@ export class Negotiation<P, T> {
       this.settled = { offer: round.offer.sdpOffer, answer: withLipSync(sdp, trackOf) };
       await this.applyAnswer(this.settled.answer);
       if (this.closed()) return;
+      if (this.direct) for (const candidate of missingCandidates(this.turnServers, sdp)) this.candidate(candidate);
       this.unanswered = undefined;
       this.moving = false;
       for (const { mid, receiver, currentDirection } of this.connection.getTransceivers()) {
@@ -159,11 +168,47 @@ export class Negotiation<P, T> {
     if (this.extended && track.kind === "video") this.hooks.send("trackVariantBitrates", track.declaration());
   }
 
+  private configure(changes: RTCConfiguration): void {
+    this.connection.setConfiguration({ ...this.connection.getConfiguration(), ...changes });
+  }
+
+  private useDirect(): void {
+    const direct = iceConfiguration(this.turnServers, true);
+    try {
+      if (!hasConfiguration(this.connection, iceConfiguration(this.turnServers, false))) return;
+      this.configure(direct);
+    } catch (error) {
+      console.warn(`Fjord: using TURN, because the connection cannot be configured: ${error}`);
+      return;
+    }
+    this.direct = true;
+    if (!hasConfiguration(this.connection, direct)) this.useTurn();
+  }
+
+  private useTurn(): void {
+    this.direct = false;
+    this.configure(iceConfiguration(this.turnServers, false));
+  }
+
+  /**
+   * Returns to TURN if the application has changed the policy, or if a whole round has found no path.
+   * A connection that has worked stays direct, because browsers take seconds to leave a path for one of lower priority.
+   */
+  private reviewDirect(): void {
+    if (!this.direct || !this.settled) return;
+    const forbidden = this.connection.getConfiguration().iceTransportPolicy === "relay";
+    if (this.foundPath && !forbidden) return;
+    if (!forbidden) console.warn("Fjord: the direct UDP path has not connected, trying TURN.");
+    this.useTurn();
+    this.restartWanted = true;
+  }
+
   private async createOffer({ tracksTypes, integratedTurnServers }: OfferData) {
     const { connection } = this;
+    this.reviewDirect();
     if (JSON.stringify(integratedTurnServers) !== JSON.stringify(this.turnServers)) {
       this.turnServers = integratedTurnServers;
-      connection.setConfiguration({ ...connection.getConfiguration(), iceServers: integratedTurnServers.map(iceServer) });
+      this.configure({ iceServers: iceConfiguration(integratedTurnServers, this.direct).iceServers });
       this.restartWanted = this.moving = this.moved = true;
     }
     // Without Fjord's extensions a round ends only when a new path is found.

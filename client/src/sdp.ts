@@ -1,4 +1,4 @@
-// Changes to offers and answers before the browser applies them.
+// Changes to offers and answers before they are applied or sent.
 import { isScreen } from "./participants.js";
 import type { Track } from "./track.js";
 
@@ -14,6 +14,11 @@ export function withReceiverRtt(sdp: string): string {
   return sectionsOf(sdp)
     .map((section) => (isReceivedVideo(section) ? `${section}a=rtcp-fb:* rrtr\r\n` : section))
     .join("");
+}
+
+/** Removes the device's local addresses from an offer. The server learns the path from ICE's checks. */
+export function withoutAddresses({ type, sdp }: RTCSessionDescriptionInit): RTCSessionDescriptionInit {
+  return { type, sdp: sdp?.replace(/^a=candidate:.*\r?\n/gm, "").replace(/^(c=|a=rtcp:\d+ )IN IP[46] \S+/gm, "$1IN IP4 0.0.0.0") };
 }
 
 /** A browser sends RED if the answer lists it before Opus. This moves it to the end. */

@@ -171,6 +171,8 @@ export class Session<P, T> {
     }
     if (this.everJoined && !this.state?.error && !this.state?.waiting) this.setState("reconnecting", "Connection lost. Joining again…");
     this.events.emit("socketOpen", opened);
+    // Servers read the next frame only once they have accepted the token, so this saves a round trip.
+    this.sendConnect();
   }
 
   private dropSocket(leaving = false): void {
@@ -218,7 +220,7 @@ export class Session<P, T> {
     if (!this.stall) this.dialer.dismiss(); // that of checkEarly
     if (this.resuming && event?.type === "pong") this.resume(event.data);
     else if (event) this.deliver(event);
-    if (authenticated) this.join();
+    if (authenticated) this.authenticated();
     if (this.stall && !this.stall.restart && this.socket) this.restartIce(this.stall, roundTrip);
   }
 
@@ -245,7 +247,8 @@ export class Session<P, T> {
     }
     if (!this.state?.error) this.setState("reconnecting", "Connection lost. Joining again…");
     if (opened) this.events.emit("socketOpen", opened);
-    this.join();
+    this.sendConnect();
+    this.authenticated();
   }
 
   private restartIce(stall: Stall, roundTrip: number): void {
@@ -256,16 +259,20 @@ export class Session<P, T> {
     if (!this.state?.error) this.setState("reconnecting", "Connection lost. Looking for another path…");
   }
 
-  private join(): void {
+  private sendConnect(): void {
     if (this.ended) return;
     const { tracks, rawMetadata } = this.endpoint.getLocalEndpoint();
     if (this.everJoined && this.options.reconnect.addTracksOnReconnect === false) {
       for (const id of tracks.keys()) void this.endpoint.removeTrack(id);
     }
-    this.askedAt = this.heardAt;
-    const { rejoin } = this;
-    this.endpoint.sendConnect(rawMetadata, rejoin);
+    this.endpoint.sendConnect(rawMetadata, this.rejoin);
     if (this.endpoint.resumes) this.log = new EventLog();
+  }
+
+  private authenticated(): void {
+    if (this.ended) return;
+    this.askedAt = this.heardAt; // `connected` is due
+    const { rejoin } = this;
     this.events.emit("authSuccess");
     if (!rejoin) return;
     console.warn(`Fjord: joining again (${rejoin.cause}): ${rejoin.detail}`);

@@ -1,0 +1,51 @@
+// Chooses how UDP reaches the server: directly, or through its TURN server, whose allocation delays
+// the media by a round trip. A connection cannot have both, because libwebrtc takes every packet
+// from the address of a TURN server for TURN. TURN over TCP and TLS is always configured.
+import { isFirefox } from "./platform.js";
+import { iceServer, type TurnServer } from "./protocol.js";
+
+const IP_ADDRESS = /^[\d.]+$|^\[/;
+const LOCAL_ADDRESS = /^(0\.|127\.|169\.254\.|\[(::1?]|fe80:))/i;
+const MIN_PORT = 1024; // libwebrtc refuses most candidates below it, but not TURN on port 53 or 443
+const PRIORITY = 2015363327; // of the server's own candidates
+
+const isUdp = ({ transport }: TurnServer) => transport === "udp";
+
+/** Whether browsers accept the address of a TURN server as an ICE candidate. */
+const isCandidate = (server: TurnServer) =>
+  isUdp(server) && IP_ADDRESS.test(server.serverAddr) && !LOCAL_ADDRESS.test(server.serverAddr) && server.serverPort >= MIN_PORT;
+
+export function iceConfiguration(servers: TurnServer[], direct: boolean): RTCConfiguration {
+  const iceServers = servers.filter((server) => !(direct && isCandidate(server))).map(iceServer);
+  return { iceTransportPolicy: direct ? "all" : "relay", iceServers };
+}
+
+/** Whether the direct path to a Fjord server works wherever TURN over UDP does, and is faster. */
+export function prefersDirect(servers: TurnServer[]): boolean {
+  const udp = servers.filter(isUdp);
+  const families = new Set(udp.map(({ serverAddr }) => serverAddr.startsWith("[")));
+  // Of several addresses in one family, most clients reach only one. Browsers check candidates one
+  // after another, but ask all TURN servers at once.
+  const unambiguous = udp.length > 0 && udp.length === families.size;
+  // Firefox has privacy settings that allow only TURN, and a page cannot read them.
+  return unambiguous && udp.every(isCandidate) && !isFirefox();
+}
+
+/** False if an application has wrapped RTCPeerConnection to set its own ICE servers or policy. */
+export function hasConfiguration(connection: RTCPeerConnection, wanted: RTCConfiguration): boolean {
+  const summary = ({ iceTransportPolicy, iceServers }: RTCConfiguration) =>
+    JSON.stringify([iceTransportPolicy, iceServers?.flatMap(({ urls }) => urls)]);
+  return summary(connection.getConfiguration()) === summary(wanted);
+}
+
+/**
+ * Candidates for the TURN addresses that an answer lacks. Releases before 0.4.0 name only one
+ * address there, and a proxy may have rewritten only those of `offerData`.
+ */
+export function missingCandidates(servers: TurnServer[], answer: string): RTCIceCandidateInit[] {
+  return servers
+    .filter(isCandidate)
+    .map(({ serverAddr, serverPort }) => ` ${serverAddr.replace(/[[\]]/g, "")} ${serverPort} typ host`)
+    .filter((address) => !answer.includes(address))
+    .map((address, i) => ({ candidate: `candidate:turn${i} 1 udp ${PRIORITY}${address}`, sdpMLineIndex: 0 }));
+}
