@@ -5,7 +5,6 @@ package latency
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"sync"
@@ -122,9 +121,7 @@ func mediaEvent(event string) *pb.PeerMessage {
 
 // connectPeer returns after the peer's first media event, which is the response to its connect.
 func connectPeer(t *trial, room string, i int, onEvent func(event string)) *socket {
-	var added struct{ Data struct{ Token string } }
-	response, _ := t.post(i, "/room/"+room+"/peer", testkit.Token, `{"type":"webrtc","options":{}}`)
-	t.check(json.Unmarshal(response, &added))
+	token := t.addPeer(room, i)
 	ws, connected := t.dial(i, "/socket/peer/websocket"), make(chan struct{})
 	markConnected := sync.OnceFunc(func() { close(connected) })
 	receive(ws, func(m *pb.PeerMessage) {
@@ -136,7 +133,7 @@ func connectPeer(t *trial, room string, i int, onEvent func(event string)) *sock
 			onEvent(m.GetMediaEvent().GetData())
 		}
 	})
-	ws.send(&pb.PeerMessage{Content: &pb.PeerMessage_AuthRequest_{AuthRequest: &pb.PeerMessage_AuthRequest{Token: added.Data.Token}}})
+	ws.send(&pb.PeerMessage{Content: &pb.PeerMessage_AuthRequest_{AuthRequest: &pb.PeerMessage_AuthRequest{Token: token}}})
 	wait.Receive(t, "a Fishjam peer is connected", connected)
 	return ws
 }

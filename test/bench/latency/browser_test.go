@@ -41,6 +41,7 @@ type pageJob struct {
 	Scenario string   `json:"scenario"`
 	Room     string   `json:"room"`
 	Tickets  []ticket `json:"tickets"`
+	Clients  []string `json:"clients"` // the paths of those that firstAudio compares
 }
 
 type ticket struct {
@@ -60,6 +61,7 @@ func startBrowser(t *testing.T, link *link) *browser {
 	testkit.NeedTools(t, "chromium")
 	b := &browser{link: link, jobs: make(chan pageJob), results: make(chan pageResult, 1)}
 	handler := b.handler(testkit.NeedInstalled(t, "livekit/node_modules/livekit-client/dist/livekit-client.esm.mjs"))
+	serveClients(t, handler)
 	listener, err := net.Listen("tcp", serverIP+":0")
 	if err != nil {
 		t.Fatal(err)
@@ -79,12 +81,12 @@ func startBrowser(t *testing.T, link *link) *browser {
 	return b
 }
 
-func (b *browser) handler(sdk string) http.Handler {
+func (b *browser) handler(sdk string) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "<!doctype html><body><script type=module>"+pageScript+"</script>")
 	})
-	mux.HandleFunc("GET /livekit.mjs", func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, sdk) })
+	mux.HandleFunc("GET "+liveKitClient, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, sdk) })
 	mux.HandleFunc("GET /job", func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case job := <-b.jobs:
@@ -107,27 +109,36 @@ func (b *browser) handler(sdk string) http.Handler {
 
 // inBrowser runs a scenario of page.js. All its participants are behind the link.
 func (t *trial) inBrowser(scenario string, rtt, loss float64) {
-	if !t.browser.warm { // a browser's first call is slow
-		t.browser.warm = true
-		t.onPage("call")
-	}
+	t.warmUp()
 	t.browser.link.set(rtt, loss)
 	defer t.browser.link.set(0, 0)
 	network := fmt.Sprintf("RTT %.0f ms", rtt)
 	if loss > 0 {
 		network += fmt.Sprintf(", %.0f %% loss", loss)
 	}
-	for _, row := range t.onPage(scenario).Rows {
+	for _, row := range t.onPage(t.liveKitJob(scenario)).Rows {
 		t.put(browserDelay, network+": "+row.Name, row.Value)
 	}
 }
 
-func (t *trial) onPage(scenario string) pageResult {
-	job := pageJob{Scenario: scenario, Room: newName()}
+// warmUp makes a browser's first call, which is slow.
+func (t *trial) warmUp() {
+	if !t.browser.warm {
+		t.browser.warm = true
+		t.onPage(t.liveKitJob("call"))
+	}
+}
+
+func (t *trial) liveKitJob(scenario string) pageJob {
+	job := pageJob{Scenario: scenario, Room: newName(), Clients: []string{liveKitClient}}
 	for i := range 8 {
 		node := t.node(i)
 		job.Tickets = append(job.Tickets, ticket{"ws://" + node.Address, node.Token(signalclient.Participant{Room: job.Room, Name: identity(i)})})
 	}
+	return job
+}
+
+func (t *trial) onPage(job pageJob) pageResult {
 	timeout := time.After(3 * time.Minute)
 	for jobs := t.browser.jobs; ; {
 		select {

@@ -28,11 +28,13 @@ type group struct {
 	run       func(*trial)
 	inBrowser bool
 	fjordOnly bool
+	turnTCP   bool // Fjord gets a port for TURN over TCP
 	onRequest bool // it is not in a default run
 }
 
 var groups = []group{
 	{name: "browser", run: browserCall, inBrowser: true},
+	{name: "client", run: ownClient, inBrowser: true, turnTCP: true},
 	{name: "api", run: api},
 	{name: "small", run: small},
 	{name: "cursors", run: func(t *trial) { cursors(t, 10, 30, 1.5) }},
@@ -110,7 +112,7 @@ func (g group) measure(t *testing.T, results *table, link *link, rounds int) {
 				continue
 			}
 			t.Run(c.String(), func(t *testing.T) {
-				g.run(&trial{T: t, server: startServer(t, c), column: c, table: results, browser: b})
+				g.run(&trial{T: t, server: startServer(t, c, g.turnTCP), column: c, table: results, browser: b})
 			})
 		}
 	}

@@ -1,4 +1,4 @@
-// Scenarios for the unmodified livekit-client, with its default options.
+// Scenarios for the unmodified livekit-client and for Fjord's client, with their default options.
 import * as LK from "/livekit.mjs";
 
 const now = () => performance.now();
@@ -32,6 +32,20 @@ function join(i) {
   });
   room.ready = room.connect(job.tickets[i].url, job.tickets[i].token).then(() => room);
   return room;
+}
+
+/** `join` with Fjord's client. `first` gets only the time of the audio. */
+function joinFjord(sdk, i) {
+  const call = Object.assign(new sdk.Call(), { first: {}, began: now() });
+  rooms.push(call);
+  call.on("trackReady", async ({ trackId, track }) => {
+    if (track.kind !== "audio") return;
+    call.attach(trackId, new Audio());
+    const receiver = call.endpoint.negotiation.connection.getReceivers().find((r) => r.track === track);
+    call.first.audio ??= await until(() => receiver.getSynchronizationSources().length);
+  });
+  call.ready = call.join(job.tickets[i].url, job.tickets[i].token).then(() => call);
+  return call;
 }
 
 const camera = (await navigator.mediaDevices.getUserMedia({ video: { width: 160, height: 120, frameRate: 20 } })).getTracks()[0];
@@ -73,6 +87,23 @@ const scenarios = {
       put("connect until first audio, ms", c.first.audio - c.began);
       put("connect until first video, ms", c.first.video - c.began);
       await c.disconnect();
+    }
+  },
+
+  /** The first client publishes. Then the clients take turns to join, so that a change of the machine's load affects all. */
+  async firstAudio() {
+    volume.gain.value = 0.001;
+    const sdks = await Promise.all(job.clients.map((path) => import(path)));
+    const enter = (sdk, i) => (sdk === LK ? join(i) : joinFjord(sdk, i)).ready;
+    const a = await enter(sdks[0], 0);
+    const tracks = [microphone.stream.getTracks()[0], camera];
+    await (sdks[0] === LK ? publish(a) : Promise.all(tracks.map((track) => a.addTrack(track.clone(), new MediaStream()))));
+    for (let i = 1; i < 3 + 5 * sdks.length; i++) {
+      const b = await enter(sdks[i % sdks.length], i);
+      await until(() => b.first.audio);
+      if (i >= 3) put(job.clients[i % sdks.length], b.first.audio - b.began); // the first joins wait for the publisher, and compile the client
+      await b.disconnect();
+      await sleep(200);
     }
   },
 

@@ -90,10 +90,12 @@ type server struct {
 	t     *testing.T
 	nodes []signalclient.Server
 	pids  []int
+
+	turnTCP bool
 }
 
-func startServer(t *testing.T, c column) *server {
-	s := &server{t: t}
+func startServer(t *testing.T, c column, turnTCP bool) *server {
+	s := &server{t: t, turnTCP: turnTCP}
 	switch {
 	case c.name == liveKit:
 		s.startLiveKit(c.binary)
@@ -130,6 +132,9 @@ func (s *server) startFjord(binary string, more map[string]string) *testkit.Fjor
 		"FJ_IP": serverIP, "FJ_PORT": port, "FJ_HOST": serverIP + ":" + port, "FJ_CHECK_ORIGIN": "false",
 		"FJ_WEBRTC_TURN_IP": serverIP, "FJ_WEBRTC_TURN_LISTEN_IP": serverIP, "FJ_WEBRTC_TURN_PORT_RANGE": mediaPort + "-" + mediaPort,
 		"FJ_LIVEKIT_KEYS": key + ": " + secret, "FJ_SECRET_KEY_BASE": secret + secret,
+	}
+	if s.turnTCP {
+		env["FJ_WEBRTC_TURN_TCP_PORT"] = testkit.FreePortText(s.t)
 	}
 	maps.Copy(env, more)
 	f := testkit.StartFjord(s.t, testkit.FjordOptions{IP: serverIP, Binary: binary, Env: env})
