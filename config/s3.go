@@ -46,7 +46,10 @@ func finishS3(r *reader) {
 // checkS3 refuses values that cannot work, so that no upload fails for them after a meeting.
 func checkS3(r *reader) {
 	s := &r.c.S3
-	endpoint := func(text string) error { _, _, err := s3config.Endpoint(text); return err }
+	endpoint := func(text string) error {
+		_, err := s3config.Endpoint(text, strings.TrimSpace(s.Bucket))
+		return err
+	}
 	for _, v := range []struct {
 		name  string
 		value *string

@@ -6,6 +6,9 @@ import "time"
 // means nothing to them.
 const EgressOption = "egress"
 
+// HeadersField is the field of a recording's credentials in which an egress passes store.Headers.
+const HeadersField = "egressHeaders"
+
 // Stage is how far an output is.
 type Stage int
 

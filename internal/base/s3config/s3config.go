@@ -25,33 +25,55 @@ var (
 	bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:-]{1,61}[A-Za-z0-9]$`)
 	regionName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
 	hostName   = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_.-]{0,251}[A-Za-z0-9.])?$`)
+	basePath   = regexp.MustCompile(`^(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)*$`)
 )
 
-// Endpoint splits a URL or a host with an optional port. Without a scheme it is HTTPS. Errors
-// never repeat the text, which may contain a password.
-func Endpoint(text string) (host string, secure bool, err error) {
+// Address is where a store serves the S3 API.
+type Address struct {
+	Host   string // with an optional port
+	Secure bool
+	Path   string // precedes the bucket's name in each request; it is empty, or begins with a slash and does not end with one
+}
+
+func (a Address) String() string {
+	if a.Secure {
+		return "https://" + a.Host + a.Path
+	}
+	return "http://" + a.Host + a.Path
+}
+
+// Endpoint parses the endpoint of a bucket: a URL, or a host with an optional port and path. Without a
+// scheme it is HTTPS. Errors never repeat the text, which may contain a password.
+func Endpoint(text, bucket string) (Address, error) {
 	if !strings.Contains(text, "://") {
 		text = "https://" + text
 	}
 	u, err := url.Parse(text)
 	if err != nil {
-		return "", false, errors.New("is not a URL such as https://minio.example:9000")
+		return Address{}, errors.New("is not a URL such as https://minio.example:9000")
 	}
 	_, notIP := netip.ParseAddr(u.Hostname())
 	port, notNumber := strconv.Atoi(u.Port())
+	base := strings.TrimRight(u.EscapedPath(), "/")
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https":
-		return "", false, errors.New("must begin with http:// or https://")
+		return Address{}, errors.New("must begin with http:// or https://")
 	case u.User != nil:
-		return "", false, errors.New("must not contain a user name or password")
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		return "", false, errors.New("must have no path or query; the bucket is a setting of its own")
+		return Address{}, errors.New("must not contain a user name or password")
+	case u.RawQuery != "" || u.Fragment != "":
+		return Address{}, errors.New("must have no query")
+	case base != "" && path.Base(base) == bucket:
+		return Address{}, errors.New("must have no path that ends with the bucket's name; the bucket is a setting of its own")
+	case bucketName.MatchString(strings.TrimPrefix(u.Path, "/")): // the store would put the files into that other bucket
+		return Address{}, errors.New("has a path that may be a bucket's name; remove it, or end it with a slash if the store serves its API there")
+	case !basePath.MatchString(base):
+		return Address{}, errors.New("has a path with other characters than letters, digits and -._~, or with an empty or relative segment")
 	case notIP != nil && !hostName.MatchString(u.Hostname()):
-		return "", false, errors.New("has no valid host name")
+		return Address{}, errors.New("has no valid host name")
 	case u.Port() != "" && (notNumber != nil || port < 1 || port > 65535):
-		return "", false, errors.New("has a port outside 1 to 65535")
+		return Address{}, errors.New("has a port outside 1 to 65535")
 	}
-	return u.Host, u.Scheme == "https", nil
+	return Address{Host: u.Host, Secure: u.Scheme == "https", Path: base}, nil
 }
 
 // CheckBucket checks the name of a bucket.

@@ -43,7 +43,7 @@ func readOrder(text string) (d order) {
 }
 
 func (j Joiner) target(d order) *store.Target {
-	return cmp.Or(store.TargetOf(d.Options["credentials"]), j.Uploads.Environment())
+	return cmp.Or(j.Uploads.Foreign(d.Options["credentials"]), j.Uploads.Environment())
 }
 
 // key is that of the file in the bucket, or without one its path below ExportFolder. A recording
@@ -170,7 +170,7 @@ func (j Joiner) Deliver(job ledger.Job) {
 	prefix := path.Join(d.Prefix, job.Room, job.Part)
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
-		Prefix: prefix, Target: store.TargetOf(d.Options["credentials"]), Local: j.target(d) == nil,
+		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: store.HeadersOf(d.Options["credentials"]), Local: j.target(d) == nil,
 		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: bucketKey(job)},
 	})
 	if err == nil { // Begin has reported a failure

@@ -55,8 +55,8 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.Duration == 0 {
 		return "", in.failure()
 	}
-	to := bucketKey(job)
-	if err := store.Put(ctx, *j.target(readOrder(job.Order)), to, name); err != nil {
+	d, to := readOrder(job.Order), bucketKey(job)
+	if err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), to, name); err != nil {
 		return "", fmt.Errorf("cannot upload %s: %w", to, err)
 	}
 	return to, in.failure()

@@ -58,7 +58,10 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	if _, err := newOrder(o, "room", k.Prefix, time.Now()); err != nil {
 		return nil, err
 	}
-	warning, err := store.CheckTarget("credentials", store.TargetOf(o["credentials"]), cmp.Or(prefix, k.Prefix))
+	if err := store.HeadersOf(o["credentials"]).Check(); err != nil {
+		return nil, err
+	}
+	warning, err := store.CheckTarget("credentials", k.Uploads.Foreign(o["credentials"]), cmp.Or(prefix, k.Prefix))
 	if err != nil {
 		return nil, err
 	}

@@ -129,11 +129,11 @@ func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, 
 	if playable(o) && o["participantFiles"] != false {
 		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
 	}
-	target := store.TargetOf(o["credentials"])
+	target := k.Uploads.Foreign(o["credentials"])
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
 		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
-		Selection: q.expectJoin(),
+		Selection: q.expectJoin(), Headers: store.HeadersOf(o["credentials"]),
 	})
 	if err != nil {
 		r.folder.removeIfEmpty()

@@ -3,12 +3,14 @@ package egress
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/rtmp"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -61,8 +63,7 @@ func (r request) check() error {
 		"gcp":                                                  r.file.GetGcp() != nil || r.images.GetGcp() != nil,
 		"azure":                                                r.file.GetAzure() != nil || r.images.GetAzure() != nil,
 		"aliOSS":                                               r.file.GetAliOSS() != nil || r.images.GetAliOSS() != nil,
-		"s3.proxy":                                             s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "", "s3.metadata": len(s3.GetMetadata()) > 0,
-		"s3.tagging": s3.GetTagging() != "", "s3.content_disposition": s3.GetContentDisposition() != "",
+		"s3.proxy":                                             s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "",
 		"video_codec VP8": advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
 		"an audio_frequency other than 44100 and 48000":   !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
 		"stream_outputs with a protocol other than RTMP":  r.stream.GetProtocol() > lkpb.StreamProtocol_RTMP || slices.ContainsFunc(r.stream.GetUrls(), foreign),
@@ -155,10 +156,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 		o["audioCodec"] = "opus"
 	}
 	if s3 := r.file.GetS3(); s3 != nil && proto.Size(s3) > 0 {
-		o["credentials"] = map[string]any{
-			"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
-			"region": cmp.Or(s3.Region, "us-east-1"), "endpoint": s3.Endpoint, "bucket": s3.Bucket,
-		}
+		o["credentials"] = credentialsOf(s3)
 	}
 	if r.images != nil {
 		prefix, err := names.Prefix(r.images.FilenamePrefix)
@@ -169,6 +167,21 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 		setNumbers(o, map[string]float64{"imageInterval": float64(cmp.Or(r.images.CaptureInterval, 10)), "imageWidth": float64(r.images.Width), "imageHeight": float64(r.images.Height)})
 	}
 	return o, filename, nil
+}
+
+func credentialsOf(s3 *lkpb.S3Upload) map[string]any {
+	credentials := map[string]any{
+		"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
+		"region": cmp.Or(s3.Region, "us-east-1"), "endpoint": s3.Endpoint, "bucket": s3.Bucket,
+	}
+	metadata := url.Values{}
+	for name, value := range s3.Metadata {
+		metadata.Set(name, value)
+	}
+	if len(metadata) > 0 || s3.Tagging != "" || s3.ContentDisposition != "" {
+		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
+	}
+	return credentials
 }
 
 // redacted is the request without its secrets. LiveKit puts the same placeholders in their place.

@@ -39,13 +39,16 @@ type bucket struct {
 	stall time.Duration
 	// unconditional is set once the store has said that it does not implement If-None-Match.
 	unconditional bool
+	// unsignedBody is set for a basePathTransport. Content-MD5 still protects the body.
+	unsignedBody bool
+	headers      Headers // of the objects that it writes
 }
 
 func openBucket(t Target) (*bucket, error) {
-	host, secure := "s3."+t.Region+".amazonaws.com", true
+	address := s3config.Address{Host: "s3." + t.Region + ".amazonaws.com", Secure: true}
 	if t.Endpoint != "" {
 		var err error
-		if host, secure, err = s3config.Endpoint(t.Endpoint); err != nil {
+		if address, err = s3config.Endpoint(t.Endpoint, t.Bucket); err != nil {
 			return nil, fmt.Errorf("the endpoint %w", err)
 		}
 	}
@@ -53,11 +56,15 @@ func openBucket(t Target) (*bucket, error) {
 	if creds == nil {
 		creds = credentials.NewStaticV4(t.AccessKeyID, t.SecretAccessKey, t.SessionToken)
 	}
-	core, err := minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: t.Region, MaxRetries: 1, Transport: http.DefaultTransport})
+	options := &minio.Options{Creds: creds, Secure: address.Secure, Region: t.Region, MaxRetries: 1, Transport: http.DefaultTransport}
+	if address.Path != "" {
+		options.Transport, options.BucketLookup = basePathTransport{address.Path, creds}, minio.BucketLookupPath
+	}
+	core, err := minio.NewCore(address.Host, options)
 	if err != nil {
 		return nil, fmt.Errorf("bucket %s: %w", t.Bucket, err)
 	}
-	return &bucket{core: core, name: t.Bucket, stall: stallTimeout}, nil
+	return &bucket{core: core, name: t.Bucket, stall: stallTimeout, unsignedBody: address.Path != ""}, nil
 }
 
 // responseOf is the store's error response within err. Its status is 0 if there was none.
@@ -179,17 +186,22 @@ type multipart struct {
 // put stores a file. Unless replace is set, it fails if the key is taken, see exists. A large
 // file continues from parts, and changed is called after each change of parts.
 func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error {
-	options := minio.PutObjectOptions{ContentType: contentType(key)}
+	options, err := b.headers.options()
+	if err != nil {
+		return err
+	}
+	options.ContentType, options.DisableContentSha256 = contentType(key), b.unsignedBody
 	if file.Size() > minPartSize {
 		if err := b.putParts(ctx, key, file, options, parts, changed); err != nil {
 			return forgetIfGone(parts, err)
 		}
+		options = minio.PutObjectOptions{ContentType: options.ContentType} // only the first request may have metadata
 	}
 	conditional := !replace && !b.unconditional
 	if conditional {
 		options.SetMatchETagExcept("*")
 	}
-	err := b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+	err = b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
 		if file.Size() > minPartSize {
 			list := make([]minio.CompletePart, len(parts.ETags))
 			for i, tag := range parts.ETags {
@@ -233,7 +245,7 @@ func (b *bucket) putParts(ctx context.Context, key string, file *io.SectionReade
 			if err != nil {
 				return err
 			}
-			part, err := b.core.PutObjectPart(ctx, b.name, key, parts.ID, len(parts.ETags)+1, watch(data), data.Size(), minio.PutObjectPartOptions{Md5Base64: digest})
+			part, err := b.core.PutObjectPart(ctx, b.name, key, parts.ID, len(parts.ETags)+1, watch(data), data.Size(), minio.PutObjectPartOptions{Md5Base64: digest, DisableContentSha256: b.unsignedBody})
 			if err == nil {
 				parts.ETags = append(parts.ETags, part.ETag)
 			}

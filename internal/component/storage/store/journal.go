@@ -26,8 +26,8 @@ const (
 var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
 // journalVersion is the version of the journal's format: see docs/develop/formats.md.
-// A journal without a Selection is written as version 2, which earlier releases read.
-const journalVersion = 3
+// A journal is written in the oldest version that has its fields, so that earlier releases read it.
+const journalVersion = 4
 
 // Entry is the content of a journal.
 type Entry struct {
@@ -43,6 +43,7 @@ type Entry struct {
 	// Mirror is a directory below Options.Root with hard links to the files.
 	Mirror    string    `json:"mirror,omitempty"`
 	Selection Selection `json:"selection,omitzero"`
+	Headers   Headers   `json:"headers,omitzero"`
 	// Target is given by a request; nil: that of the node's environment.
 	Target  *Target `json:"target"`
 	Webhook string  `json:"-"`                // see Outcome
@@ -60,6 +61,16 @@ type secrets struct {
 	SecretAccessKey string `json:"secretAccessKey,omitempty"`
 	SessionToken    string `json:"sessionToken,omitempty"`
 	Webhook         string `json:"webhook,omitempty"`
+}
+
+func (e Entry) oldestVersion() int {
+	switch {
+	case e.Headers != (Headers{}):
+		return 4
+	case e.Selection != (Selection{}):
+		return 3
+	}
+	return 2
 }
 
 // label binds the secrets to the access key.
@@ -101,9 +112,7 @@ var (
 // write stores the entry, sealed with the current key.
 func (up *Upload) write() error {
 	e := up.entry
-	if e.Version, e.Sealed = journalVersion, nil; e.Selection == (Selection{}) {
-		e.Version = 2
-	}
+	e.Version, e.Sealed = e.oldestVersion(), nil
 	s := secrets{Webhook: e.Webhook}
 	if e.Target != nil {
 		s.SecretAccessKey, s.SessionToken = e.Target.SecretAccessKey, e.Target.SessionToken

@@ -49,7 +49,7 @@ func (e *settingError) Error() string { return e.field + " " + e.cause.Error() }
 func (t Target) validate() *settingError {
 	var endpoint error
 	if t.Endpoint != "" {
-		_, _, endpoint = s3config.Endpoint(t.Endpoint)
+		_, endpoint = s3config.Endpoint(t.Endpoint, t.Bucket)
 	}
 	anonymous := t.Endpoint != "" && t.AccessKeyID == "" && t.SecretAccessKey == ""
 	key := func(text string) error {
@@ -86,11 +86,27 @@ func (t Target) URL(key string) string {
 	if t.Endpoint == "" {
 		return "https://" + t.Bucket + ".s3.amazonaws.com/" + key
 	}
-	host, secure, _ := s3config.Endpoint(t.Endpoint) // the upload has used it
-	if !secure {
-		return "http://" + host + "/" + t.Bucket + "/" + key
+	return t.address().String() + "/" + t.Bucket + "/" + key
+}
+
+// address is zero for an endpoint that is empty or invalid.
+func (t Target) address() s3config.Address {
+	address, _ := s3config.Endpoint(t.Endpoint, t.Bucket)
+	return address
+}
+
+// Foreign is TargetOf, but also nil if the request names the node's own bucket without keys. The
+// node's credentials then apply, and they are never sent to an endpoint that a request has chosen.
+func (u *Uploads) Foreign(v any) *Target {
+	t := TargetOf(v)
+	if t == nil || t.AccessKeyID != "" || t.SecretAccessKey != "" {
+		return t
 	}
-	return "https://" + host + "/" + t.Bucket + "/" + key
+	own := u.options.Environment
+	if own != nil && t.Bucket == own.Bucket && (t.Endpoint == "" || own.Endpoint != "" && t.address() == own.address()) {
+		return nil
+	}
+	return t
 }
 
 // Environment is the node's own bucket, or nil.

@@ -43,6 +43,7 @@ func newTransfer(up *Upload, t Target) (*transfer, error) {
 	if err != nil {
 		return nil, err
 	}
+	b.headers = up.entry.Headers
 	x := &transfer{upload: up, bucket: b}
 	if x.files, err = up.files(); err != nil {
 		return nil, err

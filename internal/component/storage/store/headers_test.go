@@ -1,0 +1,55 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+func TestStoredHeaders(t *testing.T) {
+	e, err := parseEntry(bytes.NewReader(sample(t, 4)))
+	if want := (Headers{Metadata: "call=42&team=Sales+EU", Tagging: "keep=30d", ContentDisposition: "attachment"}); err != nil || e.Headers != want {
+		t.Errorf("%+v %v", e.Headers, err)
+	}
+	for version := 2; version <= journalVersion; version++ {
+		if e, err := parseEntry(bytes.NewReader(sample(t, version))); err != nil || e.oldestVersion() != version {
+			t.Errorf("version %d is written as %d: %v", version, e.oldestVersion(), err)
+		}
+	}
+}
+
+func TestInvalidHeaders(t *testing.T) {
+	for h, field := range map[Headers]string{
+		{Metadata: "a+b=c"}: "metadata", {Metadata: "=c"}: "metadata", {Metadata: "a=1&A=2"}: "metadata", {Metadata: "a=" + strings.Repeat("b", maxHeaderBytes)}: "metadata",
+		{Tagging: "a=1&a=2"}: "tagging", {Tagging: "a=%3C"}: "tagging", {ContentDisposition: "a\r\nb"}: "content_disposition",
+	} {
+		if err := h.Check(); !errors.Is(err, component.ErrS3Settings) || !strings.Contains(err.Error(), field) {
+			t.Errorf("%.40v: %v", h, err)
+		}
+	}
+}
+
+func TestOwnBucketNeedsNoKeys(t *testing.T) {
+	for _, c := range []struct {
+		node, endpoint, bucket, key string
+		own                         bool
+	}{
+		{"", "", "media", "", true},
+		{"https://store.test/s3", "", "media", "", true},
+		{"https://store.test/s3", "store.test/s3/", "media", "", true},
+		{"https://store.test/s3", "https://store.test", "media", "", false},
+		{"https://store.test", "http://store.test", "media", "", false},
+		{"", "https://store.test", "media", "", false},
+		{"", "not a URL", "media", "", false},
+		{"", "", "other", "", false},
+		{"", "", "media", "id", false},
+	} {
+		u := New(t.Context(), Options{Environment: &Target{Endpoint: c.node, Bucket: "media"}})
+		if got := u.Foreign(map[string]any{"endpoint": c.endpoint, "bucket": c.bucket, "accessKeyId": c.key}); (got == nil) != c.own {
+			t.Errorf("%+v: %+v", c, got)
+		}
+	}
+}
