@@ -62,16 +62,23 @@ func (a *api) liveKitAPI() http.Handler {
 		return nil
 	}
 	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
-	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
+	egresses := a.liveKitEgress()
+	all := egresses.Rooms
+	all.Egress = egresses
 	roomservice.Register(mux, all)
 	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate, Warnings: logx.NewRepeats(a.Logger)}.Register(mux)
-	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
-	egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}.Register(mux)
+	egresses.Register(mux)
 	a.LiveKit.Ingress.Register(mux)
 	if a.LiveKit.Agents != nil {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}
 	return mux
+}
+
+func (a *api) liveKitEgress() egress.API {
+	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
+	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
+	return egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}
 }
 
 // isTwirp allows for a base URL that ends with a slash.

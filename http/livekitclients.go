@@ -17,7 +17,7 @@ func (a *api) liveKitClients() *rtc.Handler {
 		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings,
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
-			Rooms: rooms.Rooms{Service: a.Admission.Rooms()}, AutoCreate: !a.LiveKit.NoAutoCreate,
+			Rooms: rooms.Rooms{Service: a.Admission.Rooms(), Egress: a.liveKitEgress()}, AutoCreate: !a.LiveKit.NoAutoCreate,
 			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed,
 		},
 	}

@@ -68,15 +68,21 @@ func (m *seated) shown() Component {
 	return Component{ID: m.id, Type: m.config.Type, Properties: m.properties}
 }
 
-// replacedBy finds the component that a new one replaces, else nil. Of a type that a room may have several
-// of, that is only one with the same options.
-func (r *roomActor) replacedBy(cfg ComponentConfig) *seated {
+// replacedBy finds the components that a new one replaces: those that cannot run beside it, or else one with
+// the same options. It returns ErrComponentLimit if one of the former does not yield.
+func (r *roomActor) replacedBy(cfg ComponentConfig) (list []*seated, _ error) {
 	for _, c := range r.components {
-		if c.config.Type == cfg.Type && roomtype.Yields(c.shown()) && (cfg.Rule().Single || sameJSON(c.config, cfg)) {
-			return c
+		yields := c.config.Type == cfg.Type && roomtype.Yields(c.shown())
+		switch {
+		case yields && (cfg.Rule().Single || cfg.Overwrites(c.config)):
+			list = append(list, c)
+		case yields && sameJSON(c.config, cfg):
+			return []*seated{c}, nil
+		case cfg.Overwrites(c.config):
+			return nil, ErrComponentLimit
 		}
 	}
-	return nil
+	return list, nil
 }
 
 // sameJSON ignores the types of numbers, which differ after a restart.
@@ -91,8 +97,14 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 	if err := m.config.Rule().Admits(room.Config, room.Components, kind); err != nil {
 		return nil, err
 	}
-	if old := r.replacedBy(m.config); old != nil && !m.restored {
-		_ = r.deleteComponent(self, deleteComponent{old.id}) // it exists
+	if !m.restored {
+		replaced, err := r.replacedBy(m.config)
+		if err != nil {
+			return nil, err
+		}
+		for _, old := range replaced {
+			_ = r.deleteComponent(self, deleteComponent{old.id}) // it exists
+		}
 	}
 	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{}), properties: m.properties}
 	member.seat = member.newSeat(room.Config.Webhook(), m)

@@ -42,6 +42,8 @@ type Creation struct {
 	Check func(context.Context) error
 	// Final has the errors of Check that end the request even if the room exists.
 	Final []error
+	// Created, if set, is called when this request, and so no other, has created the room.
+	Created func()
 }
 
 // Room returns the result of use, and creates the room whenever that is room.ErrNotFound. If the room
@@ -53,6 +55,9 @@ func Room[T any](ctx context.Context, rooms room.Service, c Creation, use func(c
 		var failure error
 		if create {
 			failure = c.create(ctx, rooms)
+		}
+		if create && failure == nil && c.Created != nil {
+			c.Created()
 		}
 		if c.isFinal(failure) {
 			var none T

@@ -62,15 +62,31 @@ type StoredFile struct {
 	Size int64
 }
 
-// begin chooses the directory of a new part. Where hard links between the two folders are
-// impossible, the part is in Folder alone: that may be the only persistent volume.
-func (l *Library) begin(room, part string, log *slog.Logger) *folder {
+// reserve returns a name for a new part, which is the wanted one unless another recording of the room has
+// that. The recordings of a room continue at the same instant after a move or a restart.
+func (l *Library) reserve(room, part string) string {
+	for l.Has(room, part) || !l.markRunning(room, part) {
+		part = Started(part).Add(time.Microsecond).Format(partLayout)
+	}
+	return part
+}
+
+// markRunning reports whether the part was not running.
+func (l *Library) markRunning(room, part string) bool {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.running == nil {
 		l.running = map[[2]string]bool{}
 	}
+	was := l.running[[2]string{room, part}]
 	l.running[[2]string{room, part}] = true
-	l.mu.Unlock()
+	return !was
+}
+
+// begin chooses the directory of a new part. Where hard links between the two folders are
+// impossible, the part is in Folder alone: that may be the only persistent volume.
+func (l *Library) begin(room, part string, log *slog.Logger) *folder {
+	l.markRunning(room, part)
 	dirs := l.dirs(room, part)
 	f := &folder{path: dirs[0], mirror: dirs[1], mirrorName: filepath.Join(Folder, room, part), open: map[*store.Appender]bool{}}
 	trial := filepath.Join(f.path, "link.new")

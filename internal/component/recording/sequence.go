@@ -122,7 +122,7 @@ func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, 
 	k, s, o := q.kind, q.seat, q.options
 	r := &recording{seat: s, sequence: q, problems: component.NewProblems(s), endPrevious: endPrevious, boundary: boundary{seat: s, overlaps: endPrevious != nil}}
 	q.update(func(s *state) {
-		r.name, r.resumed = nextName(s.Parts, time.Now()), s.Recorded
+		r.name, r.resumed = k.Library.reserve(q.seat.Room(), nextName(s.Parts, time.Now())), s.Recorded
 		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
 	})
 	r.folder = k.Library.begin(s.Room(), r.name, s.Log())

@@ -97,6 +97,8 @@ func (s *Service) Handlers() cluster.Questions {
 		hls.QuestionFile:      s.Streams.Answer,
 		hls.QuestionLeftovers: s.Streams.Leftovers.Answer,
 		ledger.Request:        s.Ledger.Serve,
+
+		component.EgressReleaseRequest: func(context.Context, []byte) ([]byte, error) { return []byte("{}"), nil },
 	}
 	maps.Copy(questions, s.Archive.Own.Handlers())
 	maps.Copy(questions, s.Disk.Handlers())

@@ -66,29 +66,42 @@ func (a API) start(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	now, sid := time.Now(), livekit.Room(string(in.ID), in.Attributes).Sid
-	info := &lkpb.EgressInfo{
-		EgressId: "EG_" + rand.Text()[:12], RoomId: sid, RoomName: req.RoomName, StartedAt: now.UnixNano(),
-		Request: &lkpb.EgressInfo_RoomComposite{RoomComposite: r.redacted()},
-	}
-	configs, err := r.components(info, meetingfile.Names{RoomName: req.RoomName, RoomID: sid, Time: now})
+	first, configs, err := r.plan(livekit.Room(string(in.ID), in.Attributes).Sid, own)
 	if err != nil {
 		return nil, err
 	}
-	first := record{Egress: info.EgressId, Room: in.ID, Hooks: own, Outputs: map[string]output{}}
-	if first.Info, err = proto.Marshal(info); err != nil {
-		return nil, err
+	return first.describe(time.Now()), a.launch(ctx, in, r, first, configs)
+}
+
+// plan returns the first record of an egress, and its components.
+func (r request) plan(roomSID string, hooks []hook) (first record, configs []roomtype.ComponentConfig, err error) {
+	now := time.Now()
+	info := &lkpb.EgressInfo{
+		EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano(),
+		Request: &lkpb.EgressInfo_RoomComposite{RoomComposite: r.redacted()},
 	}
+	if configs, err = r.components(info, meetingfile.Names{RoomName: r.RoomName, RoomID: roomSID, Time: now}); err != nil {
+		return first, nil, err
+	}
+	first = record{Egress: info.EgressId, Room: rooms.ID(r.RoomName), Hooks: hooks, Outputs: map[string]output{}}
 	for i, c := range configs {
 		first.Outputs[c.Type] = output{Stage: component.Starting, Updated: now.UnixNano()}
 		if configs[i].Options, err = room.ReadComponentOptions(c.Type, c.Options); err != nil {
-			return nil, twirp.Errorf(twirp.InvalidArgument, "%v", err)
+			return first, nil, twirp.Errorf(twirp.InvalidArgument, "%v", err)
 		}
 	}
-	if err := a.Rooms.Keep(ctx, in); err != nil {
-		return nil, err
+	first.Info, err = proto.Marshal(info)
+	return first, configs, err
+}
+
+func (a API) launch(ctx context.Context, in room.Room, r request, first record, configs []roomtype.ComponentConfig) error {
+	if err := cmp.Or(a.checkRepetition(ctx, in, r), a.checkReleases(ctx, in, r)); err != nil {
+		return err
 	}
-	return first.describe(now), a.add(ctx, first, configs)
+	if err := a.Rooms.Keep(ctx, in); err != nil {
+		return err
+	}
+	return a.add(ctx, first, configs)
 }
 
 // add adds all components of an egress, or none.
@@ -124,7 +137,7 @@ func refusal(err error, kind string) error {
 	case errors.Is(err, room.ErrNoFFmpeg):
 		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it or set FJ_FFMPEG, and restart the node")
 	case errors.Is(err, room.ErrComponentLimit):
-		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording, or %d components", room.MaxComponents)
+		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording with this filepath or filename_prefix, or %d components", room.MaxComponents)
 	case errors.Is(err, room.ErrNoDiskSpace):
 		return twirp.Errorf(twirp.ResourceExhausted, "the room's node has less free disk space than FJ_MIN_FREE_DISK")
 	case errors.Is(err, room.ErrS3Settings), errors.Is(err, room.ErrFilePath), errors.Is(err, component.ErrStreamURL), errors.Is(err, room.ErrInvalidID):

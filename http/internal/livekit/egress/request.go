@@ -169,6 +169,10 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 	return o, filename, nil
 }
 
+func hasHeaders(s3 *lkpb.S3Upload) bool {
+	return len(s3.GetMetadata()) > 0 || s3.GetTagging() != "" || s3.GetContentDisposition() != ""
+}
+
 func credentialsOf(s3 *lkpb.S3Upload) map[string]any {
 	credentials := map[string]any{
 		"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
@@ -178,7 +182,7 @@ func credentialsOf(s3 *lkpb.S3Upload) map[string]any {
 	for name, value := range s3.Metadata {
 		metadata.Set(name, value)
 	}
-	if len(metadata) > 0 || s3.Tagging != "" || s3.ContentDisposition != "" {
+	if hasHeaders(s3) {
 		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
 	}
 	return credentials

@@ -75,10 +75,12 @@ type Rooms struct {
 	Recreates bool
 	// Check, if set, may refuse a creation.
 	Check func(context.Context) error
+	// Egress starts the egresses of the rooms which it creates; nil: CheckEgress refuses them.
+	Egress Egress
 }
 
 // Ensure returns the room with the request's name, and creates it if there is none. An existing room
-// stays as it is. Errors are those of package room.
+// stays as it is. Errors are those of package room, or an *EgressError. The request has passed CheckEgress.
 func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Room, error) {
 	cfg := r.configOf(req)
 	cfg.Persistent = r.Persistent
@@ -86,7 +88,11 @@ func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Ro
 		return room.Room{}, err
 	}
 	get := func(ctx context.Context) (room.Room, error) { return r.Service.Get(ctx, cfg.RoomID) }
-	return ensure.Room(ctx, r.Service, ensure.Creation{Config: cfg, Check: r.Check}, get)
+	creation := ensure.Creation{Config: cfg, Check: r.Check}
+	if req.GetEgress() != nil {
+		return r.ensureWithEgress(ctx, creation, req, get)
+	}
+	return ensure.Room(ctx, r.Service, creation, get)
 }
 
 // keepTime is how long a room that a join has created is stored after a backend has changed it.

@@ -65,8 +65,11 @@ func (s service) createRoom(ctx context.Context, c auth.Claims, req *lkpb.Create
 	switch {
 	case !c.Video.RoomCreate:
 		return nil, lacks("roomCreate")
-	case req.Egress != nil || req.RoomPreset != "":
-		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord implements neither egress nor room_preset")
+	case req.RoomPreset != "":
+		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord does not implement room_preset")
+	}
+	if err := s.CheckEgress(req); err != nil {
+		return nil, err
 	}
 	r, err := s.Ensure(ctx, req)
 	return rooms.Describe(r), err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
@@ -36,6 +37,14 @@ func (j *join) token() admit.Token {
 		Room: string(j.room), Subject: j.claims.Subject, Issued: j.peer.Issued, Signed: j.peer.Entry.Signed,
 		Asks: grant.Effective(j.peer.Permissions.Effective(), j.peer.Entry.Grants),
 	}
+}
+
+// checkEgress refuses a token whose egress no room can start, because the application would take the room for recorded.
+func (a Admission) checkEgress(j *join) error {
+	if err := a.Rooms.CheckEgress(j.create); err != nil {
+		return refusal{http.StatusBadRequest, fmt.Errorf("roomConfig: egress: %w", err)}
+	}
+	return nil
 }
 
 // checkCreation is for a room that does not exist.
@@ -90,7 +99,8 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 		a.Deletions.Sync(ctx, string(j.room))
 		return a.checkCreation(j)
 	}
-	if _, err = creator.Ensure(ctx, j.create); err != nil {
+	var reported *rooms.EgressError // the client's retry would find the room, so a refusal would only delay the join
+	if _, err = creator.Ensure(ctx, j.create); err != nil && !errors.As(err, &reported) {
 		return peer, err
 	}
 	peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer)

@@ -57,6 +57,9 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 		}
 		j, err := readJoin(h.Keys, r)
 		if err == nil {
+			err = h.Admission.checkEgress(j)
+		}
+		if err == nil {
 			err = serve(h, w, r, j)
 		}
 		if err != nil {

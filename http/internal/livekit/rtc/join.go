@@ -72,10 +72,7 @@ func (j *join) readRoom() error {
 	}
 	j.room, j.create = rooms.ID(j.claims.Video.Room), &lkpb.CreateRoomRequest{
 		Name: j.claims.Video.Room, EmptyTimeout: c.EmptyTimeout, DepartureTimeout: c.DepartureTimeout, MaxParticipants: c.MaxParticipants,
-		Metadata: c.Metadata, Agents: c.Agents,
-	}
-	if c.Egress != nil { // the application would take the room for recorded
-		return errors.New("roomConfig: egress is not supported")
+		Metadata: c.Metadata, Agents: c.Agents, Egress: c.Egress,
 	}
 	return cmp.Or(rooms.CheckName(j.create.Name), rooms.CheckMetadata(c.Metadata), rooms.CheckAgents(c.Agents...))
 }

@@ -2593,7 +2593,10 @@ func (x *RoomConfiguration) GetMetadata() string {
 }
 
 type RoomEgress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state         protoimpl.MessageState      `protogen:"open.v1"`
+	Room          *RoomCompositeEgressRequest `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Tracks        *AutoTrackEgress            `protobuf:"bytes,2,opt,name=tracks,proto3" json:"tracks,omitempty"`
+	Participant   *AutoParticipantEgress      `protobuf:"bytes,3,opt,name=participant,proto3" json:"participant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2628,6 +2631,99 @@ func (*RoomEgress) Descriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{21}
 }
 
+func (x *RoomEgress) GetRoom() *RoomCompositeEgressRequest {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
+func (x *RoomEgress) GetTracks() *AutoTrackEgress {
+	if x != nil {
+		return x.Tracks
+	}
+	return nil
+}
+
+func (x *RoomEgress) GetParticipant() *AutoParticipantEgress {
+	if x != nil {
+		return x.Participant
+	}
+	return nil
+}
+
+type AutoTrackEgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AutoTrackEgress) Reset() {
+	*x = AutoTrackEgress{}
+	mi := &file_lkmodels_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AutoTrackEgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AutoTrackEgress) ProtoMessage() {}
+
+func (x *AutoTrackEgress) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AutoTrackEgress.ProtoReflect.Descriptor instead.
+func (*AutoTrackEgress) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+}
+
+type AutoParticipantEgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AutoParticipantEgress) Reset() {
+	*x = AutoParticipantEgress{}
+	mi := &file_lkmodels_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AutoParticipantEgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AutoParticipantEgress) ProtoMessage() {}
+
+func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AutoParticipantEgress.ProtoReflect.Descriptor instead.
+func (*AutoParticipantEgress) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{23}
+}
+
 type RoomAgentDispatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	AgentName     string                 `protobuf:"bytes,1,opt,name=agent_name,json=agentName,proto3" json:"agent_name,omitempty"`
@@ -2641,7 +2737,7 @@ type RoomAgentDispatch struct {
 
 func (x *RoomAgentDispatch) Reset() {
 	*x = RoomAgentDispatch{}
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2653,7 +2749,7 @@ func (x *RoomAgentDispatch) String() string {
 func (*RoomAgentDispatch) ProtoMessage() {}
 
 func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2666,7 +2762,7 @@ func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomAgentDispatch.ProtoReflect.Descriptor instead.
 func (*RoomAgentDispatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+	return file_lkmodels_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RoomAgentDispatch) GetAgentName() string {
@@ -2714,7 +2810,7 @@ type ParticipantTracks struct {
 
 func (x *ParticipantTracks) Reset() {
 	*x = ParticipantTracks{}
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2822,7 @@ func (x *ParticipantTracks) String() string {
 func (*ParticipantTracks) ProtoMessage() {}
 
 func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2835,7 @@ func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParticipantTracks.ProtoReflect.Descriptor instead.
 func (*ParticipantTracks) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{23}
+	return file_lkmodels_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ParticipantTracks) GetParticipantSid() string {
@@ -2760,7 +2856,7 @@ var File_lkmodels_proto protoreflect.FileDescriptor
 
 const file_lkmodels_proto_rawDesc = "" +
 	"\n" +
-	"\x0elkmodels.proto\x12\rfjord.livekit\"\xce\x03\n" +
+	"\x0elkmodels.proto\x12\rfjord.livekit\x1a\x0elkegress.proto\"\xce\x03\n" +
 	"\x04Room\x12\x10\n" +
 	"\x03sid\x18\x01 \x01(\tR\x03sid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -2989,9 +3085,14 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x06egress\x18\x05 \x01(\v2\x19.fjord.livekit.RoomEgressR\x06egress\x128\n" +
 	"\x06agents\x18\n" +
 	" \x03(\v2 .fjord.livekit.RoomAgentDispatchR\x06agents\x12\x1a\n" +
-	"\bmetadata\x18\v \x01(\tR\bmetadata\"\f\n" +
+	"\bmetadata\x18\v \x01(\tR\bmetadata\"\xcb\x01\n" +
 	"\n" +
-	"RoomEgress\"\xc7\x02\n" +
+	"RoomEgress\x12=\n" +
+	"\x04room\x18\x01 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestR\x04room\x126\n" +
+	"\x06tracks\x18\x02 \x01(\v2\x1e.fjord.livekit.AutoTrackEgressR\x06tracks\x12F\n" +
+	"\vparticipant\x18\x03 \x01(\v2$.fjord.livekit.AutoParticipantEgressR\vparticipant\"\x11\n" +
+	"\x0fAutoTrackEgress\"\x17\n" +
+	"\x15AutoParticipantEgress\"\xc7\x02\n" +
 	"\x11RoomAgentDispatch\x12\x1d\n" +
 	"\n" +
 	"agent_name\x18\x01 \x01(\tR\tagentName\x12\x1a\n" +
@@ -3072,48 +3173,51 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 }
 
 var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_lkmodels_proto_goTypes = []any{
-	(TrackType)(0),                  // 0: fjord.livekit.TrackType
-	(TrackSource)(0),                // 1: fjord.livekit.TrackSource
-	(VideoQuality)(0),               // 2: fjord.livekit.VideoQuality
-	(AudioTrackFeature)(0),          // 3: fjord.livekit.AudioTrackFeature
-	(DisconnectReason)(0),           // 4: fjord.livekit.DisconnectReason
-	(JobRestartPolicy)(0),           // 5: fjord.livekit.JobRestartPolicy
-	(ParticipantInfo_State)(0),      // 6: fjord.livekit.ParticipantInfo.State
-	(ParticipantInfo_Kind)(0),       // 7: fjord.livekit.ParticipantInfo.Kind
-	(ParticipantInfo_KindDetail)(0), // 8: fjord.livekit.ParticipantInfo.KindDetail
-	(VideoLayer_Mode)(0),            // 9: fjord.livekit.VideoLayer.Mode
-	(Encryption_Type)(0),            // 10: fjord.livekit.Encryption.Type
-	(ClientInfo_Capability)(0),      // 11: fjord.livekit.ClientInfo.Capability
-	(ClientInfo_SDK)(0),             // 12: fjord.livekit.ClientInfo.SDK
-	(DataPacket_Kind)(0),            // 13: fjord.livekit.DataPacket.Kind
-	(*Room)(nil),                    // 14: fjord.livekit.Room
-	(*Codec)(nil),                   // 15: fjord.livekit.Codec
-	(*ParticipantInfo)(nil),         // 16: fjord.livekit.ParticipantInfo
-	(*TrackInfo)(nil),               // 17: fjord.livekit.TrackInfo
-	(*VideoLayer)(nil),              // 18: fjord.livekit.VideoLayer
-	(*SimulcastCodecInfo)(nil),      // 19: fjord.livekit.SimulcastCodecInfo
-	(*Encryption)(nil),              // 20: fjord.livekit.Encryption
-	(*ParticipantPermission)(nil),   // 21: fjord.livekit.ParticipantPermission
-	(*ClientInfo)(nil),              // 22: fjord.livekit.ClientInfo
-	(*ServerInfo)(nil),              // 23: fjord.livekit.ServerInfo
-	(*DataPacket)(nil),              // 24: fjord.livekit.DataPacket
-	(*SipDTMF)(nil),                 // 25: fjord.livekit.SipDTMF
-	(*UserPacket)(nil),              // 26: fjord.livekit.UserPacket
-	(*ActiveSpeakerUpdate)(nil),     // 27: fjord.livekit.ActiveSpeakerUpdate
-	(*Transcription)(nil),           // 28: fjord.livekit.Transcription
-	(*MetricsBatch)(nil),            // 29: fjord.livekit.MetricsBatch
-	(*ChatMessage)(nil),             // 30: fjord.livekit.ChatMessage
-	(*DataStreamHeader)(nil),        // 31: fjord.livekit.DataStreamHeader
-	(*DataStreamChunk)(nil),         // 32: fjord.livekit.DataStreamChunk
-	(*DataStreamTrailer)(nil),       // 33: fjord.livekit.DataStreamTrailer
-	(*RoomConfiguration)(nil),       // 34: fjord.livekit.RoomConfiguration
-	(*RoomEgress)(nil),              // 35: fjord.livekit.RoomEgress
-	(*RoomAgentDispatch)(nil),       // 36: fjord.livekit.RoomAgentDispatch
-	(*ParticipantTracks)(nil),       // 37: fjord.livekit.ParticipantTracks
-	nil,                             // 38: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                             // 39: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(TrackType)(0),                     // 0: fjord.livekit.TrackType
+	(TrackSource)(0),                   // 1: fjord.livekit.TrackSource
+	(VideoQuality)(0),                  // 2: fjord.livekit.VideoQuality
+	(AudioTrackFeature)(0),             // 3: fjord.livekit.AudioTrackFeature
+	(DisconnectReason)(0),              // 4: fjord.livekit.DisconnectReason
+	(JobRestartPolicy)(0),              // 5: fjord.livekit.JobRestartPolicy
+	(ParticipantInfo_State)(0),         // 6: fjord.livekit.ParticipantInfo.State
+	(ParticipantInfo_Kind)(0),          // 7: fjord.livekit.ParticipantInfo.Kind
+	(ParticipantInfo_KindDetail)(0),    // 8: fjord.livekit.ParticipantInfo.KindDetail
+	(VideoLayer_Mode)(0),               // 9: fjord.livekit.VideoLayer.Mode
+	(Encryption_Type)(0),               // 10: fjord.livekit.Encryption.Type
+	(ClientInfo_Capability)(0),         // 11: fjord.livekit.ClientInfo.Capability
+	(ClientInfo_SDK)(0),                // 12: fjord.livekit.ClientInfo.SDK
+	(DataPacket_Kind)(0),               // 13: fjord.livekit.DataPacket.Kind
+	(*Room)(nil),                       // 14: fjord.livekit.Room
+	(*Codec)(nil),                      // 15: fjord.livekit.Codec
+	(*ParticipantInfo)(nil),            // 16: fjord.livekit.ParticipantInfo
+	(*TrackInfo)(nil),                  // 17: fjord.livekit.TrackInfo
+	(*VideoLayer)(nil),                 // 18: fjord.livekit.VideoLayer
+	(*SimulcastCodecInfo)(nil),         // 19: fjord.livekit.SimulcastCodecInfo
+	(*Encryption)(nil),                 // 20: fjord.livekit.Encryption
+	(*ParticipantPermission)(nil),      // 21: fjord.livekit.ParticipantPermission
+	(*ClientInfo)(nil),                 // 22: fjord.livekit.ClientInfo
+	(*ServerInfo)(nil),                 // 23: fjord.livekit.ServerInfo
+	(*DataPacket)(nil),                 // 24: fjord.livekit.DataPacket
+	(*SipDTMF)(nil),                    // 25: fjord.livekit.SipDTMF
+	(*UserPacket)(nil),                 // 26: fjord.livekit.UserPacket
+	(*ActiveSpeakerUpdate)(nil),        // 27: fjord.livekit.ActiveSpeakerUpdate
+	(*Transcription)(nil),              // 28: fjord.livekit.Transcription
+	(*MetricsBatch)(nil),               // 29: fjord.livekit.MetricsBatch
+	(*ChatMessage)(nil),                // 30: fjord.livekit.ChatMessage
+	(*DataStreamHeader)(nil),           // 31: fjord.livekit.DataStreamHeader
+	(*DataStreamChunk)(nil),            // 32: fjord.livekit.DataStreamChunk
+	(*DataStreamTrailer)(nil),          // 33: fjord.livekit.DataStreamTrailer
+	(*RoomConfiguration)(nil),          // 34: fjord.livekit.RoomConfiguration
+	(*RoomEgress)(nil),                 // 35: fjord.livekit.RoomEgress
+	(*AutoTrackEgress)(nil),            // 36: fjord.livekit.AutoTrackEgress
+	(*AutoParticipantEgress)(nil),      // 37: fjord.livekit.AutoParticipantEgress
+	(*RoomAgentDispatch)(nil),          // 38: fjord.livekit.RoomAgentDispatch
+	(*ParticipantTracks)(nil),          // 39: fjord.livekit.ParticipantTracks
+	nil,                                // 40: fjord.livekit.ParticipantInfo.AttributesEntry
+	nil,                                // 41: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(*RoomCompositeEgressRequest)(nil), // 42: fjord.livekit.RoomCompositeEgressRequest
 }
 var file_lkmodels_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
@@ -3121,7 +3225,7 @@ var file_lkmodels_proto_depIdxs = []int32{
 	17, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
 	21, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
 	7,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
-	38, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
+	40, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
 	4,  // 6: fjord.livekit.ParticipantInfo.disconnect_reason:type_name -> fjord.livekit.DisconnectReason
 	8,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
 	11, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
@@ -3148,14 +3252,17 @@ var file_lkmodels_proto_depIdxs = []int32{
 	32, // 29: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
 	33, // 30: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
 	35, // 31: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	36, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	5,  // 33: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	39, // 34: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	38, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	42, // 33: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	36, // 34: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
+	37, // 35: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
+	5,  // 36: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	41, // 37: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3163,6 +3270,7 @@ func file_lkmodels_proto_init() {
 	if File_lkmodels_proto != nil {
 		return
 	}
+	file_lkegress_proto_init()
 	file_lkmodels_proto_msgTypes[10].OneofWrappers = []any{
 		(*DataPacket_User)(nil),
 		(*DataPacket_Speaker)(nil),
@@ -3181,7 +3289,7 @@ func file_lkmodels_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,66 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// Check implements rooms.Egress.
+func (a API) Check(req *lkpb.RoomCompositeEgressRequest) error {
+	if a.Tracker == nil {
+		return twirp.Errorf(twirp.Unimplemented, "this server has no Egress service")
+	}
+	r := readRequest(req)
+	if err := r.check(); err != nil {
+		return err
+	}
+	_, _, err := r.plan("RM_check", nil)
+	return err
+}
+
+// StartWithRoom implements rooms.Egress. A joining client has no way to tell the application of a
+// failure, so the list, the webhooks and the log have it.
+func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.RoomCompositeEgressRequest) error {
+	r := readRequest(req)
+	own, failure := a.hooksOf(ctx, req.Webhooks)
+	first, configs, err := r.plan(roomSID, own)
+	if err != nil { // Check has passed, so only the room's sid can have made a path too long
+		a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a new room", "room_name", req.RoomName, "reason", err)
+		return err
+	}
+	if failure == nil {
+		failure = a.launchInNewRoom(ctx, r, first, configs)
+	}
+	if failure == nil {
+		return nil
+	}
+	a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a new room", "room_id", first.Room, "egress_id", first.Egress, "reason", failure)
+	if !errors.Is(failure, room.ErrUnreachable) && ctx.Err() == nil { // after a timeout it may run, and the sweep ends it if it does not
+		first = first.failed(failure, time.Now())
+	}
+	a.Tracker.tell(first, time.Now())
+	a.Tracker.Flush(ctx)
+	return failure
+}
+
+func (r record) failed(cause error, now time.Time) record {
+	for kind := range r.Outputs {
+		r = r.with(kind, output{Stage: component.Ended, Updated: now.UnixNano(), Error: textOf(cause)})
+	}
+	return r
+}
+
+func (a API) launchInNewRoom(ctx context.Context, r request, first record, configs []roomtype.ComponentConfig) error {
+	in, err := a.Rooms.Service.Get(ctx, first.Room)
+	if err != nil {
+		return err
+	}
+	return a.launch(ctx, in, r, first, configs)
+}

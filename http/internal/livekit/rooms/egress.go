@@ -1,0 +1,67 @@
+package rooms
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/ensure"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// egressLimit bounds the start of a new room's egress.
+const egressLimit = 10 * time.Second
+
+// Egress starts an egress with its room.
+type Egress interface {
+	// Check refuses a request that no room can start. It does not use the network.
+	Check(*lkpb.RoomCompositeEgressRequest) error
+	// StartWithRoom also reports a failure as a failed egress.
+	StartWithRoom(ctx context.Context, roomSID string, req *lkpb.RoomCompositeEgressRequest) error
+}
+
+// EgressError says that a room was created, but that its egress has failed to start.
+type EgressError struct{ error }
+
+func (e *EgressError) Unwrap() error { return e.error }
+
+// CheckEgress returns a Twirp error for the egress of a request if it cannot start in any room.
+func (r Rooms) CheckEgress(req *lkpb.CreateRoomRequest) error {
+	e := req.GetEgress()
+	switch {
+	case e == nil:
+		return nil
+	case e.Room == nil || e.Tracks != nil || e.Participant != nil || r.Egress == nil:
+		return twirp.Errorf(twirp.Unimplemented, "of a room's egress, Fjord implements only egress.room")
+	}
+	return r.Egress.Check(egressOf(req))
+}
+
+func egressOf(req *lkpb.CreateRoomRequest) *lkpb.RoomCompositeEgressRequest {
+	e := proto.CloneOf(req.Egress.Room)
+	e.RoomName = req.Name
+	return e
+}
+
+// ensureWithEgress starts the egress once, because only one request creates the room. No later request
+// would start it, so this one continues when its client has left.
+func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkpb.CreateRoomRequest, get func(context.Context) (room.Room, error)) (room.Room, error) {
+	ctx, created := context.WithoutCancel(ctx), false
+	c.Created = func() { created = true }
+	found, err := ensure.Room(ctx, r.Service, c, get)
+	if !created {
+		return found, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, egressLimit)
+	defer cancel()
+	sid := livekit.Room(string(c.Config.RoomID), roomattr.Decode(c.Config.Attributes)).Sid
+	if err := r.Egress.StartWithRoom(ctx, sid, egressOf(req)); err != nil {
+		return found, &EgressError{err}
+	}
+	return get(ctx) // with the egress's components
+}
