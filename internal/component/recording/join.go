@@ -53,8 +53,21 @@ func key(job ledger.Job) string {
 	if d.Path == "" || len(job.Joined) == 0 {
 		return d.Path
 	}
-	extension := path.Ext(d.Path)
-	return strings.TrimSuffix(d.Path, extension) + Started(job.Part).Format("_20060102150405") + extension
+	return secondKey(d.Path, job.Part)
+}
+
+func secondKey(first, part string) string {
+	extension := path.Ext(first)
+	return strings.TrimSuffix(first, extension) + Started(part).Format("_20060102150405") + extension
+}
+
+// alternativeKey keeps a file that lacks a part from replacing a preliminary file, which may be the
+// only copy of that part. The node that has uploaded it may have had no other node to tell.
+func alternativeKey(job ledger.Job) string {
+	if !job.Lacking || key(job) == "" || len(job.Joined) > 0 {
+		return ""
+	}
+	return secondKey(key(job), job.Part)
 }
 
 // bucketKey is key, or without a chosen path the key beside the files of the job's part.
@@ -87,6 +100,7 @@ func (in *inputs) noteFaults(result meetingfile.Result) (whole []string) {
 // Join implements ledger.Joiner.
 func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err error) {
 	in := j.find(ctx, job)
+	r.Lacking = len(in.faults) > 0
 	defer func() { r.Absent, r.Faults = in.absent, strings.Join(in.faults, "; ") }()
 	if in.absent && !job.Partial || len(in.sources) == 0 {
 		return r, nil
@@ -171,7 +185,7 @@ func (j Joiner) Deliver(job ledger.Job) {
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
 		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: store.HeadersOf(d.Options["credentials"]), Local: j.target(d) == nil,
-		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: bucketKey(job)},
+		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: bucketKey(job)}, Alternative: alternativeKey(job),
 	})
 	if err == nil { // Begin has reported a failure
 		upload.Finish(nil)

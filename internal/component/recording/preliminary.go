@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,7 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if len(in.sources) == 0 {
 		return "", in.failure()
 	}
+	job.Lacking = len(in.faults) > 0
 	f := j.Library.begin(job.Room, job.Part, j.Logger)
 	defer j.Library.end(job.Room, job.Part)
 	defer f.removeIfEmpty()
@@ -55,7 +57,7 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.Duration == 0 {
 		return "", in.failure()
 	}
-	d, to := readOrder(job.Order), bucketKey(job)
+	d, to := readOrder(job.Order), cmp.Or(alternativeKey(job), bucketKey(job))
 	if err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), to, name); err != nil {
 		return "", fmt.Errorf("cannot upload %s: %w", to, err)
 	}

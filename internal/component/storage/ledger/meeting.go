@@ -31,6 +31,8 @@ type Job struct {
 	Part  string // this node's, whose directory gets the file
 	// Partial allows a file without the parts whose nodes are down.
 	Partial bool
+	// Lacking tells Deliver that the file lacks a part.
+	Lacking bool
 }
 
 // Result describes a meeting file.
@@ -39,6 +41,7 @@ type Result struct {
 	Faults   string        `json:"faults,omitempty"` // what is missing of the others
 	Absent   bool          `json:"absent,omitempty"` // the node of a part is down, and may return
 	Size     int64         `json:"size,omitempty"`   // 0: no file was written
+	Lacking  bool          `json:"-"`                // a part could not be read at all
 	Duration time.Duration `json:"duration,omitempty"`
 }
 
@@ -112,6 +115,7 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 		result, err := l.options.Joiner.Join(ctx, job)
 		result.Absent = result.Absent && !overdue
 		if ctx.Err() == nil && l.joined(e, m, job.Partial, overdue, result, err) {
+			job.Lacking = result.Lacking
 			l.options.Joiner.Deliver(job)
 		}
 		l.mu.Lock()

@@ -11,8 +11,8 @@ import (
 
 func TestStoredHeaders(t *testing.T) {
 	e, err := parseEntry(bytes.NewReader(sample(t, 4)))
-	if want := (Headers{Metadata: "call=42&team=Sales+EU", Tagging: "keep=30d", ContentDisposition: "attachment"}); err != nil || e.Headers != want {
-		t.Errorf("%+v %v", e.Headers, err)
+	if want := (Headers{Metadata: "call=42&team=Sales+EU", Tagging: "keep=30d", ContentDisposition: "attachment"}); err != nil || e.Headers != want || e.Alternative != "stills/lobby_20261226011640.mp4" {
+		t.Errorf("%+v %v", e, err)
 	}
 	for version := 2; version <= journalVersion; version++ {
 		if e, err := parseEntry(bytes.NewReader(sample(t, version))); err != nil || e.oldestVersion() != version {

@@ -44,6 +44,8 @@ type Entry struct {
 	Mirror    string    `json:"mirror,omitempty"`
 	Selection Selection `json:"selection,omitzero"`
 	Headers   Headers   `json:"headers,omitzero"`
+	// Alternative is the key of the file of Selection.Only if its own key is taken; "": it replaces that object.
+	Alternative string `json:"alternative,omitempty"`
 	// Target is given by a request; nil: that of the node's environment.
 	Target  *Target `json:"target"`
 	Webhook string  `json:"-"`                // see Outcome
@@ -65,7 +67,7 @@ type secrets struct {
 
 func (e Entry) oldestVersion() int {
 	switch {
-	case e.Headers != (Headers{}):
+	case e.Headers != (Headers{}), e.Alternative != "":
 		return 4
 	case e.Selection != (Selection{}):
 		return 3

@@ -138,7 +138,7 @@ func (up *Upload) arrived(x *transfer) {
 	o := up.outcome(nil)
 	prefix := x.prefix()
 	if only := up.entry.Selection.Only; only != "" {
-		prefix, _ = up.entry.Selection.key(prefix, only)
+		prefix, _ = x.key(only)
 	}
 	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+prefix, true
 	switch {

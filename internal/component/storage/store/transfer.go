@@ -13,7 +13,7 @@ import (
 // progress is how far a transfer is. Losing it is safe: the transfer then compares or sends
 // files again.
 type progress struct {
-	// Apart says that an earlier stream has the entry's prefix.
+	// Apart says that an earlier stream has the entry's prefix, or that the file goes to Entry.Alternative.
 	Apart bool      `json:"apart,omitempty"`
 	Sent  int       `json:"sent"` // number of files, in the order of Upload.files
 	Parts multipart `json:"parts,omitzero"`
@@ -73,14 +73,26 @@ func (x *transfer) prefix() string {
 // shared reports whether another recording may have written below the prefix.
 func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.Apart }
 
+// spares reports whether the file must not replace an object, because it has an alternative key.
+func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart }
+
+func (x *transfer) key(name string) (key string, replace bool) {
+	e := x.upload.entry
+	if e.Alternative != "" && x.Apart {
+		return e.Alternative, true
+	}
+	key, replace = e.Selection.key(x.prefix(), name)
+	return key, replace && !x.spares()
+}
+
 // attempt sends what is left, up to the first request that fails.
 func (x *transfer) attempt(ctx context.Context) error {
 	x.writeOnly = false
 	for x.Sent < len(x.files) {
-		key, replace := x.upload.entry.Selection.key(x.prefix(), x.files[x.Sent].name)
+		key, replace := x.key(x.files[x.Sent].name)
 		err := x.send(ctx, key, replace, x.files[x.Sent])
 		switch {
-		case errors.Is(err, errTaken) && x.shared():
+		case errors.Is(err, errTaken) && (x.shared() || x.spares()):
 			x.bucket.abort(ctx, key, &x.Parts)
 			x.progress = progress{Apart: true}
 		case err != nil:
@@ -141,7 +153,7 @@ func (x *transfer) send(ctx context.Context, key string, replace bool, f file) e
 	switch {
 	case err != nil:
 		return err
-	case found == different, found != identical && claim:
+	case found == different, found != identical && (claim || x.spares()):
 		// An unreadable claim may be this stream's own. Assuming so could lose the stream.
 		return errTaken
 	case found == identical, !x.shared(), x.repeated:
