@@ -99,7 +99,7 @@ compat-pin: build ## add what is new to the lists that make compat checks, under
 	$(GO) test -tags $(TAGS),e2e -count=1 -skip TestBackendConclusions ./test/compat -pin "$(VERSION)"
 
 # TestNoTestIsLost reads this list, and those of test, verify and compat.
-SOAK_PARTS := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients previous epmdsuite backends deploy packaging kubernetes release interop mixed netns e2e image media components browser race)
+SOAK_PARTS := $(addprefix soak-,unit transcoding simulated cluster-real replica rest compat clients previous epmdsuite backends deploy packaging kubernetes release interop mixed netns e2e image media components browser race endurance)
 .PHONY: $(SOAK_PARTS) deps-soak list-soak
 
 # Not with go run, which would not pass SIGTERM on to the runner.
@@ -114,7 +114,7 @@ list-soak:
 $(SOAK_PARTS): soak-%: build
 	FJORD_SOAK=1 $(SUITES) $*
 
-soak-interop soak-mixed soak-netns soak-e2e soak-image soak-media soak-components soak-race: deps
+soak-interop soak-mixed soak-netns soak-e2e soak-image soak-media soak-components soak-race soak-endurance: deps
 
 soak-unit soak-transcoding soak-simulated soak-cluster-real soak-clients soak-epmdsuite soak-backends soak-deploy soak-release: deps
 

@@ -156,7 +156,7 @@ func revision(repository string) (string, error) {
 	if changes != "" {
 		name += fmt.Sprintf("+changes.%.4x", sha256.Sum256([]byte(changes)))
 	}
-	for _, variable := range []string{"FJORD_SEED", "FJORD_OTP_ROOTS", "FJORD_COMPAT_OLD", "FJORD_COMPAT_NEW", "FJORD_COMPAT_TESTS", "FJORD_LIVEKIT_CONTROL"} {
+	for _, variable := range []string{"FJORD_SEED", "FJORD_OTP_ROOTS", "FJORD_COMPAT_OLD", "FJORD_COMPAT_NEW", "FJORD_COMPAT_TESTS", "FJORD_LIVEKIT_CONTROL", "FJORD_ENDURANCE"} {
 		if value := os.Getenv(variable); value != "" {
 			name += " " + variable + "=" + value
 		}

@@ -179,6 +179,10 @@ var suites = map[string]suite{
 		quick:    "TestCameraToPlayers",
 		packages: []string{"./test/e2e/components"},
 	},
+	"endurance": { // only in make soak, and a suite of its own so that no other test shares its timeout
+		what: "an hour of calls, phones, encoders and recordings on three nodes", tags: "e2e", timeout: soakTimeout, fresh: true, root: true, netns: true,
+		packages: []string{"./test/e2e/endurance"},
+	},
 	"backends": {
 		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true,
 		budget:   budget{rest: 35 * time.Second},

@@ -30,12 +30,13 @@ const (
 	Event = 96 // telephone-event; it differs from the server's, as it may
 )
 
-// Phone sends and receives G.711 over RTP on the loopback interface.
+// Phone sends and receives G.711 over RTP.
 type Phone struct {
 	// Codec is PCMU, the default, or PCMA. Set it before SDP and Talk.
 	Codec uint8
 
 	group         *run.Group
+	ip            netip.Addr
 	media, report *net.UDPConn
 	hertz         atomic.Int64
 
@@ -48,11 +49,17 @@ type Phone struct {
 // versions makes each SDP newer than all before it.
 var versions atomic.Int64
 
-// NewPhone makes a phone that listens until the test ends.
+// NewPhone makes a phone that listens on the loopback interface until the test ends.
 func NewPhone(t testing.TB) *Phone {
 	t.Helper()
-	p := &Phone{group: newGroup(t)}
-	p.media = p.listen(t, func(b []byte) {
+	return NewPhoneAt(t, netip.MustParseAddr("127.0.0.1"), func(listen func() error) error { return listen() })
+}
+
+// NewPhoneAt is NewPhone for an address of another network namespace, in which inside runs a function.
+func NewPhoneAt(t testing.TB, ip netip.Addr, inside func(func() error) error) *Phone {
+	t.Helper()
+	p := &Phone{group: newGroup(t), ip: ip}
+	p.media = p.listen(t, inside, func(b []byte) {
 		var packet rtp.Packet
 		if packet.Unmarshal(b) == nil {
 			p.packets = append(p.packets, packet)
@@ -61,16 +68,20 @@ func NewPhone(t testing.TB) *Phone {
 			}
 		}
 	})
-	p.report = p.listen(t, func(b []byte) {
+	p.report = p.listen(t, inside, func(b []byte) {
 		packets, _ := rtcp.Unmarshal(b)
 		p.reports = append(p.reports, packets...)
 	})
 	return p
 }
 
-func (p *Phone) listen(t testing.TB, keep func([]byte)) *net.UDPConn {
+func (p *Phone) listen(t testing.TB, inside func(func() error) error, keep func([]byte)) *net.UDPConn {
 	t.Helper()
-	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	var conn *net.UDPConn
+	err := inside(func() (err error) {
+		conn, err = net.ListenUDP("udp4", &net.UDPAddr{IP: p.ip.AsSlice()})
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,8 +105,8 @@ func (p *Phone) listen(t testing.TB, keep func([]byte)) *net.UDPConn {
 // SDP describes the phone, with further attributes such as "sendonly".
 func (p *Phone) SDP(attributes ...string) string {
 	port := func(conn *net.UDPConn) int { return conn.LocalAddr().(*net.UDPAddr).Port }
-	text := fmt.Sprintf("v=0\r\no=- 7 %d IN IP4 127.0.0.1\r\ns=-\r\nc=IN IP4 127.0.0.1\r\nt=0 0\r\nm=audio %d RTP/AVP %d %d\r\n"+
-		"a=rtpmap:%[4]d telephone-event/8000\r\na=rtcp:%d\r\n", versions.Add(1), port(p.media), p.Codec, Event, port(p.report))
+	text := fmt.Sprintf("v=0\r\no=- 7 %d IN IP4 %s\r\ns=-\r\nc=IN IP4 %[2]s\r\nt=0 0\r\nm=audio %d RTP/AVP %d %d\r\n"+
+		"a=rtpmap:%[5]d telephone-event/8000\r\na=rtcp:%d\r\n", versions.Add(1), p.ip, port(p.media), p.Codec, Event, port(p.report))
 	for _, a := range attributes {
 		text += "a=" + a + "\r\n"
 	}
@@ -148,6 +159,13 @@ func (p *Phone) Packets() []rtp.Packet {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.packets)
+}
+
+// Forget drops the packets received so far, which bounds the memory of a long call.
+func (p *Phone) Forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.packets, p.reports = nil, nil
 }
 
 // Reports returns the RTCP packets received so far.
