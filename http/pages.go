@@ -39,7 +39,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
-		"confirm", "links", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles",
+		"confirm", "links", "outdated", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles", "wakelock",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}

@@ -48,6 +48,11 @@ const operations = {
     pages.set(++last, entry);
     return last;
   },
+  async frame({ page, selector }) { // the document of an iframe, as a page that can be filled, clicked and evaluated
+    const frame = await (await on(page).waitForSelector(selector)).contentFrame();
+    pages.set(++last, { page: frame, console: pages.get(page).console });
+    return last;
+  },
   fill: ({ page, selector, text }) => on(page).fill(selector, text, { timeout }),
   reload: ({ page }) => on(page).reload(),
   async reopen({ page }) { // closes the tab, and opens its address in a new one of the same browser

@@ -18,6 +18,7 @@ import { drawRecordings, hasNewRecording, refreshRecordings, startRecordings } f
 import { call, endReason } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
+import { startWakeLock } from "./wakelock.js";
 
 /** @param {"about" | "closed" | "lobby" | "call"} shown */
 function show(shown) {
@@ -82,6 +83,7 @@ async function start() {
   startShortcuts();
   startHost(drawTitle);
   startRecordings();
+  startWakeLock();
   call.on("changed", draw).on("disconnected", left);
   draw();
 }

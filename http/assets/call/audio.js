@@ -12,6 +12,7 @@ byId("start-audio").onclick = () => call.startAudio();
 
 /** Plays two short tones. A browser that blocks them also blocks the call's audio, which the button reports. */
 export function chime() {
+  if (!window.AudioContext) return; // the title and the host tools show who waits
   const context = new AudioContext();
   const [tone, volume, now] = [context.createOscillator(), context.createGain(), context.currentTime];
   tone.frequency.setValueAtTime(660, now).setValueAtTime(880, now + 0.15);

@@ -2,7 +2,7 @@
 // The buttons of a call.
 import { drawDeviceButtons, isOn, turn } from "./devices.js";
 import { copy } from "./dom.js";
-import { byId, setButton } from "./elements.js";
+import { byId, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
@@ -37,11 +37,13 @@ async function toggle(device) {
   else await turn(device, !isOn(device));
 }
 
+const interruptedDevices = () => [call.microphone, call.camera].filter((device) => device.interrupted && isOn(device));
+
 async function toggleScreen() {
   if (call.screen.stream) return call.screen.stop();
   call.screen.setMuted(false);
   // The user has closed the browser's dialog, which is not a failure.
-  await call.screen.start().catch((error) => (error.code === "device-denied" && !/system/i.test(error.cause?.message) ? undefined : Promise.reject(error)));
+  await call.screen.start().catch((error) => (error.code === "device-denied" && !/system|policy/i.test(error.cause?.message) ? undefined : Promise.reject(error)));
 }
 
 async function toggleRecording() {
@@ -68,12 +70,16 @@ export function drawControls() {
   setButton(byId("hand"), "hand", raised ? "Lower hand" : "Raise hand", raised);
   setButton(byId("record"), "record", recording ? "Stop recording" : "Record", recording);
   byId("record").hidden = !info.host;
+  const interrupted = interruptedDevices().map(({ source }) => source);
+  byId("resume-devices").hidden = !interrupted.length;
+  setText(byId("resume-devices"), `Resume ${interrupted.join(" and ")}`);
 }
 
 export function startControls() {
   const actions = {
     microphone: () => toggle(call.microphone),
     camera: () => toggle(call.camera),
+    "resume-devices": () => Promise.all(interruptedDevices().map((device) => turn(device, true))),
     screen: toggleScreen,
     hand: () => setHand(!self.hand),
     record: toggleRecording,

@@ -16,6 +16,9 @@ const generated = new WeakSet();
 /** @param {Device} device */
 export const sendsTest = ({ stream }) => Boolean(stream && generated.has(stream));
 
+/** Only a camera that faces its user is shown like a mirror. Those of laptops report no direction. */
+export const mirrorsCamera = () => !sendsTest(call.camera) && call.camera.track?.getSettings().facingMode !== "environment";
+
 /** @param {Device} device */
 export const isOn = (device) => Boolean(device.stream || device.starting) && !device.muted;
 
@@ -44,6 +47,7 @@ export async function turn(device, on) {
   browserStorage.set(`call ${device.source} off`, on ? null : "yes");
   if (device === call.microphone) device.setMuted(!on);
   else if (!on) device.stop();
+  if (on && device.interrupted) device.stop(); // the system may never unmute this track
   if (on && !device.stream) await open(device);
 }
 

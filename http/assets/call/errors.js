@@ -5,6 +5,7 @@ import { FjordError } from "./fjord.js";
 const ENDED = "Peer removed: the host has ended the call"; // the close reason of "End for everyone"
 const unreachable = "The call cannot be reached. Check your internet connection, or tell your host.";
 const noMedia = "Audio and video cannot get through. Try another network, or tell your host.";
+export const noWebRTC = "This browser cannot send or receive audio and video. Use another browser, or turn off Lockdown Mode for this site.";
 
 /** @type {Partial<Record<import("./fjord.js").ErrorCode, string>>} The others suit a guest as they are. */
 const texts = {
@@ -24,6 +25,19 @@ const texts = {
   "too-many-messages": "You are sending messages too fast.",
 };
 
+/** No setting of the guest helps if the page is in a frame that may not use a device. Only Chromium reports that. */
+function frameForbidsDevices() {
+  const { featurePolicy } = /** @type {{featurePolicy?: {allowsFeature(name: string): boolean}}} */ (document);
+  return ["camera", "microphone"].filter((name) => featurePolicy?.allowsFeature(name) === false);
+}
+
+/** @param {FjordError} error */
+function textOf(error) {
+  const forbidden = error.code === "device-denied" && frameForbidsDevices().find((name) => error.message.includes(name));
+  if (forbidden) return `The site that embeds this call does not let it use the ${forbidden}. Tell your host.`;
+  return texts[error.code] ?? String(error);
+}
+
 const logged = new WeakSet();
 
 /** @param {unknown} error */
@@ -32,10 +46,20 @@ export function explain(error) {
   const { silent, status = 0 } = /** @type {{silent?: boolean, status?: number}} */ (error);
   let text = error.message;
   if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone.";
-  if (error instanceof FjordError) text = texts[error.code] ?? String(error);
+  if (error instanceof FjordError) text = textOf(error);
   else if (status === 404 && text === "Not Found") text = "A server of this call is too old for that.";
   else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
   if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);
   logged.add(error);
   return text;
+}
+
+/**
+ * Explains a cause that the microphone and the camera share only once, to save space on a phone.
+ * @param {unknown[]} errors
+ */
+export function explainAll(errors) {
+  const [first = "", ...rest] = new Set(errors.map(explain));
+  const others = rest.filter((text) => text !== first.replace("microphone", "camera"));
+  return [others.length < rest.length ? first.replace("microphone", "microphone or camera") : first, ...others].join(" ");
 }

@@ -26,7 +26,8 @@ export function showLevel(stream) {
   stop();
   stop = () => {};
   draw(0);
-  if (!stream?.getAudioTracks().length) return;
+  meter.hidden = !window.AudioContext;
+  if (meter.hidden || !stream?.getAudioTracks().length) return;
   const context = new AudioContext();
   const analyser = new AnalyserNode(context, { fftSize: 4096 });
   context.createMediaStreamSource(stream).connect(analyser);

@@ -1,10 +1,10 @@
 // @ts-check
 // The screen before a call: name, preview and the ways to join.
-import { drawDeviceButtons, isOn, restoreDevices, sendsTest, turn } from "./devices.js";
+import { drawDeviceButtons, isOn, mirrorsCamera, restoreDevices, turn } from "./devices.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName } from "./invitation.js";
-import { call, join, self } from "./session.js";
+import { call, hasWebRTC, join, self } from "./session.js";
 import { browserStorage } from "./storage.js";
 
 const INFO_PERIOD_MS = 3000;
@@ -14,18 +14,20 @@ const preview = find("preview", HTMLVideoElement);
 const buttons = { enter: find("enter", HTMLButtonElement), listen: find("listen", HTMLButtonElement) };
 let over = false; // the room has ended, or the invitation has expired
 
+const usesDevices = () => hasWebRTC && !info.viewer;
+
 export function drawLobby() {
   drawDeviceButtons(byId("lobby-microphone"), byId("lobby-camera"));
   preview.hidden = !call.camera.stream;
-  preview.classList.toggle("mirrored", !sendsTest(call.camera));
+  preview.classList.toggle("mirrored", mirrorsCamera());
   byId("preview-off").hidden = !preview.hidden;
   setText(byId("preview-off"), call.camera.starting ? "Starting your camera…" : "Your video is off");
   setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : info.viewer ? " · You are a viewer" : ""));
   byId("forget-host").hidden = !hidesHostLink();
   setText(byId("lobby-restricted"), info.locked ? "This call is locked: new guests cannot join." : info.waitingRoom ? "New guests wait until a host admits them." : "");
   const waiting = Boolean(call.state.waiting);
-  byId("lobby-media").hidden = byId("lobby-devices").hidden = Boolean(info.viewer);
-  buttons.listen.hidden = waiting || Boolean(info.viewer);
+  byId("lobby-media").hidden = byId("lobby-devices").hidden = !usesDevices();
+  buttons.listen.hidden = waiting || !usesDevices();
   byId("stop-waiting").hidden = !waiting;
   if (waiting) setText(byId("trouble"), call.state.text);
   const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
@@ -87,6 +89,6 @@ export function startLobby(joined) {
   call.attach(call.camera, preview);
   byId("forget-host").onclick = forgetHostLink;
   byId("stop-waiting").onclick = () => call.disconnect({ keepDevices: true });
-  if (!info.viewer) restoreDevices();
+  if (usesDevices()) restoreDevices();
   setInterval(refreshLobby, INFO_PERIOD_MS);
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The status line, the recording notice, and announcements for screen readers.
 import { byId, setText } from "./elements.js";
-import { explain } from "./errors.js";
+import { explain, noWebRTC } from "./errors.js";
 import { personal } from "./invitation.js";
 import { call } from "./session.js";
 
@@ -30,10 +30,11 @@ function restriction() {
 
 function drawStatus() {
   const { status, error } = call.state;
-  const trouble = status !== "reconnecting" ? "" : error ? explain(error) : "Connection lost. Reconnecting…";
+  const lasting = error?.code === "unsupported" && !hint ? noWebRTC : "";
+  const trouble = status !== "reconnecting" ? lasting : error ? explain(error) : "Connection lost. Reconnecting…";
   const aloneText = personal ? "You are alone here." : "You are alone here. Copy the link to invite others.";
   setText(byId("status"), trouble || hint || restriction() || (alone ? aloneText : ""));
-  byId("status").className = trouble ? "bad" : "";
+  byId("status").className = trouble ? "bad" : hint.includes(location.origin) ? "selectable" : ""; // a link that could not be copied
 }
 
 /**

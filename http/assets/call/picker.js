@@ -2,13 +2,14 @@
 // The device picker, which is in the lobby before the call and in a dialog during it.
 import { choose, chosenId, sendsTest, TEST } from "./devices.js";
 import { byId, find, make, setText } from "./elements.js";
-import { explain } from "./errors.js";
+import { explainAll, noWebRTC } from "./errors.js";
 import { listDevices } from "./fjord.js";
 import { showLevel } from "./level.js";
-import { call } from "./session.js";
+import { call, hasWebRTC } from "./session.js";
 import { browserStorage } from "./storage.js";
 
 const picker = byId("devices");
+const trouble = byId("device-trouble");
 const dialog = find("settings", HTMLDialogElement);
 const speaker = find("choose-speaker", HTMLSelectElement);
 const inputs = [
@@ -56,10 +57,13 @@ async function useSpeaker(id) {
 export function drawPicker() {
   const inLobby = !byId("lobby").hidden;
   const place = byId(inLobby ? "lobby-devices" : "settings-devices");
-  if (picker.parentElement !== place) place.append(picker);
+  if (picker.parentElement !== place) {
+    place.append(picker);
+    (inLobby ? byId("lobby-notice") : place).before(trouble); // in the lobby, the lists may be below the screen's edge
+  }
   showLevel(inLobby || dialog.open ? call.microphone.stream : null);
   const errors = [call.microphone.error, call.camera.error, speakerError].filter(Boolean);
-  setText(byId("device-trouble"), [...new Set(errors.map(explain))].join(" "));
+  setText(trouble, hasWebRTC ? explainAll(errors) : noWebRTC);
   const open = inputs.map(({ device }) => device.deviceId).join();
   if (open !== listedFor) void list();
   listedFor = open;

@@ -19,6 +19,9 @@ async function renewToken() {
   }
 }
 
+/** Without it, a guest can still join for the chat. */
+export const hasWebRTC = typeof RTCPeerConnection === "function";
+
 /** How many tiles a page of the stage has. A pinned video or the speaker may come on top. */
 export const PAGE_SIZE = 16;
 

@@ -1,10 +1,9 @@
 // @ts-check
 // Arranges the tiles as a grid, or as one main video beside the others.
-import { sendsTest } from "./devices.js";
+import { mirrorsCamera } from "./devices.js";
 import { arrange, byId, setButton } from "./elements.js";
 import { isLive } from "./attendees.js";
 import { currentPage, startPages } from "./pages.js";
-import { call } from "./session.js";
 import { Tile } from "./tiles.js";
 
 /** @typedef {import("./tiles.js").View} View */
@@ -33,7 +32,7 @@ function viewsOf(attendee) {
   const { id, own, camera, screen } = attendee;
   const further = attendee.tracks.filter((track) => track.kind === "video" && track !== camera && isLive(track));
   return [
-    { key: id, name: own ? "You" : attendee.name, attendee, video: isLive(camera) ? camera : undefined, mirrored: own && !sendsTest(call.camera) },
+    { key: id, name: own ? "You" : attendee.name, attendee, video: isLive(camera) ? camera : undefined, mirrored: own && mirrorsCamera() },
     ...further.map((video) => {
       const name = video !== screen ? attendee.name : own ? "Your screen" : `${attendee.name}’s screen`;
       return { key: `${id} ${video.trackId}`, name, attendee, video, extra: true };
@@ -89,7 +88,8 @@ function draw() {
   if (document.fullscreenElement) return; // moving a tile would end its full screen
 
   const itemsWhere = (/** @type {boolean} */ isMain) => [...items].flatMap(([view, { item }]) => ((view === main) === isMain ? [item] : []));
-  stage.dataset.layout = !main ? "grid" : views.length === 2 ? "pair" : "focus";
+  // The small tile of a pair would cover a part of a screen.
+  stage.dataset.layout = !main ? "grid" : views.length === 2 && !main.extra ? "pair" : "focus";
   arrange(focus, itemsWhere(true));
   arrange(others, itemsWhere(false));
   if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus();
@@ -110,19 +110,22 @@ function countFitting() {
   return Math.max(2, along(clientWidth, tile.clientWidth) * along(clientHeight, tile.clientHeight)); // our own tile and a speaker
 }
 
-/** Gives grid tiles the size at which a 4:3 video in them is largest. */
+/** Gives grid tiles the size at which their videos are largest. A video counts as 4:3, or as 9:16 if it is upright. */
 function fitGrid() {
   const count = others.children.length;
+  const upright = [...others.querySelectorAll("video")].filter(({ videoWidth, videoHeight }) => videoHeight > videoWidth).length;
   const { clientWidth, clientHeight } = stage;
-  const tallest = clientHeight > clientWidth ? 4 / 3 : 3 / 4; // height for a width of 1
-  let best = { width: MIN_WIDTH, height: MIN_WIDTH * 0.75, video: MIN_WIDTH };
+  const tallest = upright > count / 2 || clientHeight > clientWidth ? 4 / 3 : 3 / 4; // height for a width of 1
+  let best = { width: MIN_WIDTH, height: MIN_WIDTH * 0.75, total: 0 };
   for (let columns = 1; columns <= count; columns++) {
     const rows = Math.ceil(count / columns);
     const cellHeight = (clientHeight - GAP * (rows - 1)) / rows;
     const width = Math.min((clientWidth - GAP * (columns - 1)) / columns, (cellHeight * 16) / 9);
     const height = Math.min(cellHeight, width * tallest);
-    const video = Math.min(width, (height * 4) / 3);
-    if (video > best.video) best = { width, height, video };
+    const widthOf = (/** @type {number} */ aspect) => Math.min(width, height * aspect);
+    const size = (/** @type {number} */ aspect) => widthOf(aspect) / Math.sqrt(aspect); // the square root of the area
+    const total = upright * size(9 / 16) + (count - upright) * size(4 / 3);
+    if (widthOf(4 / 3) > MIN_WIDTH && total > best.total) best = { width, height, total };
   }
   others.style.setProperty("--width", `${Math.floor(best.width)}px`);
   others.style.setProperty("--height", `${Math.floor(best.height)}px`);
@@ -142,3 +145,4 @@ layoutButton.onclick = () => {
 startPages(draw);
 document.addEventListener("fullscreenchange", draw);
 new ResizeObserver(fit).observe(stage);
+stage.addEventListener("resize", fit, { capture: true }); // of a video, as when a phone is turned

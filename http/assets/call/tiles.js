@@ -17,6 +17,12 @@ import { call } from "./session.js";
 /** @param {string} name */
 const hueOf = (name) => [...name].reduce((sum, letter) => (sum * 31 + (letter.codePointAt(0) ?? 0)) % 360, 0);
 
+// A frame may lack the permission.
+const hasFullScreen = document.fullscreenEnabled ?? "webkitEnterFullscreen" in HTMLVideoElement.prototype;
+
+/** A camera fills its tile if this much of it stays visible, as of 16:9 in a tile of 4:3. */
+const MIN_VISIBLE = 0.73;
+
 export class Tile {
   // Firefox would stop at each video with the Tab key, though none has controls.
   #video = make("video", { tabIndex: -1, ariaHidden: "true" });
@@ -32,6 +38,7 @@ export class Tile {
   /** @type {string | undefined} */
   #trackId;
   #detach = () => {};
+  #resizes = new ResizeObserver(() => this.#fit());
 
   /** @param {() => void} togglePin */
   constructor(togglePin) {
@@ -45,9 +52,10 @@ export class Tile {
     this.#fullScreen.onclick = this.#video.ondblclick = () => this.#toggleFullScreen();
     this.#video.onresize = () => {
       const { videoWidth, videoHeight } = this.#video;
-      this.item.classList.toggle("portrait", videoHeight > videoWidth);
       if (videoHeight) this.item.style.setProperty("--aspect", String(videoWidth / videoHeight));
+      this.#fit();
     };
+    this.#resizes.observe(this.item);
     setSymbol(this.#muted, "microphoneOff", "muted");
     setSymbol(this.#hand, "hand", "hand raised");
   }
@@ -72,7 +80,7 @@ export class Tile {
     this.#muted.hidden = extra || !attendee.muted || attendee.component;
     this.#badge.hidden = !attendee.verified;
     this.#hand.hidden = extra || !attendee.hand;
-    this.#fullScreen.hidden = !video?.track && document.fullscreenElement !== this.item;
+    this.#fullScreen.hidden = !(video?.track && hasFullScreen) && document.fullscreenElement !== this.item;
     this.#connection.hidden = extra || attendee.connection === "unknown";
     drawLevel(this.#connection, attendee.connection);
     this.item.classList.toggle("camera", video !== attendee.screen && !extra && !attendee.component);
@@ -87,7 +95,13 @@ export class Tile {
 
   remove() {
     this.#detach();
+    this.#resizes.disconnect();
     this.item.remove();
+  }
+
+  #fit() {
+    const ratio = (this.#video.videoWidth * this.item.clientHeight) / (this.#video.videoHeight * this.item.clientWidth);
+    this.item.classList.toggle("similar", Math.min(ratio, 1 / ratio) >= MIN_VISIBLE);
   }
 
   #toggleFullScreen() {

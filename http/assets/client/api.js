@@ -16,6 +16,13 @@ const patience = 15_000; // ms for an answer
 const silent = () => { throw Object.assign(new TypeError(`${location.host} doesn't answer.`), { silent: true }); };
 let skew = 0; // ms that the node's clock is ahead of this machine's
 
+// timeout replaces AbortSignal.timeout, which Safari lacks before version 16.
+function timeout(ms) {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), ms);
+  return controller.signal;
+}
+
 // now is the time by the node's clock, which the times in its answers are of.
 export const now = () => Date.now() + skew;
 
@@ -27,7 +34,7 @@ export async function ask(token, method, path, body) {
     method,
     headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}) },
     body: body ? JSON.stringify(body) : undefined,
-    signal: AbortSignal.timeout(patience),
+    signal: timeout(patience),
   }).catch(silent);
   const ahead = Date.parse(answer.headers.get("Date")) - Date.now();
   skew = Math.abs(ahead) > 2000 ? ahead : 0; // the header has whole seconds; NaN: none

@@ -2,17 +2,18 @@
 
 export const $ = (id) => document.getElementById(id);
 
-// copy puts a text on the clipboard. Without HTTPS that takes a selected text,
-// which must be inside an open dialog: place.
+// copy puts a text on the clipboard. Without HTTPS or the permission, that takes a selected
+// text, which must be inside an open dialog: place. If that fails too, the error has the text.
 export async function copy(text, place) {
-  if (navigator.clipboard) return navigator.clipboard.writeText(text);
+  if (navigator.clipboard && (await navigator.clipboard.writeText(text).then(() => true, () => false))) return;
   const focus = document.activeElement;
   const field = el("textarea", { value: text, readOnly: true });
   place.append(field);
   field.select();
-  document.execCommand("copy");
+  const copied = document.execCommand("copy");
   field.remove();
   focus?.focus();
+  if (!copied) throw new Error(`Your browser does not let this page copy. Select and copy this yourself: ${text}`);
 }
 
 // el makes an element: properties, then children (nodes or strings).

@@ -51,6 +51,7 @@ export function testPattern(label) {
 
 // testTone beeps every two seconds.
 export function testTone() {
+  if (!window.AudioContext) throw new Error("This browser cannot make a test tone.");
   const audio = new AudioContext();
   const tone = new OscillatorNode(audio, { frequency: 200 + Math.random() * 360 });
   const volume = new GainNode(audio, { gain: 0 });

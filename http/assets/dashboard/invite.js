@@ -60,8 +60,7 @@ function showLinks({ url, expiresAt }, host) {
   $("link-for-host").href = host?.url ?? "";
   for (const [button, text] of [["copy-link", url], ["copy-host-link", host?.url]]) {
     $(button).onclick = async () => {
-      await copy(text, $("invitation"));
-      $("copied").textContent = "Copied.";
+      $("copied").textContent = await copy(text, $("invitation")).then(() => "Copied.", () => "Your browser does not let this page copy. Select the link and copy it.");
     };
   }
   draw($("qr"), qr(url));

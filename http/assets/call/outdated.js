@@ -1,0 +1,16 @@
+// @ts-check
+// Warns of a browser that is older than the manual requires. Such a browser may be unable to parse
+// the page's modules, so this is a classic script without newer syntax.
+(() => {
+  const [warning, closed, reason] = ["outdated", "closed", "closed-reason"].map((id) => document.getElementById(id));
+  if (!warning || !closed || !reason) return;
+  if ("AbortSignal" in window && "timeout" in AbortSignal && "HTMLDialogElement" in window && CSS.supports("container-type: size") && CSS.supports("height: 1dvh")) return;
+  warning.hidden = false;
+  const refuse = () => {
+    if (document.querySelector("main:not([hidden])")) return;
+    reason.textContent = warning.textContent;
+    closed.hidden = false;
+  };
+  addEventListener("error", refuse);
+  if (!("noModule" in HTMLScriptElement.prototype)) refuse();
+})();
