@@ -26,7 +26,7 @@ type (
 	// Sink takes the media of a subscribed track.
 	Sink = forward.Sink
 
-	// Tap reads the best variant of a track, in order, from a keyframe on. It never delays the publisher.
+	// Tap reads one variant of a track, by default the best, in order, from a keyframe on. It never delays the publisher.
 	Tap = forward.Tap
 	// TapOptions say how much a Tap buffers, and how long it waits for a missing packet.
 	TapOptions = forward.TapOptions

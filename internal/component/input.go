@@ -30,12 +30,13 @@ type Frame struct {
 	Timestamp uint32 // of RTP
 	Key       bool
 	Hidden    bool     // it is only for the decoder, see Input.UseCache
+	RID       string   // of its simulcast layer
 	NALs      [][]byte // of H.264 and H.265; none is empty
 	Data      []byte   // of other codecs
 }
 
-// Input reads the frames of a track: of its best layer, in order, and with a keyframe first and
-// after each loss that was not repaired. One goroutine uses it.
+// Input reads the frames of a track: by default of its best layer, in order, and with a keyframe
+// first and after each loss that was not repaired. One goroutine uses it.
 type Input struct {
 	seat   *Seat
 	key    clockKey
@@ -141,6 +142,9 @@ func (in *Input) UseCache() {
 	}
 }
 
+// Prefer is sfu.Tap.Prefer. Any goroutine may call it.
+func (in *Input) Prefer(rid string) { in.tap.Prefer(rid) }
+
 // Absorb is timeline.Track.Absorb.
 func (in *Input) Absorb(jitter time.Duration) { in.clock.Absorb(jitter) }
 
@@ -227,7 +231,11 @@ func (in *Input) add(m sfu.Media) {
 		in.stream, in.timestamp = of, p.Timestamp
 		in.settled = in.clock.Observe(timeline.Packet{Timestamp: p.Timestamp, Arrival: p.Arrival, Sampled: m.Sampled, Reported: m.Reported})
 	}
-	if err := in.frames.push(p, func(f Frame) { in.unsettled = append(in.unsettled, f) }); err != nil {
+	emit := func(f Frame) {
+		f.RID = m.RID
+		in.unsettled = append(in.unsettled, f)
+	}
+	if err := in.frames.push(p, emit); err != nil {
 		in.seat.Log().Debug("video frame dropped", "track_id", in.Track().ID(), "reason", err)
 		in.tap.CountDropped(1)
 		in.tap.RequestKeyFrame()

@@ -162,7 +162,7 @@ func (s *Import) TakeFacts(facts Facts, offset, now int64) {
 // A sink that misses one of these interfaces still compiles, but loses batching or dynacast.
 var (
 	_, _    batcher   = (*downTrack)(nil), (*Export)(nil)
-	_, _    modest    = (*downTrack)(nil), (*Export)(nil)
+	_, _, _ modest    = (*downTrack)(nil), (*Export)(nil), (*Tap)(nil)
 	_, _, _ selective = (*downTrack)(nil), (*Export)(nil), (*Tap)(nil)
 	_       batcher   = (*overlap)(nil)
 	_       modest    = (*overlap)(nil)
@@ -181,5 +181,3 @@ func (d *downTrack) wants() uint32 {
 }
 
 func (e *Export) wants() uint32 { return e.wanted.Load() }
-
-func (p *Tap) wants() uint32 { return variantBit(p.best()) }

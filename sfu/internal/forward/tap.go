@@ -22,8 +22,8 @@ type TapOptions struct {
 	Since int64
 }
 
-// Tap takes the media of a track out of the room: the best variant that arrives, in
-// order, from a key frame on. It is a Sink that never delays the publisher.
+// Tap takes the media of a track out of the room: the best variant that arrives or the one that
+// Prefer names, in order, from a key frame on. It is a Sink that never delays the publisher.
 type Tap struct {
 	track   *Track
 	options TapOptions
@@ -37,6 +37,7 @@ type Tap struct {
 	blocked  bool // until the next key frame
 	newest   int64
 	finished bool
+	enough   int // the rank that Prefer has named; none: the best
 
 	usesCache bool // see UseCache
 
@@ -80,11 +81,13 @@ type Media struct {
 	Fresh bool
 	// Late marks a packet that is out of order: it arrived after Skip, but within TapOptions.Reorder.
 	Late bool
+	// RID names the packet's variant, unless it is Late.
+	RID string
 }
 
 // Tap subscribes to the track. Close ends it.
 func (t *Track) Tap(o TapOptions) *Tap {
-	p := &Tap{track: t, options: o, wake: make(chan struct{}, 1), variant: none}
+	p := &Tap{track: t, options: o, wake: make(chan struct{}, 1), variant: none, enough: none}
 	p.mu.Lock() // what is forwarded from now on follows the backlog
 	defer p.mu.Unlock()
 	if p.finished = !t.Subscribe(p); !p.finished && o.Since != 0 {
@@ -182,20 +185,6 @@ func (p *Tap) drop() {
 	clear(p.queue)
 	p.queue, p.blocked = p.queue[:0], true
 	p.track.variants[p.variant].RequestKeyFrame(p.newest)
-}
-
-// best is the variant to read: of those that arrive, the one with the highest bitrate.
-func (p *Tap) best() int {
-	if !p.track.Simulcast() {
-		return 0
-	}
-	best, since := none, p.track.quietSince()
-	for i, v := range p.track.variants {
-		if v.sent(since) && (best == none || v.Bitrate() > p.track.variants[best].Bitrate()) {
-			best = i
-		}
-	}
-	return best
 }
 
 func (p *Tap) signal() {
@@ -359,7 +348,7 @@ func (p *Tap) sort(finished bool) (wait time.Duration) {
 			continue
 		}
 		sampled, reported := p.sampled(t)
-		p.given = append(p.given, Media{Packet: t.packet, Sampled: sampled, Reported: reported, Fresh: p.fresh})
+		p.given = append(p.given, Media{Packet: t.packet, Sampled: sampled, Reported: reported, Fresh: p.fresh, RID: t.variant.rid})
 		p.fresh = false
 	}
 	return 0

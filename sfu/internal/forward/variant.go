@@ -110,6 +110,9 @@ func (v *Variant) SetBitrate(bps int) {
 	}
 }
 
+// Height is the frame height that the publisher has declared, or 0. Its frames may be smaller.
+func (v *Variant) Height() int { return int(v.height.Load()) }
+
 // Measured is what arrived in the last second, in bit/s.
 func (v *Variant) Measured() int { return int(v.measured.Load()) }
 
