@@ -142,6 +142,12 @@ func componentVariables() []Variable {
 			show: func(c Config) string { return strconv.Itoa(c.MaxTranscoders) },
 		},
 		{
+			Name: "FJ_MAX_COMPOSITIONS", Ancestor: noAncestor, Type: "number", Default: "0: no limit",
+			Doc:  "How many recordings and RTMP streams with [composed video](components.md#when-the-cpu-is-too-slow) the node may run. It refuses a further one with 503.",
+			read: number(0, 1<<10, func(c *Config) *int { return &c.MaxCompositions }),
+			show: func(c Config) string { return strconv.Itoa(c.MaxCompositions) },
+		},
+		{
 			Name: "FJ_MIN_FREE_DISK", Ancestor: noAncestor, Type: "MiB", Default: "1024",
 			Doc:  "With less space left at `FJ_RESOURCES_BASE_PATH`, or less than 128 MiB, no recording begins. Running ones end at half of it.",
 			read: mebibytes(0, 1<<30, func(c *Config) *int { return &c.MinFreeDisk }),

@@ -84,6 +84,8 @@ type Config struct {
 	MinFreeDisk    int // MiB, below which nothing is recorded
 	S3             S3
 
+	MaxCompositions int // 0: no limit
+
 	WebRTC WebRTC
 	Dist   Dist
 

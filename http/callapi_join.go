@@ -103,6 +103,7 @@ var callErrors = []struct {
 	{admit.ErrLocked, http.StatusLocked, "The host has locked this call."},
 	{admit.ErrNoHostTools, http.StatusNotImplemented, "A server of this call is too old for that."},
 	{room.ErrNoAgents, http.StatusNotImplemented, "A server of this call is too old for viewers."},
+	{room.ErrCompositionLimit, http.StatusServiceUnavailable, "The server is recording as many calls as it may. Try again later."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
 	{room.ErrComponentsDisabled, http.StatusConflict, recordingIsOff},
 	{errNotListed, http.StatusServiceUnavailable, "The call is being recorded, but the server could not store that. Stop the recording and start it again, or ask the operator for its files."},

@@ -121,6 +121,7 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 		{room.ErrTwoCredentials, fmt.Sprintf(conflicting, "credentials")},
 		{room.ErrTwoPrefixes, fmt.Sprintf(conflicting, "path prefix")},
 		{room.ErrNoFFmpeg, noFFmpeg},
+		{room.ErrCompositionLimit, "Reached the limit of composed recordings and streams on the room's node (FJ_MAX_COMPOSITIONS)"},
 		{room.ErrNoDiskSpace, "Not enough disk space for recordings"},
 	}.find(err)
 }

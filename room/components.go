@@ -25,11 +25,16 @@ func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (C
 	if failure := l.store.Writes().Failure; failure != nil && r.Config.Persistent { // the component would report an egress before it is taken back
 		return Component{}, fmt.Errorf("add %s to room %s: %w: %w", cfg.Type, id, ErrNotStored, failure)
 	}
+	cancel, err := component.Admit(request.kind, request.id, request.config.Options)
+	if err != nil {
+		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
 	v, err := l.change(ctx, id, request)
 	if errors.Is(err, ErrNotStored) { // the client does not learn its id
 		_, _ = l.ask(context.WithoutCancel(ctx), id, deleteComponent{request.id}) // if it was added
 	}
 	if err != nil {
+		cancel()
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
 	return v.(Component), nil

@@ -92,6 +92,7 @@ var (
 	ErrFramerateForAudio = roomtype.ErrFramerateForAudio
 	ErrSourceURI         = roomtype.ErrSourceURI
 	ErrNoFFmpeg          = roomtype.ErrNoFFmpeg
+	ErrCompositionLimit  = roomtype.ErrCompositionLimit
 	ErrNoDiskSpace       = roomtype.ErrNoDiskSpace
 	ErrRegistrar         = roomtype.ErrRegistrar
 	ErrSIPCredentials    = roomtype.ErrSIPCredentials

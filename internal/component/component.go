@@ -42,6 +42,7 @@ var (
 	ErrStreamURL         = roomerr.New("invalid_stream_url", 400, "", "invalid stream URL")
 	ErrNoFFmpeg          = roomerr.New("no_ffmpeg", 400, "", "an option needs ffmpeg")
 	ErrNoDiskSpace       = roomerr.New("no_disk_space", 503, "", "not enough disk space")
+	ErrCompositionLimit  = roomerr.New("composition_limit", 503, "", "the node composes as many videos as FJ_MAX_COMPOSITIONS allows")
 	ErrRegistrar         = roomerr.New("invalid_registrar", 400, "", "invalid address of the registrar")
 	ErrSIPCredentials    = roomerr.New("invalid_sip_credentials", 400, "", "invalid username or password for the registrar")
 	ErrNoCredentials     = roomerr.New("no_s3_credentials", 400, "", "no credentials for S3")

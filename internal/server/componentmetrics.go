@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -14,10 +15,12 @@ type componentMetrics struct {
 	running    *prometheus.GaugeVec
 	crashed    prometheus.Counter
 	outOfSpace prometheus.Counter
+	composers  *roomvideo.Load
 }
 
 func newComponentMetrics() componentMetrics {
 	return componentMetrics{
+		composers:  roomvideo.NewLoad(),
 		running:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "fjord_components", Help: "Running components"}, []string{"type"}),
 		crashed:    prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_component_crashes_total", Help: "Component crashes"}),
 		outOfSpace: prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_disk_stopped_components_total", Help: "Recordings and streams that were ended for lack of disk space"}),
@@ -52,5 +55,15 @@ func (c counted) Run(ctx context.Context, s *component.Seat, o component.Options
 }
 
 func (m componentMetrics) collectors() []prometheus.Collector {
-	return []prometheus.Collector{m.running, m.crashed, m.outOfSpace}
+	return []prometheus.Collector{
+		m.running, m.crashed, m.outOfSpace,
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_composers", Help: "Recordings and streams that compose or transcode video"}, func() float64 {
+			running, _ := m.composers.Count()
+			return float64(running)
+		}),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_composers_overloaded", Help: "Composers that have reduced their video for lack of CPU"}, func() float64 {
+			_, overloaded := m.composers.Count()
+			return float64(overloaded)
+		}),
+	}
 }

@@ -43,20 +43,28 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
-			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program()}
+			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(), Load: f.counts.composers}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
 				Library: f.recordings.Library, Ledger: &f.recordings.Ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
-				Probe: f.encoders.probe, Progress: f.reportProgress,
+				Probe: f.encoders.probe, Progress: f.reportProgress, Load: f.counts.composers,
 			}
 			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
 		case room.ComponentRTMP:
-			kinds[name] = rtmp.Kind{FFmpeg: program(), Probe: f.encoders.probe, Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress}
+			kinds[name] = rtmp.Kind{FFmpeg: program(), Probe: f.encoders.probe, Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress, Load: f.counts.composers}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
+	}
+	compositions := component.NewQuota(cfg.MaxCompositions, component.ErrCompositionLimit)
+	for name, counts := range map[string]func(component.Options) bool{
+		room.ComponentRecording: recording.ComposesVideo, room.ComponentRTMP: func(component.Options) bool { return true },
+	} {
+		if kind := kinds[name]; kind != nil {
+			kinds[name] = compositions.Apply(kind, counts)
+		}
 	}
 	return kinds
 }

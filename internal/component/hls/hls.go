@@ -23,6 +23,7 @@ type Kind struct {
 	Resources string // folder of all media
 	Streams   *Streams
 	Uploads   *store.Uploads
+	Load      *roomvideo.Load
 	FFmpeg    string                   // program; "": streams show one picture at a time
 	HasSpace  func(folder string) bool // nil: always
 }
@@ -171,7 +172,7 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 	if m.Silence, m.SilenceFrames, err = encodeSilence(); err != nil {
 		return err
 	}
-	video := roomvideo.Options{Problems: problems, FFmpeg: k.FFmpeg, Emit: func(unit [][]byte, at int64) (bool, error) {
+	video := roomvideo.Options{Problems: problems, FFmpeg: k.FFmpeg, Load: k.Load, Emit: func(unit [][]byte, at int64) (bool, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		due, err := m.AddVideo(unit, at)

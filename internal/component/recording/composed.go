@@ -61,6 +61,11 @@ type composedSample struct {
 	duration time.Duration
 }
 
+// ComposesVideo reports whether a recording with these options runs a composer.
+func ComposesVideo(o component.Options) bool {
+	return (o.Is("compose") || o.Is("meetingFile")) && !o.Is("audioOnly")
+}
+
 // compose writes the file until ctx is done. Call close after all writers have ended.
 func (r *recording) compose(ctx context.Context) (*composed, error) {
 	o := r.sequence.options
@@ -75,9 +80,9 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(r.rejoinWait() + holdMargin)}
 	c.unlisted = o.Is("meetingFile")
 	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log())
-	video := roomvideo.Options{Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, ConstantSize: true, Emit: c.addVideo}
+	video := roomvideo.Options{Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, Load: r.sequence.kind.Load, ConstantSize: true, Emit: c.addVideo}
 	if o.Is("meetingFile") {
-		video.Format, video.Stills = roomvideo.FormatOf(o), r.stills()
+		video.Format, video.Stills, video.Placeholders = roomvideo.FormatOf(o), r.stills(), true
 		if r.boundary.overlaps { // otherwise the joined file repeats the frames since the last keyframe
 			video.Format.KeyFramesFor = component.MaxOverlap + minOverlap
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -31,6 +32,7 @@ type Kind struct {
 	Ledger      *ledger.Ledger
 	FFmpeg      string // program; "": there is none
 	Probe       *ffmpeg.Probe
+	Load        *roomvideo.Load
 	Progress    component.Reporter
 	HasSpace    func(folder string) bool // nil: always
 

@@ -35,6 +35,7 @@ type Kind struct {
 	Probe    *ffmpeg.Probe
 	Allow    addressrule.Rule
 	Progress component.Reporter
+	Load     *roomvideo.Load
 
 	firstWait time.Duration // 0: the constant firstWait
 }
@@ -129,7 +130,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	format := roomvideo.FormatOf(o)
 	format.ConstantBitrate = true
 	return roomvideo.Run(ctx, s, roomvideo.Options{
-		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Format: format, Emit: st.addVideo,
+		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Placeholders: true, Load: k.Load, Format: format, Emit: st.addVideo,
 	})
 }
 

@@ -75,6 +75,7 @@ var (
 	ErrFramerateForAudio = component.ErrFramerateForAudio
 	ErrSourceURI         = component.ErrSourceURI
 	ErrNoFFmpeg          = component.ErrNoFFmpeg
+	ErrCompositionLimit  = component.ErrCompositionLimit
 	ErrNoDiskSpace       = component.ErrNoDiskSpace
 	ErrRegistrar         = component.ErrRegistrar
 	ErrSIPCredentials    = component.ErrSIPCredentials

@@ -138,6 +138,8 @@ func refusal(err error, kind string) error {
 		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it or set FJ_FFMPEG, and restart the node")
 	case errors.Is(err, room.ErrComponentLimit):
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording with this filepath or filename_prefix, or %d components", room.MaxComponents)
+	case errors.Is(err, room.ErrCompositionLimit):
+		return twirp.Errorf(twirp.Unavailable, "the room's node composes as many videos as FJ_MAX_COMPOSITIONS allows")
 	case errors.Is(err, room.ErrNoDiskSpace):
 		return twirp.Errorf(twirp.ResourceExhausted, "the room's node has less free disk space than FJ_MIN_FREE_DISK")
 	case errors.Is(err, room.ErrS3Settings), errors.Is(err, room.ErrFilePath), errors.Is(err, component.ErrStreamURL), errors.Is(err, room.ErrInvalidID):

@@ -182,14 +182,15 @@ func TestRefusalsOfTheRoom(t *testing.T) {
 		err  error
 		want string
 	}{
-		"disabled":   {room.ErrComponentsDisabled, `412.*add rtmp to FJ_COMPONENTS_USED`},
-		"no ffmpeg":  {room.ErrNoFFmpeg, `412.*needs ffmpeg`},
-		"limit":      {room.ErrComponentLimit, `412.*already has a recording`},
-		"full disk":  {room.ErrNoDiskSpace, `429.*FJ_MIN_FREE_DISK`},
-		"bucket":     {room.ErrS3Settings, `400`},
-		"file path":  {room.ErrFilePath, `400`},
-		"invalid id": {room.ErrInvalidID, `400`},
-		"stream URL": {component.ErrStreamURL, `400`},
+		"disabled":     {room.ErrComponentsDisabled, `412.*add rtmp to FJ_COMPONENTS_USED`},
+		"no ffmpeg":    {room.ErrNoFFmpeg, `412.*needs ffmpeg`},
+		"limit":        {room.ErrComponentLimit, `412.*already has a recording`},
+		"at the limit": {room.ErrCompositionLimit, `503.*FJ_MAX_COMPOSITIONS`},
+		"full disk":    {room.ErrNoDiskSpace, `429.*FJ_MIN_FREE_DISK`},
+		"bucket":       {room.ErrS3Settings, `400`},
+		"file path":    {room.ErrFilePath, `400`},
+		"invalid id":   {room.ErrInvalidID, `400`},
+		"stream URL":   {component.ErrStreamURL, `400`},
 	} {
 		t.Run(name, func(t *testing.T) { // the recording has started by then
 			l := newAPILab(t)

@@ -24,9 +24,9 @@ func chooseTiles(videos []*sfu.Track) []*sfu.Track {
 	return slices.DeleteFunc(slices.Clone(videos), func(t *sfu.Track) bool { return !slices.Contains(chosen, t) })
 }
 
-// choose says what to show: the screen that was shared last, else who speaks, else what is
-// shown now, else the first picture. nil: there is none.
-func choose(tracks []*sfu.Track, now *sfu.Track) *sfu.Track {
+// choose returns the candidate to show: the newest screen, else that of a speaker, else the one that
+// is shown now, else the first. It is nil if there is none. tracks has the room's audio.
+func choose(candidates, tracks []*sfu.Track, now *sfu.Track) *sfu.Track {
 	var first, screen, speaker *sfu.Track
 	speaks := map[string]bool{}
 	for _, t := range tracks {
@@ -34,10 +34,7 @@ func choose(tracks []*sfu.Track, now *sfu.Track) *sfu.Track {
 			speaks[t.Owner()] = true
 		}
 	}
-	for _, t := range tracks {
-		if t.Kind() != sfu.Video {
-			continue
-		}
+	for _, t := range candidates {
 		if first == nil || t == now {
 			first = t
 		}

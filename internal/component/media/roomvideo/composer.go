@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -14,6 +15,8 @@ import (
 const (
 	// maxLag is how much later than Delay a frame may be drawn. Beyond it, frames are skipped.
 	maxLag = 1500 * time.Millisecond
+	// minLag is the lag from which a composer counts as short of CPU time, although it skips nothing yet.
+	minLag = 100 * time.Millisecond
 	// decodeWait is how long the composer waits for decoders, and firstDecodeWait the same for
 	// its first frame, when all processes are starting.
 	decodeWait      = time.Second
@@ -43,12 +46,14 @@ type composer struct {
 	format  Format
 	live    bool
 	stills  *Stills
+	load    *Load
 	now     func() int64
 	emit    func(unit [][]byte, at int64)
 	group   *run.Group
 	ending  chan struct{} // closed when end and flushed are set
 	done    chan struct{}
-	err     error // valid once done is closed
+	err     error        // valid once done is closed
+	due     atomic.Int64 // when the current frame should be drawn
 
 	mu           sync.Mutex
 	scenes       []scene // the one that is being drawn, and later ones
@@ -65,7 +70,7 @@ type composer struct {
 
 func (d *director) startComposer() *composer {
 	c := &composer{
-		program: d.FFmpeg, format: d.Format.withDefaults(), live: d.Live, stills: &d.Stills, now: d.now, group: run.NewGroup(d.group.Context(), "composer", d.seat.Log()),
+		program: d.FFmpeg, format: d.Format.withDefaults(), live: d.Live, stills: &d.Stills, load: d.Load, now: d.now, group: run.NewGroup(d.group.Context(), "composer", d.seat.Log()),
 		emit:   func(unit [][]byte, at int64) { _, _ = d.emit(unit, at) },
 		ending: make(chan struct{}), done: make(chan struct{}), err: errExited, begin: never, end: never,
 		pace: pace{full: smallSize(), constantSize: d.ConstantSize},
@@ -75,6 +80,7 @@ func (d *director) startComposer() *composer {
 	}
 	d.group.Go("composer", func(context.Context) error {
 		defer close(c.done)
+		defer c.load.add(c)()
 		defer func() { _ = c.group.StopAndWait(context.Background()) }()
 		c.err = c.run(c.group.Context())
 		return nil
@@ -87,7 +93,7 @@ func (c *composer) newTile(of codec) *tile {
 	t := newTile(of.size, smallSize())
 	ctx, stop := context.WithCancel(c.group.Context())
 	t.stop = stop
-	d := &decoder{tile: t, group: c.group, program: c.program, codec: of}
+	d := &decoder{tile: t, group: c.group, program: c.program, codec: of, composer: c}
 	c.group.Go("decoder", func(context.Context) error { return d.run(ctx) })
 	return t
 }
@@ -131,6 +137,13 @@ func (c *composer) finish(end int64) {
 	<-c.done
 }
 
+// level is that of pace.
+func (c *composer) level() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pace.level
+}
+
 // problems are those of the CPU and of the encoder.
 func (c *composer) problems() (slow, encoder error) {
 	c.mu.Lock()
@@ -146,6 +159,7 @@ func (c *composer) run(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for at := c.now() - int64(Delay); ; {
+		c.due.Store(at + int64(Delay))
 		timer.Reset(time.Duration(at + int64(Delay) - c.now()))
 		select {
 		case <-ctx.Done():
@@ -165,6 +179,7 @@ func (c *composer) run(ctx context.Context) error {
 		s := c.seek(at + q.period()/2) // the nearest frame of each tile
 		var slow bool
 		if at >= begin {
+			c.load.yield(ctx, c)
 			var err error
 			if slow, err = c.draw(ctx, s, q.size, at); err != nil {
 				return err
@@ -184,6 +199,9 @@ func (c *composer) next(planned int64, slow bool) int64 {
 		return max(planned, c.end-(c.flushed-now)*speed)
 	}
 	earliest := now - int64(Delay+maxLag)
+	if now-planned > int64(Delay+maxLag/3) {
+		c.pace.postponeRise(now)
+	}
 	c.pace.observe(now, slow || planned < earliest)
 	return max(planned, earliest)
 }
@@ -242,6 +260,7 @@ func (c *composer) encode(ctx context.Context, at int64) (err error) {
 		_ = c.closeEncoder() // the next one shows whether a fault lasts
 	}
 	if c.encoder == nil {
+		defer c.load.awaitStart(ctx, c)()
 		if c.encoder, err = startEncoder(ctx, c.group, c.program, c.canvas.size, c.format, at, c.emit); err != nil {
 			return err
 		}

@@ -27,11 +27,12 @@ const (
 // decoder runs the ffmpeg processes of a tile, one after the other. Each starts at a keyframe and
 // has one output size.
 type decoder struct {
-	tile    *tile
-	group   *run.Group
-	program string
-	codec   codec
-	legacy  bool // ffmpeg is older than 5.1
+	tile     *tile
+	group    *run.Group
+	program  string
+	codec    codec
+	composer *composer
+	legacy   bool // ffmpeg is older than 5.1
 }
 
 func (d *decoder) run(ctx context.Context) error {
@@ -93,12 +94,18 @@ func (d *decoder) options(s size) (input, output string) {
 
 // decode runs one process. It returns nil at a keyframe that needs another output size.
 func (d *decoder) decode(ctx context.Context, f component.Frame, s size) error {
+	loaded := d.composer.load.awaitStart(ctx, d.composer)
+	defer loaded()
 	zero, started := f.At, time.Now()
 	ctx, kill := context.WithCancelCause(ctx)
 	defer kill(nil)
 	d.tile.decoderStarted(kill)
 	input, output := d.options(s)
-	p, err := startProcess(ctx, d.group, d.program, input, output, func(r *bufio.Reader) error { return d.read(ctx, r, s, zero) })
+	p, err := startProcess(ctx, d.group, d.program, input, output, func(r *bufio.Reader) error {
+		_, _ = r.Peek(1) // read gets the error again
+		loaded()
+		return d.read(ctx, r, s, zero)
+	})
 	if err != nil {
 		return err
 	}
@@ -139,5 +146,6 @@ func (d *decoder) read(ctx context.Context, r *bufio.Reader, s size, zero int64)
 		}
 		m.at = zero + ms*int64(time.Millisecond)
 		d.tile.deliver(ctx, m)
+		d.composer.load.yield(ctx, d.composer) // ffmpeg blocks while its output is not read
 	}
 }

@@ -67,8 +67,9 @@ type director struct {
 	composer      *composer
 	composerSince int64
 	spotlight     spotlight
-	slots         []slot // with ConstantSize
-	composing     bool   // the composer emits, and nothing else does
+	attendees     attendees // with Placeholders
+	slots         []slot    // with ConstantSize
+	composing     bool      // the composer emits, and nothing else does
 	failure       error
 	retryAt       int64
 	retry         time.Duration
@@ -145,8 +146,13 @@ func (d *director) take(a arrival) bool {
 	current := now-s.heard < int64(tileQuiet)
 	s.heard = now
 	for _, f := range a.frames {
+		if f.Key && s.track.Simulcast() {
+			of, _ := codecOf(s.track)
+			s.layers.observe(f.RID, of.size(f))
+		}
 		switch {
 		case !f.Key:
+		case d.composing && s.track == d.successor && s.awaitsBestLayer(f, now): // each change of size interrupts players
 		case s.track == d.successor:
 			d.stopComposer(f.At)
 			d.passing, d.passingSince, d.successor, current = s, now, nil, false
@@ -193,6 +199,7 @@ func (d *director) stopComposer(end int64) {
 	d.composer, d.composing, d.slots = nil, false, nil
 	for _, s := range d.sources {
 		s.tile = nil
+		s.input.Prefer(bestLayer)
 	}
 }
 
@@ -219,7 +226,7 @@ func (d *director) plan() <-chan struct{} {
 	if s := d.passing; s != nil && now-s.heard > int64(limit) {
 		d.passing = nil
 	} else if s != nil && now-s.heard > int64(quiet/2) { // a screen that does not change
-		s.requestKeyFrame(now)
+		s.requestKeyFrame(now, keyFramePeriod)
 	}
 	problems := map[string]error{}
 	available := d.FFmpeg != "" && now >= d.retryAt
@@ -227,8 +234,11 @@ func (d *director) plan() <-chan struct{} {
 	needed := len(videos) > 1 || len(videos) == 1 && !isH264(videos[0])
 	if d.ConstantSize {
 		needed = d.firstTrack != 0 || d.Live
-		d.spotlight.follow(videos, tracks, now)
 	}
+	if d.Placeholders {
+		d.attendees.follow(tracks, now)
+	}
+	d.spotlight.follow(slices.Concat(videos, d.attendees.speakersWithout(videos)), tracks, now)
 	switch {
 	case available && needed:
 		d.planComposed(videos, now, problems)
@@ -298,7 +308,7 @@ func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[str
 
 var errNoKeyFrame = errors.New("it has sent no keyframe")
 
-// showTiles gives the composer its scene, and requests the keyframes that tiles need.
+// showTiles gives the composer its scene.
 func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string]error) {
 	next := scene{from: now}
 	var slots []slot
@@ -308,9 +318,6 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 			continue
 		}
 		status, screen, silent := s.tile.status(), t.Screen(), now-s.heard >= int64(tileQuiet)
-		if status.needsKeyFrame {
-			s.requestKeyFrame(now)
-		}
 		if status.fault != nil {
 			problems[t.ID()] = fmt.Errorf("the decoder for the video of %s was restarted: %w", t.Owner(), status.fault)
 		} else if silent && !status.hasFrame {
@@ -319,12 +326,12 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 		next.tiles = append(next.tiles, s.tile)
 		// A screen may send nothing while it does not change.
 		if status.hasFrame && (screen || !silent) || !silent && status.fault == nil {
-			slots = append(slots, slot{t, s.tile, now})
+			slots = append(slots, slot{track: t, tile: s.tile, seen: now})
 		}
 	}
 	if d.ConstantSize {
 		published, _ := d.seat.Tracks()
-		slots = keepSlots(d.slots, slots, published, now)
+		slots = keepSlots(d.slots, append(slots, d.attendees.placeholders(slots, now)...), published, now)
 		d.slots = slots
 	}
 	var large *tile
@@ -341,6 +348,7 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 	}
 	d.Format.arrange(&next, large)
 	d.composer.show(next)
+	d.limitDecoding(next, now)
 }
 
 // planPassed chooses one of the videos, which are all H.264.
@@ -366,14 +374,13 @@ func (d *director) planPassed(tracks, videos []*sfu.Track, now int64, problems m
 	if d.passing != nil && slices.Contains(usable, d.passing.track) {
 		shown = d.passing.track
 	}
-	speakers := slices.DeleteFunc(slices.Clone(tracks), func(t *sfu.Track) bool { return t.Kind() != sfu.Audio })
-	d.successor = choose(slices.Concat(usable, speakers), shown)
+	d.successor = choose(usable, tracks, shown)
 	if shown != nil && (d.successor == shown || now-d.passingSince < int64(hold) && !d.successor.Screen()) {
 		d.successor = nil
 	}
 	d.subscribe(slices.DeleteFunc([]*sfu.Track{shown, d.successor}, func(t *sfu.Track) bool { return t == nil }))
 	if s := d.sources[d.successor]; s != nil {
-		s.requestKeyFrame(now)
+		s.requestKeyFrame(now, keyFramePeriod)
 	}
 	if d.composing {
 		d.showTiles(videos, now, problems)

@@ -55,7 +55,7 @@ func (f Format) Limits() Limits {
 	return Limits{Width: q.width, Height: q.height, FrameRate: q.rate, Bitrate: f.bitrate}
 }
 
-// spotlight is the video that a speaker layout shows large.
+// spotlight is the video that a speaker layout shows large, and that an overloaded composer reduces last.
 type spotlight struct {
 	track *sfu.Track
 	since int64
@@ -69,8 +69,7 @@ func (s *spotlight) follow(videos, all []*sfu.Track, now int64) {
 	} else if s.track != nil && now-s.seen < int64(returnWait) {
 		return
 	}
-	audio := slices.DeleteFunc(slices.Clone(all), func(t *sfu.Track) bool { return t.Kind() != sfu.Audio })
-	next := choose(slices.Concat(videos, audio), s.track)
+	next := choose(videos, all, s.track)
 	if next != s.track && (!slices.Contains(videos, s.track) || now-s.since >= int64(hold) || next.Screen()) {
 		*s = spotlight{next, now, now}
 	}

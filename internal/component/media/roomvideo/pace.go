@@ -21,9 +21,11 @@ const (
 	// overloadWindow, so that one stall does not count.
 	overloadSeconds = 5
 	overloadWindow  = 15 * time.Second
-	// Quality rises after a time without overload, which doubles with each rise.
-	firstRecovery = 30 * time.Second
-	maxRecovery   = 16 * time.Minute
+	// Quality rises by a level after firstRecovery without overload. That time doubles whenever a
+	// rise is undone within probation, because each such attempt takes CPU time from calls.
+	firstRecovery = 15 * time.Second
+	maxRecovery   = 4 * time.Minute
+	probation     = time.Minute
 	lowestLevel   = 4
 )
 
@@ -44,7 +46,8 @@ type pace struct {
 	clock     int64
 	overloads []int64 // by clock
 	calmSince int64
-	recovery  time.Duration
+	recovery  time.Duration // the wait after the last drop
+	roseAt    int64         // 0: the last change was a drop
 }
 
 func (p *pace) quality() quality {
@@ -59,8 +62,12 @@ func (p *pace) quality() quality {
 func (p *pace) observe(now int64, overloaded bool) {
 	p.clock, p.observed = p.clock+min(now-p.observed, int64(time.Second)), now
 	if !overloaded {
-		if wait := max(p.recovery, firstRecovery); p.level > 0 && now-p.calmSince >= int64(wait) {
-			p.level, p.calmSince, p.recovery = p.level-1, now, min(2*wait, maxRecovery)
+		wait := firstRecovery
+		if p.roseAt == 0 {
+			wait = max(wait, p.recovery)
+		}
+		if p.level > 0 && now-p.calmSince >= int64(wait) {
+			p.level, p.calmSince, p.roseAt = p.level-1, now, now
 		}
 		return
 	}
@@ -70,9 +77,23 @@ func (p *pace) observe(now int64, overloaded bool) {
 		p.overloads = append(p.overloads, p.clock)
 	}
 	if len(p.overloads) == overloadSeconds {
-		p.level, p.overloads = min(p.level+1, lowestLevel), nil
+		p.drop(now)
 	}
 }
+
+func (p *pace) drop(now int64) {
+	switch {
+	case p.roseAt == 0:
+	case now-p.roseAt < int64(probation):
+		p.recovery = min(2*max(p.recovery, firstRecovery), maxRecovery)
+	default:
+		p.recovery = 0
+	}
+	p.level, p.overloads, p.roseAt = min(p.level+1, lowestLevel), nil, 0
+}
+
+// postponeRise is called for a frame that is late, but not late enough to count as an overload.
+func (p *pace) postponeRise(now int64) { p.calmSince = now }
 
 // problem is nil at full quality.
 func (p *pace) problem() error {
@@ -80,5 +101,9 @@ func (p *pace) problem() error {
 		return nil
 	}
 	q := p.quality()
-	return fmt.Errorf("the server's CPU is too slow, so the composed video is reduced to %dx%d at %d fps", q.width, q.height, q.rate)
+	inputs := "from the lowest simulcast layers"
+	if p.level >= sparseLevel {
+		inputs += ", and some tiles may show only keyframes"
+	}
+	return fmt.Errorf("the server's CPU is too slow, so the composed video is reduced to %dx%d at %d fps, %s", q.width, q.height, q.rate, inputs)
 }

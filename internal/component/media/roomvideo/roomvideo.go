@@ -3,7 +3,8 @@
 // The director (director.go) passes a single H.264 track through, and emits black frames while
 // there is none. For anything else it starts a composer (composer.go). That gives each track to an
 // ffmpeg process (tile.go, decoder.go), draws the decoded frames by their timestamps (canvas.go),
-// and has another process encode the result (encoder.go).
+// and has another process encode the result (encoder.go). How much of each track is decoded depends on
+// its tile's size (layers.go) and on the CPU (pace.go, decoding.go).
 package roomvideo
 
 import (
@@ -32,9 +33,12 @@ type Options struct {
 	ConstantSize bool
 	// Live, with ConstantSize, composes also before the first track, and repeats an unchanged frame
 	// at the full rate. Streaming services end or flag a stream whose frames pause.
-	Live   bool
-	Format Format
-	Stills Stills
+	Live bool
+	// Placeholders, with ConstantSize, gives a tile to participants whose camera is off.
+	Placeholders bool
+	Load         *Load // may be nil
+	Format       Format
+	Stills       Stills
 	// Emit receives each access unit with its time on the room's clock, in order and one call at
 	// a time. An error says that the unit is unusable. keyFrameDue asks for a keyframe.
 	Emit func(unit [][]byte, at int64) (keyFrameDue bool, err error)

@@ -22,6 +22,8 @@ type source struct {
 	heard     int64 // when it was opened, or its last frame arrived
 	requested int64 // when a keyframe was
 	tile      *tile // nil unless there is a composer
+	layers    layers
+	limited   int64 // when it last took less than the best layer; 0: never
 }
 
 // arrival is a result of Input.Read. A source's last one has no frames.
@@ -43,7 +45,7 @@ func (d *director) subscribe(tracks []*sfu.Track) {
 			continue
 		}
 		now := d.now()
-		s := &source{track: t, input: d.seat.Open(t, timeline.Live), heard: now, requested: now - int64(keyFramePeriod/2)}
+		s := &source{track: t, input: d.seat.Open(t, timeline.Live), layers: layersOf(t), heard: now, requested: now - int64(keyFramePeriod/2)}
 		d.sources[t] = s
 		if d.ConstantSize { // other outputs may pass frames through, and so cannot hide any
 			s.input.UseCache()
@@ -64,8 +66,21 @@ func (d *director) subscribe(tracks []*sfu.Track) {
 	}
 }
 
-func (s *source) requestKeyFrame(now int64) {
-	if now-s.requested >= int64(keyFramePeriod) {
+// prefer takes a result of layers.filling, or bestLayer.
+func (s *source) prefer(rid string, now int64) {
+	if rid != bestLayer {
+		s.limited = now
+	}
+	s.input.Prefer(rid)
+}
+
+// awaitsBestLayer reports whether a better layer than that of a frame is about to begin.
+func (s *source) awaitsBestLayer(f component.Frame, now int64) bool {
+	return s.limited != 0 && now-s.limited < int64(quiet) && !s.layers.isBest(f.RID)
+}
+
+func (s *source) requestKeyFrame(now int64, period time.Duration) {
+	if now-s.requested >= int64(period) {
 		s.requested = now
 		s.input.RequestKeyFrame()
 	}

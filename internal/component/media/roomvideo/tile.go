@@ -30,12 +30,14 @@ var errBacklog = errors.New("ffmpeg produces no frames in time: the video is dam
 type tile struct {
 	frameSize func(component.Frame) size
 	stop      context.CancelFunc
+	paint     func(box size) *image // of a placeholder, which has no decoder
 
 	mu          sync.Mutex
 	changed     sync.Cond
 	queue       []component.Frame
 	queuedBytes int
 	chained     bool      // the next frame can be decoded without a keyframe
+	sparse      bool      // only keyframes are decoded
 	newest      int64     // the time of the last frame that was pushed
 	pending     []int64   // times of frames that are queued or in the decoder
 	hidden      int64     // the time of the last frame that is decoded, but not drawn
@@ -94,7 +96,7 @@ func (t *tile) push(f component.Frame) {
 		t.dropQueued(len(t.queue))
 		t.chained, t.pending = false, nil
 	}
-	if t.chained = t.chained || f.Key; !t.chained {
+	if t.chained = t.chained && !t.sparse || f.Key; !t.chained {
 		return
 	}
 	if f.Key {
@@ -132,7 +134,28 @@ func (t *tile) backlog() time.Duration {
 func (t *tile) resize(box size) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.paint != nil && box != t.box {
+		t.shown = t.paint(box)
+	}
 	t.box = box
+}
+
+// setSparse makes the tile decode only keyframes, or all frames again from the next keyframe on.
+func (t *tile) setSparse(sparse bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if sparse && !t.sparse {
+		t.queue = slices.DeleteFunc(t.queue, func(f component.Frame) bool {
+			if !f.Key {
+				t.queuedBytes -= frameBytes(f)
+				t.pending = slices.DeleteFunc(t.pending, func(at int64) bool { return at == f.At })
+				t.chained = false
+			}
+			return !f.Key
+		})
+		t.changed.Broadcast()
+	}
+	t.sparse = sparse
 }
 
 // succeed makes the tile continue another, which no scene has from now on.
@@ -154,7 +177,7 @@ func (t *tile) last() *image {
 
 // tileStatus is what the director needs to know of a tile.
 type tileStatus struct {
-	source        size
+	source, box   size
 	needsKeyFrame bool
 	hasFrame      bool
 	fault         error
@@ -165,7 +188,7 @@ func (t *tile) status() tileStatus {
 	defer t.mu.Unlock()
 	needed := !t.chained || t.source.fit(t.box) != t.output || t.backlog() > skipBacklog
 	return tileStatus{
-		source: t.source, hasFrame: t.shown != nil || len(t.decoded) > 0, fault: t.fault,
+		source: t.source, box: t.box, hasFrame: t.shown != nil || len(t.decoded) > 0, fault: t.fault,
 		needsKeyFrame: needed && !slices.ContainsFunc(t.queue, func(f component.Frame) bool { return f.Key }),
 	}
 }
