@@ -39,6 +39,11 @@ type Source struct {
 	NoLevel bool
 	// Payload, if set, gives the packet of each frame of real audio.
 	Payload func(frame int) []byte
+	// Gapless has it catch up after a stall, with timestamps that count frames, as those of a microphone do.
+	Gapless bool
+	// Video, if set, gives the payloads of the next frame of real video. Each encoding calls it on its
+	// own goroutine. key asks for a keyframe.
+	Video func(encoding int, key bool) [][]byte
 
 	transceiver *webrtc.RTPTransceiver
 	sender      *webrtc.RTPSender
@@ -222,12 +227,16 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 	defer tick.Stop()
 	sequence, offset, start := uint16(100*l.index), uint32(0), time.Now()
 	for frame := uint32(1); ; frame++ {
+		due, position := tick.C, time.Duration(frame)*interval
+		if s.Gapless {
+			due = time.After(time.Until(start.Add(position)))
+		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-s.quit():
 			return nil
-		case <-tick.C:
+		case <-due:
 		}
 		if s.disabled[l.index].Load() {
 			continue
@@ -242,11 +251,19 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 		}
 		key := s.Kind == "video" && l.key.Swap(false)
 		timestamp := uint32(time.Since(start).Seconds()*float64(clock)) + uint32(l.index)*1_000_000 + offset
+		if s.Gapless {
+			timestamp = uint32(position.Milliseconds()*int64(clock)/1000) + offset
+		}
+		payload := func(i int) []byte { return s.payload(l, frame, i, key) }
+		if s.Video != nil {
+			payloads := s.Video(l.index, key)
+			packets, payload = len(payloads), func(i int) []byte { return payloads[i] }
+		}
 		for i := range packets {
 			sequence++
 			p := &rtp.Packet{
 				Header:  rtp.Header{Version: 2, SequenceNumber: sequence, Timestamp: timestamp, Marker: i == packets-1},
-				Payload: s.payload(l, frame, i, key),
+				Payload: payload(i),
 			}
 			s.extend(p, l, frame)
 			if l.track.write(p) != nil {
