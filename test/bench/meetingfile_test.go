@@ -197,7 +197,7 @@ type grid struct{ cameras, x, y, width, height int }
 
 func fourTiles() grid { return grid{4, 10, 6, 618, 348} }
 
-func nineTiles() grid { return grid{9, 10, 6, 406, 228} }
+func nineTiles() grid { return grid{9, 10, 6, 404, 228} }
 
 // psnr compares the luma of the first tile with the uncompressed scene at the tile's size, for 3 s.
 // Each frame is compared with the frame of the scene that it resembles most.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +22,10 @@ type Network struct {
 	*stdnet.Net
 	link *netem.Link // for both directions, because it only loses datagrams
 	gone atomic.Bool
+
+	mu      sync.Mutex
+	stalled bool
+	held    []func() // each sends one datagram
 }
 
 // NewNetwork makes a network that loses a share of all datagrams, 0–1.
@@ -55,6 +61,31 @@ func (n *Network) Through(o Options) Options {
 
 // Vanish ends the network for those who use it.
 func (n *Network) Vanish() { n.gone.Store(true) }
+
+// Stall holds back the client's datagrams, as Wi-Fi does. It returns when it has sent them all.
+func (n *Network) Stall(d time.Duration) {
+	n.mu.Lock()
+	n.stalled = true
+	n.mu.Unlock()
+	time.Sleep(d)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, send := range n.held {
+		send()
+	}
+	n.stalled, n.held = false, nil
+}
+
+// holds reports whether a stall has taken a datagram.
+func (n *Network) holds(conn net.PacketConn, b []byte, to net.Addr) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.stalled {
+		b = slices.Clone(b)
+		n.held = append(n.held, func() { _, _ = conn.WriteTo(b, to) }) // the client may have closed the socket
+	}
+	return n.stalled
+}
 
 func (n *Network) loses(size int) bool {
 	_, passes := n.link.Transit(size, time.Now())
@@ -95,7 +126,7 @@ func (d *datagrams) ReadFrom(b []byte) (int, net.Addr, error) {
 }
 
 func (d *datagrams) WriteTo(b []byte, to net.Addr) (int, error) {
-	if d.network.loses(len(b)) {
+	if d.network.loses(len(b)) || d.network.holds(d.PacketConn, b, to) {
 		return len(b), nil
 	}
 	return d.PacketConn.WriteTo(b, to)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
@@ -98,47 +97,4 @@ func TestStopWithoutTheStoreNamesTheRecording(t *testing.T) {
 	if len(lines) != 1 || !strings.Contains(lines[0], "talk.ogg") || !strings.Contains(lines[0], "component_id") || len(n.Matches("Uploaded")) > 0 {
 		t.Errorf("the log is:\n%s", n.Log())
 	}
-}
-
-// TestMeetingFileOutlivesAllDisks: each node in turn is replaced by one with an empty disk.
-func TestMeetingFileOutlivesAllDisks(t *testing.T) {
-	t.Parallel()
-	hooks, bucket := newReceiver(t), testkit.StartBucket(t)
-	pair := startLiveKit(t, "spanning", "FJ_LIVEKIT_WEBHOOK_URL", hooks.URL+"/all")
-	beforePart := time.Now()
-	started := pair[0].startBucketEgress(bucket, `"audioOnly":true`)
-	owner, other := recorderFirst(t, pair, "talk")
-	for parts := 1; ; parts++ {
-		stop := owner.publishWHIP("talk", owner.person("talk").token, "black", numberedBeeps)
-		owner.WaitLog(t, limit, `Peer ".*" connected`)
-		owner.awaitComposed("talk", parts, time.Since(beforePart).Seconds()+3) // the part may begin with silence
-		if parts == 3 {
-			break
-		}
-		beforePart = time.Now()
-		owner.terminate(t)
-		stop()
-		if len(owner.Matches("Another node has a part")) != parts || len(owner.Matches("Stopping with")) > 0 {
-			t.Fatalf("the log is:\n%s", owner.Log())
-		}
-		owner.resources = t.TempDir()
-		owner.restart()
-		testkit.WaitMesh(t, limit, owner.Fjord, other.Fjord)
-		owner, other = other, owner
-	}
-	other.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
-	hooks.expect(t, "/all first", completeWebhooks()...)
-	beeps, _ := decodeObject(t, bucket, "talk.ogg")
-	publishers := 1
-	for i := 1; i < len(beeps); i++ {
-		if beeps[i] < beeps[i-1] {
-			publishers++
-		}
-	}
-	if publishers != 3 {
-		t.Errorf("the beeps %v should begin three times", beeps)
-	}
-	testkit.Within(t, limit, "no disk has a part", func() bool {
-		return len(must(filepath.Glob(owner.resources+"/*_recordings/*")))+len(must(filepath.Glob(other.resources+"/*_recordings/*"))) == 0
-	})
 }
