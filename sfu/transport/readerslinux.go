@@ -100,7 +100,7 @@ func spread(s *Socket, needed int, now int64) int {
 	return max(needed, min(needed*factor, spreadLimit))
 }
 
-// balance fits the number of readers to the rate once in each balancePeriod, and to an overflow at once.
+// balance fits the number of readers to the load. It measures the rate once in each balancePeriod.
 func (r *readers) balance(s *Socket, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,8 +111,22 @@ func (r *readers) balance(s *Socket, now int64) {
 		r.needed = readersFor(r.datagrams.Swap(0)*int64(time.Second)/(now-r.since), r.needed, r.most)
 		r.since = now
 	}
+	r.fit(s, now)
+}
+
+// spreadAtOnce follows an overflow, after which the next tick may come only after a further one.
+// It does not wait for r.mu, because close holds that while it waits for the readers.
+func (r *readers) spreadAtOnce(s *Socket, now int64) {
+	if r.mu.TryLock() {
+		defer r.mu.Unlock()
+		r.fit(s, now)
+	}
+}
+
+// fit needs r.mu.
+func (r *readers) fit(s *Socket, now int64) {
 	wanted := spread(s, r.needed, now)
-	if wanted == r.active {
+	if r.most == 0 || wanted == r.active {
 		return
 	}
 	if err := r.resize(s, wanted); err != nil && s.Context().Err() == nil {

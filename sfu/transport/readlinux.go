@@ -146,6 +146,7 @@ func (in *inbox) noteDrops(fd uintptr, now int64) {
 	if drops := rawio.Drops(fd); drops != in.drops && !in.rate.feedback {
 		in.drops = drops
 		in.socket.overflows.note(now)
+		in.socket.readers.spreadAtOnce(in.socket, now)
 	}
 }
 
