@@ -173,7 +173,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.hidden = data.hidden === true;
         this.wantsStats = data.playbackStats === true;
         this.setPermissions(data.permissions ?? defaultPermissions);
-        if (typeof RTCPeerConnection !== "function") this.continueWithoutMedia();
+        if (typeof RTCPeerConnection !== "function") this.continueWithoutMedia("WebRTC is missing or turned off.");
         this.pool = data.pool && this.makePool(data.pool);
         // With a pool or tracks of others a round begins anyway, and ours go with it.
         if (!this.pool && this.roster.local.tracks.size && !data.otherEndpoints.some((e) => Object.keys(e.tracks ?? {}).length))
@@ -248,24 +248,24 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   }
 
   private negotiate(turnServers: TurnServer[]): Negotiation<P, T> | undefined {
+    if (typeof RTCPeerConnection !== "function") return undefined; // reported at the join
     try {
-      return new Negotiation(turnServers, this.extended, !this.config.relayOnly && !this.needsTurn, this.roster, {
+      const negotiation = new Negotiation(turnServers, this.extended, !this.config.relayOnly && !this.needsTurn, this.roster, {
         send: this.send,
         failed: (message) => this.emit("connectionError", message),
         ready: (track) => this.trackReady(track),
       });
+      this.unsupported = undefined;
+      return negotiation;
     } catch (error) {
-      this.continueWithoutMedia(error);
+      console.warn(`Fjord: cannot create a media connection: ${error}`);
+      this.continueWithoutMedia(`it has refused to create a connection (${error}).`, error);
       return undefined;
     }
   }
 
-  private continueWithoutMedia(cause?: unknown): void {
-    this.unsupported ??= new FjordError(
-      "unsupported",
-      "This browser cannot send or receive audio and video: WebRTC is missing or turned off.",
-      cause,
-    );
+  private continueWithoutMedia(reason: string, cause?: unknown): void {
+    this.unsupported = new FjordError("unsupported", `This browser cannot send or receive audio and video: ${reason}`, cause);
     for (const own of this.roster.local.tracks.values()) own.settle(this.unsupported);
   }
 

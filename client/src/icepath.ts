@@ -31,6 +31,38 @@ export function prefersDirect(servers: TurnServer[]): boolean {
   return unambiguous && udp.every(isCandidate) && !isFirefox();
 }
 
+/**
+ * Opens a connection with the configuration of Fishjam's SDKs, which code that wraps the constructor expects.
+ * `keepsTurn` is false only with `mayGoDirect`, and if no such code sets its own policy.
+ */
+export function openConnection(servers: TurnServer[], mayGoDirect: boolean): { connection: RTCPeerConnection; keepsTurn: boolean } {
+  const configuration: RTCConfiguration = { bundlePolicy: "max-bundle", ...iceConfiguration(servers, false) };
+  const { passed, connection } = mayGoDirect ? tryInvalidPolicy(configuration) : { passed: false };
+  if (connection?.getConfiguration().iceTransportPolicy === "relay") return { connection, keepsTurn: true };
+  connection?.close();
+  return { connection: new RTCPeerConnection(configuration), keepsTurn: !passed };
+}
+
+/**
+ * Finds out whether our policy reaches the browser. With "relay", a wrapper that enforces it would look like one that
+ * only observes. With "all", an observer would get a second connection. The browser refuses an invalid policy, so
+ * there is a connection only if a wrapper has replaced it.
+ */
+function tryInvalidPolicy(configuration: RTCConfiguration): { passed: boolean; connection?: RTCPeerConnection } {
+  let read = false; // tells the browser's refusal from that of a wrapper
+  const iceTransportPolicy = {
+    toString() {
+      read = true;
+      return "fjord-policy-check";
+    },
+  } as unknown as RTCIceTransportPolicy;
+  try {
+    return { passed: false, connection: new RTCPeerConnection({ ...configuration, iceTransportPolicy }) };
+  } catch (error) {
+    return { passed: read && error instanceof TypeError };
+  }
+}
+
 /** False if an application has wrapped RTCPeerConnection to set its own ICE servers or policy. */
 export function hasConfiguration(connection: RTCPeerConnection, wanted: RTCConfiguration): boolean {
   const summary = ({ iceTransportPolicy, iceServers }: RTCConfiguration) =>

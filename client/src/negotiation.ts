@@ -1,5 +1,5 @@
 import { FjordError } from "./errors.js";
-import { hasConfiguration, iceConfiguration, missingCandidates, prefersDirect } from "./icepath.js";
+import { hasConfiguration, iceConfiguration, missingCandidates, openConnection, prefersDirect } from "./icepath.js";
 import { ENCODINGS } from "./layers.js";
 import { Liveness } from "./liveness.js";
 import type { LocalTrack } from "./localtrack.js";
@@ -41,12 +41,13 @@ export class Negotiation<P, T> {
     private readonly roster: Roster<P, T>,
     private readonly hooks: { send: Send; ready(track: Track<P, T>): void; failed(message: string): void },
   ) {
-    // Code that wraps the constructor gets the same configuration as from Fishjam's SDKs.
-    this.connection = new RTCPeerConnection({ bundlePolicy: "max-bundle", ...iceConfiguration(turnServers, false) });
-    if (extended && allowDirect && prefersDirect(turnServers)) this.useDirect(); // Fishjam has only TURN
-    this.connection.oniceconnectionstatechange = () => {
-      this.foundPath ||= ["connected", "completed"].includes(this.connection.iceConnectionState);
-    };
+    const mayGoDirect = extended && allowDirect && prefersDirect(turnServers); // Fishjam has only TURN
+    const { connection, keepsTurn } = openConnection(turnServers, mayGoDirect);
+    this.connection = connection;
+    if (!keepsTurn) this.useDirect();
+    connection.addEventListener("iceconnectionstatechange", () => {
+      this.foundPath ||= ["connected", "completed"].includes(connection.iceConnectionState);
+    });
     this.liveness = new Liveness(this.connection, extended);
     this.connection.onconnectionstatechange = () => {
       if (this.connection.connectionState === "failed") hooks.failed("The media connection has failed.");

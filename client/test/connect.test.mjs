@@ -9,11 +9,15 @@ const STREAM_URLS = ["turn:192.0.2.1:443?transport=tcp", "turns:192.0.2.1:443?tr
 const DIRECT = ["all", ...STREAM_URLS];
 const RELAYED = ["relay", "turn:192.0.2.1:50000?transport=udp", ...STREAM_URLS];
 
-/** Starts a join. `override` is an application's change of each configuration, and `reachable` says whether ICE finds a path. */
-function start(t, { servers = [udp("192.0.2.1")], userAgent, options, override = (c) => c, reachable = () => true } = {}) {
+/**
+ * Starts a join. `override` is an application's change of each configuration, and `wrap` of the constructor's alone.
+ * `reachable` says whether ICE finds a path.
+ */
+function start(t, setup = {}) {
+  const { servers = [udp("192.0.2.1")], userAgent, options, override = (c) => c, wrap = override, reachable = () => true } = setup;
   const world = simulate(t, userAgent);
   const { server } = world;
-  world.servers = servers;
+  Object.assign(world, { servers, opened: [] });
   server.requestOffer = () =>
     server.send("offerData", { tracksTypes: { audio: 1 }, integratedTurnServers: [...world.servers, ...streams] });
   class Connection extends RTCPeerConnection {
@@ -22,8 +26,10 @@ function start(t, { servers = [udp("192.0.2.1")], userAgent, options, override =
     addIceCandidate = async ({ candidate }) => this.candidates.push(candidate.split(" ").slice(4, 6).join(" "));
 
     constructor(configuration) {
-      super(configuration);
-      this.setConfiguration(configuration);
+      const wrapped = wrap(configuration);
+      super(wrapped);
+      this.configuration = wrapped;
+      world.opened.push(this);
     }
 
     setConfiguration(configuration) {
@@ -34,7 +40,8 @@ function start(t, { servers = [udp("192.0.2.1")], userAgent, options, override =
       await super.setRemoteDescription(answer);
       this.iceConnectionState = reachable(this.configuration) ? "connected" : "checking";
       if (this.iceConnectionState === "checking") this.connectionState = "connecting";
-      this.oniceconnectionstatechange();
+      this.oniceconnectionstatechange = null; // an application may use the property
+      this.dispatchEvent(new Event("iceconnectionstatechange"));
     }
   }
   Object.defineProperty(globalThis, "RTCPeerConnection", { value: Connection });
@@ -96,14 +103,47 @@ for (const [name, setup] of Object.entries({
   Firefox: { userAgent: "Firefox/1" },
   relayOnly: { options: { relayOnly: true } },
   "a policy that the application enforces": { override: (c) => ({ ...c, iceTransportPolicy: "relay" }) },
+  "a policy that the application enforces in the constructor alone": { wrap: (c) => ({ ...c, iceTransportPolicy: "relay" }) },
+  "a wrapper that logs the policy and replaces it": {
+    wrap: (c) => Object.assign(c, { was: `${c.iceTransportPolicy}`, iceTransportPolicy: "relay" }),
+  },
+  "a wrapper that refuses other policies": {
+    wrap(c) {
+      if (c.iceTransportPolicy !== "relay") throw new TypeError("only relay");
+      return c;
+    },
+  },
 })) {
   test(`UDP goes through TURN with ${name}`, async (t) => {
     const { world, clock, path } = start(t, setup);
     await clock.advance(1000);
     const urls = world.servers.map(({ serverAddr, serverPort }) => `turn:${serverAddr}:${serverPort}?transport=udp`);
     assert.deepEqual(path(), ["relay", ...urls, ...STREAM_URLS]);
+    assert.deepEqual(world.opened, [world.connection]);
   });
 }
+
+test("a wrapper that only adapts sees one connection, which is direct", async (t) => {
+  const { world, clock, path } = start(t, { wrap: (c) => ({ ...c, sdpSemantics: "unified-plan" }) });
+  await clock.advance(1000);
+  assert.deepEqual([path(), world.opened], [DIRECT, [world.connection]]);
+});
+
+test("a connection that cannot be created is reported with its cause, until one can", async (t) => {
+  let failure = new Error("too many connections");
+  const wrap = (c) => {
+    if (failure) throw failure;
+    return c;
+  };
+  const { clock, server, client, path } = start(t, { wrap });
+  await clock.advance(1000);
+  assert.match(client.state.error.message, /too many connections/);
+  assert.equal(client.state.error.cause, failure);
+  failure = undefined;
+  server.requestOffer();
+  await clock.advance(1000);
+  assert.deepEqual([path(), client.state.status, client.state.error], [DIRECT, "connected", undefined]);
+});
 
 test("UDP goes through TURN with Fishjam", async (t) => {
   const { clock, server, path } = start(t);

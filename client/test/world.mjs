@@ -155,7 +155,7 @@ const socketClass = (world) =>
   };
 
 const connectionClass = (world) =>
-  class {
+  class extends EventTarget {
     connectionState = "new";
     signalingState = "stable";
     remoteDescription = null;
@@ -165,7 +165,9 @@ const connectionClass = (world) =>
     lastPacket = 0;
     offers = 0;
 
-    constructor({ iceTransportPolicy }) {
+    constructor({ iceTransportPolicy = "all" }) {
+      super();
+      if (!["all", "relay"].includes(String(iceTransportPolicy))) throw new TypeError("not a valid RTCIceTransportPolicy");
       this.isProbe = iceTransportPolicy !== "relay";
       if (this.isProbe) world.probes.push(this);
       else world.connection = this;
