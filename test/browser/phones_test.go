@@ -183,6 +183,10 @@ func TestCallPageInLimitedBrowsers(t *testing.T) {
 	ana.click("Join")
 	ana.says("#status", noMedia)
 
+	cleo := open("Cleo", `const { supports } = CSS; CSS.supports = (text) => !text.includes(":has(") && supports(text);`)
+	cleo.says("#outdated", "This browser is too old")
+	cleo.close()
+
 	ben := open("Ben", `delete AbortSignal.timeout;
 		Clipboard.prototype.writeText = () => Promise.reject(new DOMException("denied", "NotAllowedError"));`)
 	ben.says("#outdated", "This browser is too old")

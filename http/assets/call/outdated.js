@@ -4,7 +4,8 @@
 (() => {
   const [warning, closed, reason] = ["outdated", "closed", "closed-reason"].map((id) => document.getElementById(id));
   if (!warning || !closed || !reason) return;
-  if ("AbortSignal" in window && "timeout" in AbortSignal && "HTMLDialogElement" in window && CSS.supports("container-type: size") && CSS.supports("height: 1dvh")) return;
+  const styles = ["container-type: size", "height: 1dvh", "selector(:has(a))"];
+  if ("AbortSignal" in window && "timeout" in AbortSignal && "HTMLDialogElement" in window && styles.every((style) => CSS.supports(style))) return;
   warning.hidden = false;
   const refuse = () => {
     if (document.querySelector("main:not([hidden])")) return;

@@ -26,18 +26,24 @@ function timeout(ms) {
 // now is the time by the node's clock, which the times in its answers are of.
 export const now = () => Date.now() + skew;
 
+// warningsOf reads headers such as `299 - "text"`, which the browser joins with commas.
+const warningsOf = (response) =>
+  Array.from((response.headers.get("Warning") ?? "").matchAll(/299 - "((?:[^"\\]|\\.)*)"/g), ([, text]) => text.replace(/\\(["\\])/g, "$1"));
+
 // ask makes a request to this page's node. No other gets the token: nodes choose the
 // addresses that they announce. Errors have the status of the answer; silent ones are
 // TypeErrors, and say that there was none.
-export async function ask(token, method, path, body) {
+// With warned, it asks for advice, and passes it the node's warnings before it returns or throws.
+export async function ask(token, method, path, body, warned) {
   const answer = await fetch(here(path), {
     method,
-    headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}) },
+    headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}), ...(warned ? { Prefer: "advice" } : {}) },
     body: body ? JSON.stringify(body) : undefined,
     signal: timeout(patience),
   }).catch(silent);
   const ahead = Date.parse(answer.headers.get("Date")) - Date.now();
   skew = Math.abs(ahead) > 2000 ? ahead : 0; // the header has whole seconds; NaN: none
+  warned?.(warningsOf(answer));
   if (answer.status === 204 || answer.status === 202) return null;
   const json = await answer.json().catch(() => (answer.ok ? silent() : {}));
   if (answer.ok) return json.data;

@@ -58,12 +58,24 @@ function showLinks({ url, expiresAt }, host) {
   $("copied").textContent = "";
   $("host-invitation").hidden = $("copy-host-link").hidden = !host;
   $("link-for-host").href = host?.url ?? "";
-  for (const [button, text] of [["copy-link", url], ["copy-host-link", host?.url]]) {
-    $(button).onclick = async () => {
-      $("copied").textContent = await copy(text, $("invitation")).then(() => "Copied.", () => "Your browser does not let this page copy. Select the link and copy it.");
-    };
-  }
+  $("copy-link").onclick = copier(url, "link", $("copied"));
+  $("copy-host-link").onclick = copier(host?.url, "link", $("copied"));
   draw($("qr"), qr(url));
+}
+
+// copier returns a click handler that copies a text, and reports the result in an element of the dialog.
+const copier = (text, what, result) => async () => {
+  result.textContent = await copy(text, result.closest("dialog")).then(() => "Copied.", () => `Your browser does not let this page copy. Select the ${what} and copy it.`);
+};
+
+// publicURL adds the scheme to an address of the server. This page may have come another way, such as through
+// an SSH tunnel, so other addresses follow the rule of diagnostics.PublicURL. api is the API's entry in /cluster/ports.
+export function publicURL(address, api) {
+  const [host] = address.split("/");
+  if (host === location.host) return `${location.protocol}//${address}`;
+  const port = /:(\d+)$/.exec(host)?.[1];
+  const secure = api.tls || (port ? port === "443" : api.port !== 80);
+  return `${secure ? "https" : "http"}://${address}`;
 }
 
 // makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
@@ -75,17 +87,15 @@ export const makeStreamKey = (path, room) => guarded(async () => {
     throw e;
   });
   const rtmp = ports.find((p) => p.name === "rtmp");
-  $("whip-url").value = `${location.protocol}//${socket.replace(/\/socket\/peer\/websocket$/, "")}/whip/${encodeURIComponent(room.id)}`;
+  const server = publicURL(socket.replace(/\/socket\/peer\/websocket$/, ""), ports.find((p) => p.name === "api"));
+  $("whip-url").value = `${server}/whip/${encodeURIComponent(room.id)}`;
   $("rtmp-server").hidden = !rtmp || Number(rtmp.reached.split(":").pop() || rtmp.port) !== rtmp.port; // a proxy may expect RTMPS
   $("rtmp-url").value = rtmp ? `rtmp://${rtmp.reached || `${location.hostname}:${rtmp.port}`}/live` : "";
   $("stream-key").value = streamKey;
   $("encoder-codec").hidden = room.config.videoCodec !== "vp8";
   $("encoder-peer").textContent = short(peer.id);
   $("key-copied").textContent = "";
-  $("copy-stream-key").onclick = async () => {
-    await copy(streamKey, $("encoder"));
-    $("key-copied").textContent = "Copied.";
-  };
+  $("copy-stream-key").onclick = copier(streamKey, "key", $("key-copied"));
   $("encoder").showModal();
 });
 

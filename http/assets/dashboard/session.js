@@ -1,11 +1,10 @@
 // The API token, which this tab keeps, and requests with it.
-import { ask, here, listen } from "./api.js";
+import { ask, listen } from "./api.js";
 import { tabStorage } from "./storage.js";
 import { showWarnings } from "./view.js";
 
 const kept = "token";
 const farewell = "signed out"; // why, for the page that follows
-const patience = 15_000; // ms for a response
 let token = tabStorage.get(kept) ?? "";
 
 export const signedIn = () => Boolean(token);
@@ -31,39 +30,20 @@ export function lastWords() {
   return reason;
 }
 
+// request shows the node's warnings about what the user does, or adds them to the error.
 export async function request(method, path, body) {
+  const warnings = [];
   try {
-    return await (method === "GET" ? ask(token, method, path) : change(method, path, body));
+    const data = await ask(token, method, path, body, method === "GET" ? undefined : (texts) => warnings.push(...texts.map(sentence)));
+    showWarnings(warnings);
+    return data;
   } catch (e) {
     if (e.status === 401) signOut("The node has another API token now.");
+    if (warnings.length) e.message = [sentence(e.message), ...warnings].join(" ");
     throw e;
   }
 }
 
-// change is ask for what the user does. It shows the node's warnings, or adds them to the error.
-async function change(method, path, body) {
-  const silent = () => { throw Object.assign(new TypeError(`${location.host} doesn't answer.`), { silent: true }); };
-  const response = await fetch(here(path), {
-    method,
-    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json", Prefer: "advice" },
-    body: JSON.stringify(body),
-    signal: AbortSignal.timeout(patience),
-  }).catch(silent);
-  const warnings = warningsOf(response);
-  const hasBody = response.ok && response.status !== 202 && response.status !== 204;
-  const { data = null, errors = `Status ${response.status}` } = await response.json().catch(() => (hasBody ? silent() : {}));
-  if (response.ok) {
-    showWarnings(warnings);
-    return data;
-  }
-  const cause = typeof errors === "string" ? errors : errors.detail;
-  throw Object.assign(new Error(warnings.length ? [sentence(cause), ...warnings].join(" ") : cause), { status: response.status });
-}
-
 const sentence = (text) => text.replace(/^[a-z]/, (first) => first.toUpperCase()).replace(/\.?$/, ".");
-
-// warningsOf reads headers such as `299 - "text"`, which the browser joins with commas.
-const warningsOf = (response) =>
-  Array.from((response.headers.get("Warning") ?? "").matchAll(/299 - "((?:[^"\\]|\\.)*)"/g), ([, text]) => sentence(text.replace(/\\(["\\])/g, "$1")));
 
 export const subscribe = (handlers) => listen(token, handlers);
