@@ -17,19 +17,19 @@ import (
 // stays Fishjam's. Unlike errorWriter.warn it logs nothing, because correct backends and
 // unauthenticated clients cause such refusals too.
 func advise(w http.ResponseWriter, text string) {
-	if text != "" {
-		w.Header().Add("Warning", "299 - "+strconv.QuoteToASCII(text))
+	if text == "" {
+		return
 	}
+	h := w.Header()
+	h.Add("Warning", "299 - "+strconv.QuoteToASCII(text))
+	exposeHeader(h, "Warning")
 }
 
 // adviseIfAsked is advise for the refusals that earlier releases promise without a warning: a missing room
 // or file, and a wrong WHIP token. fjord api and the dashboard ask with this preference (RFC 7240).
 func adviseIfAsked(w http.ResponseWriter, r *http.Request, text string) {
-	for preference := range strings.SplitSeq(strings.Join(r.Header.Values("Prefer"), ","), ",") {
-		if strings.EqualFold(strings.TrimSpace(preference), "advice") {
-			advise(w, text)
-			return
-		}
+	if listsToken(r.Header, "Prefer", "advice") {
+		advise(w, text)
 	}
 }
 
@@ -80,14 +80,13 @@ const (
 
 // howToEnable explains disabledComponent, whose text is Fishjam's.
 func howToEnable(kind string) string {
-	text := "add " + kind + " to FJ_COMPONENTS_USED on the room's node, and restart it"
-	switch kind {
-	case room.ComponentSIP:
-		return text + "; unless the node has a public media address, also set FJ_SIP_IP to the address at which the provider reaches it"
-	case room.ComponentRTMP:
-		return text + "; it also needs ffmpeg"
-	}
-	return text
+	return "add " + kind + " to FJ_COMPONENTS_USED on the room's node, and restart it"
+}
+
+// furtherNeeds follow howToEnable, by the type of component.
+var furtherNeeds = map[string]string{
+	room.ComponentSIP:  "unless the node has a public media address, also set FJ_SIP_IP to the address at which the provider reaches it",
+	room.ComponentRTMP: "the type rtmp also needs ffmpeg",
 }
 
 // codecAdvice explains room.ErrComponentCodec, which a room also gets if it enforces no codec.
@@ -103,7 +102,7 @@ func codecAdvice(kind string) string {
 }
 
 // routeAdvice explains the 404 of a request that matches none of the routes.
-func routeAdvice(routes gin.RoutesInfo, path string) string {
+func routeAdvice(routes gin.RoutesInfo, path string, hasLiveKit bool) string {
 	segments := strings.Split(path, "/")
 	var methods []string
 	for _, route := range routes {
@@ -115,7 +114,7 @@ func routeAdvice(routes gin.RoutesInfo, path string) string {
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/"); {
 	case len(methods) > 0:
 		return "this path takes only " + strings.Join(slices.Compact(methods), ", ")
-	case first == "twirp", first == "rtc", first == "agent":
+	case !hasLiveKit && slices.Contains([]string{"twirp", "rtc", "agent"}, first):
 		return "LiveKit's routes need FJ_LIVEKIT_KEYS"
 	case first == "whip", first == "whep":
 		return fmt.Sprintf("the URL is /%s/{room_id}; fjord stream-key ROOM prints one with its key", first)

@@ -22,14 +22,18 @@ type errorWriter struct {
 	addresses roomAddresses
 }
 
-// warn reports a problem with a request in a Warning header and in the log.
+// warn reports a problem with a request in a Warning header, in the log, and in the error of a call from Erlang.
 // It does not use the body, which stays Fishjam's. The caller bounds the length of text.
 func (e errorWriter) warn(c *gin.Context, text string) {
-	h := c.Writer.Header()
+	operations.NoteDetail(c.Request.Context(), text)
+	e.adviseAndLog(c, text)
+}
+
+// adviseAndLog is advise for a mistake of the backend, whose SDK may hide the header.
+func (e errorWriter) adviseAndLog(c *gin.Context, text string) {
 	advise(c.Writer, text)
-	h.Set("Access-Control-Expose-Headers", "Warning")
 	route := c.Request.Method + " " + c.FullPath()
-	e.warnings.Log(slog.LevelWarn, route+" "+text, route+": "+text, "request_id", h.Get("X-Request-Id"))
+	e.warnings.Log(slog.LevelWarn, route+" "+text, route+": "+text, "request_id", c.Writer.Header().Get("X-Request-Id"))
 }
 
 // refuseBody responds with Fishjam's text for a wrong body, and gives the cause as a warning.

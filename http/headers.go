@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 )
 
 // Lengths of an incoming x-request-id that is kept, in bytes.
@@ -43,6 +44,32 @@ func requestID(r *http.Request) string {
 const corsHeaders = "Authorization,Content-Type,Accept,Origin,User-Agent,DNT,Cache-Control," +
 	"X-Mx-ReqToken,Keep-Alive,X-Requested-With,If-Modified-Since,X-CSRF-Token"
 
+// allowedHeaders has Prefer only for a page that asks for it, so that all others get Fishjam's list.
+func allowedHeaders(preflight *http.Request) string {
+	if listsToken(preflight.Header, "Access-Control-Request-Headers", "Prefer") {
+		return corsHeaders + ",Prefer"
+	}
+	return corsHeaders
+}
+
+// exposeHeader lets pages on other origins read a header of a response that they may read at all.
+func exposeHeader(h http.Header, name string) {
+	const exposed = "Access-Control-Expose-Headers"
+	if h.Get("Access-Control-Allow-Origin") != "" && !listsToken(h, exposed, name) {
+		h.Set(exposed, strings.TrimPrefix(h.Get(exposed)+", "+name, ", "))
+	}
+}
+
+// listsToken reports whether a header's comma-separated list has a token, in any case.
+func listsToken(h http.Header, name, token string) bool {
+	for listed := range strings.SplitSeq(strings.Join(h.Values(name), ","), ",") {
+		if strings.EqualFold(strings.TrimSpace(listed), token) {
+			return true
+		}
+	}
+	return false
+}
+
 // preflight answers OPTIONS of any path. Only a real CORS preflight names a
 // method; anything else is an unknown route.
 func preflight(w http.ResponseWriter, r *http.Request) {
@@ -54,7 +81,7 @@ func preflight(w http.ResponseWriter, r *http.Request) {
 	values := commonValues(requestID(r))
 	setCommonHeaders(h, values[:])
 	h.Set("Access-Control-Allow-Methods", "GET,POST,PUT,PATCH,DELETE,OPTIONS")
-	h.Set("Access-Control-Allow-Headers", corsHeaders)
+	h.Set("Access-Control-Allow-Headers", allowedHeaders(r))
 	h.Set("Access-Control-Max-Age", "1728000")
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -44,13 +44,13 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 	wanted := room.ComponentConfig{Type: kind, Options: unchecked}
 	if fault := componentFault(a.Rooms, a.ComponentsUsed, wanted, r); fault != "" {
 		if fault == disabledComponent(kind) {
-			a.errors.warn(c, howToEnable(kind))
+			a.warnOfDisabled(c, kind)
 		}
 		switch err := wanted.Rule().Admits(r.Config, r.Components, kind); { // also what the next attempt would meet
 		case len(r.Components) >= room.MaxComponents:
 			a.errors.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
 		case errors.Is(err, room.ErrComponentCodec):
-			a.errors.warn(c, codecAdvice(kind))
+			a.errors.adviseAndLog(c, codecAdvice(kind))
 		case err != nil:
 			advise(c.Writer, "a room has one component of this type at a time: delete the other with DELETE /room/{room_id}/component/{id}")
 		}
@@ -81,6 +81,11 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 
 func disabledComponent(kind string) string {
 	return fmt.Sprintf("Components of type %s are disabled on this Fishjam", kind)
+}
+
+func (a *roomAPI) warnOfDisabled(c *gin.Context, kind string) {
+	a.errors.warn(c, howToEnable(kind))
+	advise(c.Writer, furtherNeeds[kind])
 }
 
 // componentFault is what a room or this node has against a component. used is FJ_COMPONENTS_USED.
@@ -128,7 +133,7 @@ func componentRefusal(err error, id room.ID, kind string) (status int, text stri
 
 func (a *roomAPI) componentFailed(c *gin.Context, id room.ID, kind string, err error) {
 	if errors.Is(err, room.ErrComponentsDisabled) {
-		a.errors.warn(c, howToEnable(kind))
+		a.warnOfDisabled(c, kind)
 		writeError(c.Writer, roomerr.Status(room.ErrComponentsDisabled), disabledComponent(kind))
 		return
 	}

@@ -206,7 +206,7 @@ func (a *api) routes() *gin.Engine {
 	a.pageRoutes(r)
 	known := sync.OnceValue(r.Routes)
 	r.NoRoute(func(c *gin.Context) {
-		advise(c.Writer, routeAdvice(known(), cmp.Or(c.Request.URL.RawPath, c.Request.URL.Path)))
+		advise(c.Writer, routeAdvice(known(), cmp.Or(c.Request.URL.RawPath, c.Request.URL.Path), a.LiveKit != nil))
 		notFound(c)
 	})
 	return r

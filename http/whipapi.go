@@ -63,7 +63,7 @@ func pathPrefix(address string) string {
 func (a *whipAPI) serveOffer(w http.ResponseWriter, r *http.Request, watch bool, path []string) {
 	w.Header().Set("Access-Control-Expose-Headers", "Location, Link, ETag, Accept-Post, Accept-Patch, Retry-After")
 	if r.Method == http.MethodOptions {
-		offerOptions(w, path)
+		offerOptions(w, r, path)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)

@@ -38,11 +38,11 @@ type offerRequest struct {
 }
 
 // offerOptions answers OPTIONS (RFC 9725 §4.2), which CORS sends without a token.
-func offerOptions(w http.ResponseWriter, path []string) {
+func offerOptions(w http.ResponseWriter, r *http.Request, path []string) {
 	h, methods := w.Header(), offerMethods(path)
 	h.Set("Allow", methods)
 	h.Set("Access-Control-Allow-Methods", methods)
-	h.Set("Access-Control-Allow-Headers", corsHeaders+",If-Match")
+	h.Set("Access-Control-Allow-Headers", allowedHeaders(r)+",If-Match")
 	h.Set("Access-Control-Max-Age", "1728000")
 	if len(path) == 1 {
 		h.Set("Accept-Post", sdpType)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 )
 
@@ -45,6 +44,14 @@ type causeKey struct{}
 func NoteCause(ctx context.Context, err error) {
 	if r, ok := ctx.Value(causeKey{}).(*response); ok {
 		r.cause = err
+	}
+}
+
+// NoteDetail gives a Runner the cause of a refusal in words, where Fishjam's text lacks it. The detail becomes
+// part of an error value that programs match, so advice does not belong here.
+func NoteDetail(ctx context.Context, text string) {
+	if r, ok := ctx.Value(causeKey{}).(*response); ok {
+		r.details = append(r.details, text)
 	}
 }
 
@@ -107,22 +114,22 @@ func (r Request) target() string {
 
 type response struct {
 	bytes.Buffer
-	header http.Header
-	status int
-	cause  error
+	header  http.Header
+	status  int
+	cause   error
+	details []string
 }
 
 func (r *response) Header() http.Header    { return r.header }
 func (r *response) WriteHeader(status int) { r.status = status }
 
-// refusal appends the warnings, because they have the cause where Fishjam's text lacks it.
 func (r *response) refusal() *Refusal {
 	var body struct{ Errors string }
 	if json.Unmarshal(r.Bytes(), &body) != nil {
 		body.Errors = http.StatusText(r.status)
 	}
-	for _, header := range r.header.Values("Warning") {
-		if text, err := strconv.Unquote(strings.TrimPrefix(header, "299 - ")); err == nil && !strings.Contains(body.Errors, text) {
+	for _, text := range r.details {
+		if !strings.Contains(body.Errors, text) {
 			body.Errors += ": " + text
 		}
 	}
