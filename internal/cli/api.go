@@ -22,10 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
-var (
-	methodsWithBody = []string{http.MethodPost, http.MethodPut, http.MethodPatch}
-	apiMethods      = slices.Concat([]string{http.MethodGet}, methodsWithBody, []string{http.MethodDelete})
-)
+var apiMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 
 func apiCommand() command {
 	return command{
@@ -52,7 +49,7 @@ func runAPI(c call) int {
 		if err != nil {
 			return err
 		}
-		body, err := requestBody(c, method, c.args[2:])
+		body, err := requestBody(c, c.args[2:])
 		if err != nil {
 			return err
 		}

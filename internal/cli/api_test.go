@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -88,7 +89,7 @@ func TestAPITakesInputAsUsersTypeIt(t *testing.T) {
 	}
 }
 
-func TestAPIReadsStandardInput(t *testing.T) {
+func TestAPIReadsStandardInputOnlyForADash(t *testing.T) {
 	l, _ := userOf(t, nil)
 	for i, last := range [][]string{{"-"}, {"@-"}, nil} {
 		id, path := "room"+strconv.Itoa(i), filepath.Join(t.TempDir(), "room.json")
@@ -101,9 +102,11 @@ func TestAPIReadsStandardInput(t *testing.T) {
 		}
 		var out strings.Builder
 		status := dispatch(append([]string{"fjord", "api", "POST", "/room"}, last...), call{stdin: file, stdout: &out, stderr: &out, sys: config.Env(l.env)})
+		unread, _ := io.ReadAll(file) // what a loop around the command would get
 		_ = file.Close()
-		if status != 0 || !strings.Contains(out.String(), `"id":"`+id+`"`) {
-			t.Errorf("with %q: status %d: %s", last, status, &out)
+		sent, want := strings.Contains(out.String(), `"id":"`+id+`"`), last != nil
+		if status != 0 || sent != want || (len(unread) == 0) != want {
+			t.Errorf("with %q: status %d, unread %q: %s", last, status, unread, &out)
 		}
 	}
 }

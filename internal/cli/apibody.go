@@ -1,43 +1,28 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
-
-	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // typographicQuotes are what word processors and chat programs put in place of ' and ".
 const typographicQuotes = "‘’‚“”„«»"
 
-// pipeLimit is how long a pipe that no argument names may stay silent. Programs such as ssh
-// keep standard input open without ever writing to it.
-const pipeLimit = 3 * time.Second
-
 // requestBody returns the valid JSON that the optional last argument of fjord api is or names.
-func requestBody(c call, method string, args []string) ([]byte, error) {
+func requestBody(c call, args []string) ([]byte, error) {
 	var text []byte
 	var err error
 	source := "standard input"
 	switch {
-	case len(args) == 0 && slices.Contains(methodsWithBody, method):
-		text, err = readRedirected(c)
-		if len(text) == 0 {
-			return nil, err
-		}
 	case len(args) == 0:
 		return nil, nil
 	case args[0] == "-", args[0] == "@-":
@@ -56,31 +41,6 @@ func requestBody(c call, method string, args []string) ([]byte, error) {
 		return nil, err
 	}
 	return checkJSON(source, text)
-}
-
-// readRedirected reads standard input if that is a file or a pipe.
-func readRedirected(c call) ([]byte, error) {
-	file, ok := c.stdin.(*os.File)
-	if !ok {
-		return nil, nil
-	}
-	info, _ := file.Stat() // nil if it is closed
-	if info == nil || !info.Mode().IsRegular() && info.Mode()&os.ModeNamedPipe == 0 {
-		return nil, nil
-	}
-	input, begun := bufio.NewReader(file), make(chan struct{})
-	run.NewGroup(context.Background(), "standard input", nil).Go("wait", func(context.Context) error {
-		_, _ = input.Peek(1) // ReadAll reports an error
-		close(begun)
-		return nil
-	})
-	select {
-	case <-begun:
-		return io.ReadAll(input)
-	case <-time.After(pipeLimit):
-		_, _ = fmt.Fprintln(c.stderr, "warning: nothing has arrived on standard input, so the request has no body; as the last argument, - waits for it and '{}' does not")
-		return nil, nil
-	}
 }
 
 // checkJSON returns text in UTF-8 without a byte-order mark, or an error with the position of its first mistake.

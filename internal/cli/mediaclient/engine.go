@@ -1,9 +1,13 @@
 package mediaclient
 
 import (
+	"io"
+
 	"github.com/pion/interceptor"
 	"github.com/pion/interceptor/pkg/nack"
 	"github.com/pion/interceptor/pkg/report"
+	"github.com/pion/interceptor/pkg/twcc"
+	"github.com/pion/logging"
 	"github.com/pion/sdp/v3"
 	"github.com/pion/webrtc/v4"
 )
@@ -49,7 +53,9 @@ func newInterceptors(m *webrtc.MediaEngine, o Options) (*interceptor.Registry, e
 		}
 		return r, addSenders(m, r)
 	}
-	if err := webrtc.RegisterDefaultInterceptors(m, r); err != nil {
+	// The TWCC sender would print an error when its timer fires while the connection closes.
+	quiet := twcc.WithLoggerFactory(&logging.DefaultLoggerFactory{Writer: io.Discard})
+	if err := webrtc.RegisterDefaultInterceptorsWithOptions(m, r, webrtc.WithTWCCOptions(quiet)); err != nil {
 		return nil, err
 	}
 	if err := webrtc.ConfigureTWCCHeaderExtensionSender(m, r); err != nil {
