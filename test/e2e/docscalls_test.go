@@ -14,11 +14,11 @@ func TestDocsInvitePeople(t *testing.T) {
 	place := testkit.NewPlace(t)
 	terminal := testkit.Terminal{Host: place.Host}
 	terminal.Serve(t, testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)[0], "127.0.0.1:5002")
+	links := terminal.Run(t, testkit.Doc(t, "docs/guides/meeting.md", "Create the links", 1)[0])
+	mustMatch(t, "links", links, `Guests: http://127.0.0.1:5002/call#[\w-]{30,}\nHosts: +http://127.0.0.1:5002/call#[\w-]{30,}\n`)
 	lines := testkit.Doc(t, "docs/guides/meeting.md", "Invite participants", 2)
 	mustMatch(t, "room", terminal.Run(t, lines[0]), `"id":"standup"`)
 	mustMatch(t, "invitation", terminal.Run(t, lines[1]), `{"data":{"expiresAt":"[0-9T:-]+Z","url":"http://[a-z0-9.]+:5002/call#[\w-]{30,}"}}\n?$`)
-	links := terminal.Run(t, testkit.Doc(t, "docs/guides/meeting.md", "Create the links", 1)[0])
-	mustMatch(t, "links", links, `Guests: http://127.0.0.1:5002/call#[\w-]{30,}\nHosts: +http://127.0.0.1:5002/call#[\w-]{30,}\n`)
 
 	added := terminal.Run(t, `curl -s -X POST -H "authorization: Bearer development" -H "content-type: application/json" -d '{"type":"webrtc"}' http://localhost:5002/room/standup/peer`)
 	peer := regexp.MustCompile(`"id":"([^"]+)"`).FindStringSubmatch(added)
