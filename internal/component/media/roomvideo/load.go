@@ -9,13 +9,17 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
-// maxStartTime is how long a process that has no output yet keeps others from starting.
-const maxStartTime = 500 * time.Millisecond
+const (
+	// maxStartTime is how long a decoder that has no output yet keeps others from starting.
+	maxStartTime = 500 * time.Millisecond
+	// recheckPeriod is how often a decoder that waits to start checks whether the node has recovered.
+	recheckPeriod = 100 * time.Millisecond
+)
 
 // Load is what the composers of a node share. A nil one limits nothing.
 type Load struct {
 	composers sync.Map      // *composer
-	starting  chan struct{} // has a value for each ffmpeg that is starting
+	starting  chan struct{} // has a value for each decoder that is starting while the node runs late
 	throttle  throttle
 }
 
@@ -58,22 +62,23 @@ func (l *Load) restrains(c *composer) bool {
 	return c.level() > 0
 }
 
-// awaitStart lets one process start at a time for every two cores. Loading ffmpeg costs as much as
-// dozens of frames, so grids that start at once would delay calls. Call started when it has loaded.
+// awaitStart lets one decoder start at a time for every two cores, while the node runs late. Loading ffmpeg
+// costs as much as dozens of frames, so grids that start at once would delay calls. Call started when it has loaded.
 func (l *Load) awaitStart(ctx context.Context, c *composer) (started func()) {
-	if !l.restrains(c) {
-		return func() {}
+	for l.restrains(c) && l.throttle.isLate() {
+		select {
+		case l.starting <- struct{}{}:
+			started = sync.OnceFunc(func() { <-l.starting })
+			run.Timer(maxStartTime, run.LogPanic, started)
+			return started
+		case <-c.ending:
+			return func() {}
+		case <-ctx.Done():
+			return func() {}
+		case <-time.After(recheckPeriod):
+		}
 	}
-	select {
-	case l.starting <- struct{}{}:
-	case <-c.ending:
-		return func() {}
-	case <-ctx.Done():
-		return func() {}
-	}
-	started = sync.OnceFunc(func() { <-l.starting })
-	run.Timer(maxStartTime, run.LogPanic, started)
-	return started
+	return func() {}
 }
 
 // yield precedes each frame that a composer decodes or draws. One that keeps up at full quality never waits.

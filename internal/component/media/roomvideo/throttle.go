@@ -14,6 +14,8 @@ const (
 	minSpacing   = 100 * time.Microsecond
 	maxSpacing   = 20 * time.Millisecond
 	spacingDecay = 128
+	// lateSpacing takes several late probes, or one that is 40 ms late.
+	lateSpacing = 5 * time.Millisecond
 )
 
 // throttle spaces the frames of all composers while the node's own goroutines run late. The kernel
@@ -53,6 +55,13 @@ func (t *throttle) observe(late time.Duration) {
 	default:
 		t.spacing = 0
 	}
+}
+
+// isLate reports whether the node lacks CPU time, as opposed to one short delay.
+func (t *throttle) isLate() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.spacing >= lateSpacing
 }
 
 // reserve returns how long a frame must wait for its turn.
