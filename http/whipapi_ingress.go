@@ -63,6 +63,9 @@ func (a *whipAPI) takeIngressOffer(ctx context.Context, w http.ResponseWriter, r
 	if err == nil {
 		request.claims.Peer, profile, err = e.AddPeer(ctx)
 	}
+	if err != nil {
+		e.NoteRefusal(err)
+	}
 	if errors.Is(err, room.ErrPeerConnected) {
 		a.offerFailed(ctx, w, r, e.RoomID(), err)
 	} else if err != nil {

@@ -169,6 +169,7 @@ func TestIngressObeysItsRoom(t *testing.T) {
 		offer := apiRequest{http.MethodPost, "/whip/talk", whipOffer}
 		l.whip("a client with the ingress's identity", n, offer, signed("talk", "studio", claims{}).Token, http.StatusCreated)
 		l.whip("the encoder after that client", n, offer, whip.Key, http.StatusConflict)
+		l.awaitIngress(n, whip, "ERROR")
 	})
 }
 

@@ -83,7 +83,7 @@ func (e *Encoder) Publish(ctx context.Context, activity string, media component.
 		p, err = e.service.options.Participants.Join(ctx, o)
 	}
 	if err != nil {
-		e.service.noteRefusal(e, fmt.Errorf("the encoder cannot join the room: %w", err))
+		e.NoteRefusal(err)
 		return fmt.Errorf("ingress %s cannot join room %s: %w", e.ID, o.Room, err)
 	}
 	started, end := e.service.begin(e, p.Peer)

@@ -81,6 +81,9 @@ func (s stream) runs() bool { return s.Started != 0 && s.Ended == 0 }
 
 func (d definition) describe(s stream) *lkpb.IngressInfo {
 	state := &lkpb.IngressState{Error: cmp.Or(s.Error, s.Problem), RoomId: s.RoomSID, StartedAt: s.Started, EndedAt: s.Ended}
+	if s.Peer == "" { // a refusal
+		state.StartedAt = s.Ended
+	}
 	if s.runs() {
 		state.Status = lkpb.IngressState_ENDPOINT_PUBLISHING
 	} else if s.Error != "" {

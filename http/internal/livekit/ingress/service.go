@@ -119,17 +119,21 @@ func (s *Service) noteProblem(id string, started int64, problem string) {
 	}
 }
 
-// noteRefusal shows why an encoder with the right key could not begin, unless another one publishes.
-// It sends no webhook, because no stream has started.
-func (s *Service) noteRefusal(e *Encoder, cause error) {
+// NoteRefusal shows why the encoder could not join its room, unless another one publishes. It sends no webhook,
+// because no stream has started. It keeps the previous Started, so that it loses against a later stream
+// that this node has not received yet.
+func (e *Encoder) NoteRefusal(cause error) {
+	s := e.service
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	previous := s.latest(e.ID)
 	if previous.runs() {
 		return
 	}
-	at := max(time.Now().UnixNano(), previous.Started+1)
-	s.store(stream{Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), Started: at, Ended: at, Error: strings.ToValidUTF8(cause.Error(), "?")})
+	s.store(stream{
+		Ingress: e.ID, Node: s.options.Records.Nodes.Self(), Room: e.RoomID(), Started: max(previous.Started, 1), Ended: max(time.Now().UnixNano(), previous.Ended+1),
+		Error: "the encoder cannot join the room: " + strings.ToValidUTF8(cause.Error(), "?"),
+	})
 }
 
 // finish does nothing unless that stream is the latest and runs. s.mu is held.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,12 +35,12 @@ func TestStateHasTheProblemOfAStream(t *testing.T) {
 				t.Errorf("%q, want %q", got, want)
 			}
 		}
-		s.noteRefusal(e, errors.New("no room"))
-		expect("ERROR no room")
+		e.NoteRefusal(errors.New("no room"))
+		expect("ERROR the encoder cannot join the room: no room")
 		started, end := s.begin(e, "peer")
 		media := endpoint.Func(func(_ context.Context, seat *component.Seat) error {
 			problems := component.NewProblems(seat)
-			s.noteRefusal(e, errors.New("another encoder"))
+			e.NoteRefusal(errors.New("another encoder"))
 			expect("PUBLISHING ")
 			problems.Report("codec", errors.New("B-frames"))
 			expect("PUBLISHING B-frames")
@@ -55,4 +56,29 @@ func TestStateHasTheProblemOfAStream(t *testing.T) {
 		s.noteProblem(d.ID, started, "of the replaced stream")
 		expect("PUBLISHING ")
 	})
+}
+
+func TestRefusalDoesNotHideAStreamOfAnotherNode(t *testing.T) {
+	for _, earlierStream := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, _ := openService(t)
+			e := &Encoder{definition: definition{ID: "IN_1"}, service: s}
+			if earlierStream {
+				_, end := s.begin(e, "peer")
+				end(nil)
+			}
+			elsewhere := stream{Ingress: e.ID, Peer: "peer", Started: time.Now().UnixNano() + 1}
+			time.Sleep(time.Second)
+			for _, cause := range []string{"first", "second"} {
+				e.NoteRefusal(errors.New(cause))
+				if state := e.describe(s.latest(e.ID)).State; !strings.HasSuffix(state.Error, cause) || state.StartedAt < time.Now().UnixNano() {
+					t.Errorf("after the %s refusal: %v", cause, state)
+				}
+			}
+			s.streams.Put(elsewhere)
+			if got := s.latest(e.ID); got != elsewhere {
+				t.Errorf("%+v", got)
+			}
+		})
+	}
 }
