@@ -50,6 +50,12 @@ func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.RoomCo
 	return failure
 }
 
+// SkipWithRoom implements rooms.Egress.
+func (a API) SkipWithRoom(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) {
+	a.Tracker.options.Records.Logger.WarnContext(ctx, "A reconnecting client has created its room again, without the egress of its token. To record the room, call StartRoomCompositeEgress",
+		"room_name", req.RoomName)
+}
+
 func (r record) failed(cause error, now time.Time) record {
 	for kind := range r.Outputs {
 		r = r.with(kind, output{Stage: component.Ended, Updated: now.UnixNano(), Error: textOf(cause)})

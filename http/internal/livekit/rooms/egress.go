@@ -23,6 +23,8 @@ type Egress interface {
 	Check(*lkpb.RoomCompositeEgressRequest) error
 	// StartWithRoom also reports a failure as a failed egress.
 	StartWithRoom(ctx context.Context, roomSID string, req *lkpb.RoomCompositeEgressRequest) error
+	// SkipWithRoom logs that a new room does not get its egress.
+	SkipWithRoom(context.Context, *lkpb.RoomCompositeEgressRequest)
 }
 
 // EgressError says that a room was created, but that its egress has failed to start.
@@ -55,6 +57,10 @@ func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkp
 	c.Created = func() { created = true }
 	found, err := ensure.Room(ctx, r.Service, c, get)
 	if !created {
+		return found, err
+	}
+	if r.Reconnects { // the backend may have stopped the first egress, and a second file could replace the meeting's
+		r.Egress.SkipWithRoom(ctx, egressOf(req))
 		return found, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, egressLimit)

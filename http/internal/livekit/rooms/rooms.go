@@ -73,6 +73,8 @@ type Rooms struct {
 	Persistent bool
 	// Recreates gives the rooms which it creates RecreatedAttribute.
 	Recreates bool
+	// Reconnects says that the request continues a participant of an earlier room, which has had the request's egress.
+	Reconnects bool
 	// Check, if set, may refuse a creation.
 	Check func(context.Context) error
 	// Egress starts the egresses of the rooms which it creates; nil: CheckEgress refuses them.

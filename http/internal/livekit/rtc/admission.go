@@ -94,7 +94,8 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 		}
 	}
 	creator := a.Rooms
-	creator.Recreates = j.claims.Refresh.Peer != "" || j.claims.Video.Agent
+	creator.Reconnects = j.claims.Refresh.Peer != ""
+	creator.Recreates = creator.Reconnects || j.claims.Video.Agent
 	creator.Check = func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(j.room))
 		return a.checkCreation(j)
