@@ -83,14 +83,14 @@ func (s *Service) secureMeeting(ctx context.Context, u ledger.Unjoined) error {
 	case !s.mayMove(u):
 		return s.uploadPreliminary(ctx, u)
 	}
-	// A node that continues the recording late would replace the object with a file that lacks these parts.
+	// A node that continues the recording late needs these parts for the whole file.
 	// The copy and the upload run together, because either can take all the time that is left.
 	uploading, endUpload := context.WithCancelCause(ctx)
 	var copying sync.WaitGroup
 	copying.Go(func() {
 		err := s.copyParts(ctx, u.Manifest)
 		if err != nil {
-			s.main.Error("No other node has the parts of a meeting file. A node that continues the recording replaces the preliminary file with one that lacks them. "+
+			s.main.Error("No other node has the parts of a meeting file. If another node continues the recording, its file lacks them. "+
 				"Keep this node's disk, and start the node again", "room_id", u.Room, "component_id", u.Component, "reason", err)
 			return
 		}
