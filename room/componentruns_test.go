@@ -76,3 +76,14 @@ func TestComponentContinues(t *testing.T) {
 	must(t, late.RestoreComponent(ctx, "r", saved[0], release))
 	<-finished
 }
+
+func TestEgressReplacesARecordingThatYields(t *testing.T) {
+	n, _ := withCounter(t)
+	must(t, n.RestoreComponent(t.Context(), "r", StoredComponent{ID: "old", Config: ComponentConfig{Type: ComponentRecording}, Replaceable: true}, nil))
+	added, err := n.AddComponent(t.Context(), "r", ComponentConfig{Type: ComponentRecording, Options: map[string]any{component.EgressOption: "{}", "filePath": "talk"}})
+	must(t, err)
+	shown, _, err := n.SavedComponents(t.Context(), "r")
+	if err != nil || len(shown) != 1 || shown[0].ID != added.ID {
+		t.Errorf("the room has %+v: %v", shown, err)
+	}
+}

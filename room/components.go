@@ -16,16 +16,13 @@ func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (C
 		return Component{}, err
 	}
 	request, err := l.checkComponent(r.Config, cfg)
-	if err == nil {
-		err = component.CheckNew(request.kind, request.config.Options)
-	}
 	if err != nil {
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
 	if failure := l.store.Writes().Failure; failure != nil && r.Config.Persistent { // the component would report an egress before it is taken back
 		return Component{}, fmt.Errorf("add %s to room %s: %w: %w", cfg.Type, id, ErrNotStored, failure)
 	}
-	cancel, err := component.Admit(request.kind, request.id, request.config.Options)
+	cancel, err := component.Admit(ctx, request.kind, request.id, request.config.Options)
 	if err != nil {
 		return Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}

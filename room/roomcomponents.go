@@ -68,17 +68,18 @@ func (m *seated) shown() Component {
 	return Component{ID: m.id, Type: m.config.Type, Properties: m.properties}
 }
 
-// replacedBy finds the components that a new one replaces: those that cannot run beside it, or else one with
-// the same options. It returns ErrComponentLimit if one of the former does not yield.
-func (r *roomActor) replacedBy(cfg ComponentConfig) (list []*seated, _ error) {
+// replacedBy finds the components that a new one replaces. Of the RTMP streams and the sources, that is only one
+// with the same options. It returns ErrComponentLimit if the new one may overwrite the files of one that stays.
+func (r *roomActor) replacedBy(m addComponent) (list []*seated, _ error) {
+	cfg := m.config
 	for _, c := range r.components {
-		yields := c.config.Type == cfg.Type && roomtype.Yields(c.shown())
-		switch {
-		case yields && (cfg.Rule().Single || cfg.Overwrites(c.config)):
+		switch yields := roomtype.Yields(c.shown()); {
+		case c.config.Type != cfg.Type:
+		case yields && RuleOfComponent(cfg.Type).Single: // also for an egress, which lifts that rule
 			list = append(list, c)
 		case yields && sameJSON(c.config, cfg):
 			return []*seated{c}, nil
-		case cfg.Overwrites(c.config):
+		case component.Overwrites(m.kind, string(r.entry.id), cfg.Options, c.config.Options):
 			return nil, ErrComponentLimit
 		}
 	}
@@ -98,7 +99,7 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 		return nil, err
 	}
 	if !m.restored {
-		replaced, err := r.replacedBy(m.config)
+		replaced, err := r.replacedBy(m)
 		if err != nil {
 			return nil, err
 		}

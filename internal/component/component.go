@@ -21,13 +21,34 @@ type Kind interface {
 	Run(ctx context.Context, s *Seat, o Options) error
 }
 
-// CheckNew calls the optional method CheckNew of a kind. That may refuse a new component for a reason
-// that must not end one which moves or is restored.
-func CheckNew(k Kind, o Options) error {
-	if checker, ok := unwrap(k).(interface{ CheckNew(Options) error }); ok {
-		return checker.CheckNew(o)
+// Admit decides about a new component, after Check. It is not called for one that moves or is restored.
+// It calls the kind's optional method CheckNew, and then reserves a place in the kind's Quota, so that
+// simultaneous requests cannot exceed that. Call cancel if the component is not added after all.
+func Admit(ctx context.Context, k Kind, id string, o Options) (cancel func(), err error) {
+	if checker, ok := unwrap(k).(newChecker); ok {
+		if err := checker.CheckNew(ctx, o); err != nil {
+			return nil, err
+		}
 	}
-	return nil
+	if limited, ok := k.(quotaKind); ok && limited.counts(o) {
+		return limited.quota.reserve(id)
+	}
+	return func() {}, nil
+}
+
+type newChecker interface {
+	CheckNew(context.Context, Options) error
+}
+
+// Overwrites calls the optional method Overwrites of a kind. That reports whether a new component
+// may replace the files of another one of its kind in the same room.
+func Overwrites(k Kind, room string, o, other Options) bool {
+	writer, ok := unwrap(k).(fileWriter)
+	return ok && writer.Overwrites(room, o, other)
+}
+
+type fileWriter interface {
+	Overwrites(room string, o, other Options) bool
 }
 
 // Errors of Check.

@@ -6,10 +6,6 @@ import "time"
 // means nothing to them.
 const EgressOption = "egress"
 
-// EgressReleaseRequest is a request between nodes that release 0.5.0 lacks. A node that responds to it runs several
-// recordings in a room, and knows HeadersField, an endpoint's path and its own bucket without keys.
-const EgressReleaseRequest = "egress_release_2"
-
 // HeadersField is the field of a recording's credentials in which an egress passes store.Headers.
 const HeadersField = "egressHeaders"
 

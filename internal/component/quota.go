@@ -30,14 +30,10 @@ func NewQuota(limit int, refusal error) *Quota {
 // Apply returns a kind whose components count if their options say so. No other kind may wrap it.
 func (q *Quota) Apply(k Kind, counts func(Options) bool) Kind { return quotaKind{k, q, counts} }
 
-// Admit reserves a place for a new component, so that simultaneous requests cannot exceed a quota.
-// Call cancel if the component is not added after all.
-func Admit(k Kind, id string, o Options) (cancel func(), err error) {
-	limited, ok := k.(quotaKind)
-	if !ok || limited.quota.limit == 0 || !limited.counts(o) {
+func (q *Quota) reserve(id string) (cancel func(), err error) {
+	if q.limit == 0 {
 		return func() {}, nil
 	}
-	q := limited.quota
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	maps.DeleteFunc(q.admitted, func(_ string, at time.Time) bool { return time.Since(at) > startWait })

@@ -47,12 +47,14 @@ func (l *Library) exports(dir string) iter.Seq2[string, string] {
 	}
 }
 
-// exported is the absolute path of a file's link, or of the file itself if the link is not there.
-// name is relative to Root, and to relative to ExportFolder.
-func (l *Library) exported(name, to string) string {
-	name, link := filepath.Join(l.Root, name), filepath.Join(l.Root, ExportFolder, to)
-	if sameFile(name, link) {
-		name = link
+// exported is the absolute path of a file's link, or of the file itself if no link is there.
+// name is relative to Root, and the possible links are relative to ExportFolder.
+func (l *Library) exported(name string, links ...string) string {
+	name = filepath.Join(l.Root, name)
+	for _, to := range links {
+		if link := filepath.Join(l.Root, ExportFolder, to); sameFile(name, link) {
+			name = link
+		}
 	}
 	absolute, _ := filepath.Abs(name) // it fails only without a working directory
 	return absolute

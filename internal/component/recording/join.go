@@ -215,10 +215,10 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 	case target != nil && o.Uploaded:
 		p.Location = target.URL(strings.TrimPrefix(o.Location, "s3://"+target.Bucket+"/"))
 	case target == nil:
-		p.Location = j.Library.exported(o.Location, d.Path)
+		p.Location = j.Library.exported(o.Location, d.Path, secondKey(d.Path, filepath.Base(filepath.Dir(o.Location))))
 	}
-	// A file that plays and is where the request wanted it has not failed, whatever it lacks.
-	arrived := p.Location != "" && (o.Uploaded || d.Path == "" || strings.HasSuffix(p.Location, filepath.Join(ExportFolder, d.Path)))
+	// A file that plays and is where the request wanted it has not failed, whatever it lacks. One without a link is still at o.Location.
+	arrived := p.Location != "" && (o.Uploaded || d.Path == "" || !strings.HasSuffix(p.Location, o.Location))
 	if arrived && p.Err != nil && !o.Retrying {
 		p.Err, p.NoMedia, p.Problem = nil, false, component.JoinProblems(o.Err.Error(), o.Problem)
 	}

@@ -56,7 +56,7 @@ func TestJoinReportsPartsWithoutAComposedFile(t *testing.T) {
 }
 
 func TestFileThatPlaysIsNotAFailedEgress(t *testing.T) {
-	const local, inBucket = `{"options":{"egress":"e"}}`, `{"options":{"egress":"e","credentials":{"bucket":"b","region":"r"}}}`
+	const local, inBucket = `{"options":{"egress":"e"}}`, `{"options":{"egress":"e","credentials":{"bucket":"b","region":"r","accessKeyId":"id"}}}`
 	lost := errors.New("a part is lost")
 	for name, c := range map[string]struct {
 		order   string
@@ -77,6 +77,39 @@ func TestFileThatPlaysIsNotAFailedEgress(t *testing.T) {
 		j.Notified(c.order, ledger.Result{Size: c.size}, c.outcome)
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestLocalFileIsReportedUnderItsKey(t *testing.T) {
+	const part = "part_2027-01-01 12:00:00.000000Z"
+	for _, key := range []string{"out/talk.mp4", "out/talk_20270101120000.mp4"} {
+		var got component.Progress
+		j := Joiner{Library: &Library{Root: t.TempDir()}, Uploads: store.New(t.Context(), store.Options{}), Progress: func(p component.Progress) { got = p }}
+		f := j.Library.begin("r", part, slog.Default())
+		if err := errors.Join(os.WriteFile(filepath.Join(f.path, "meeting.mp4"), nil, 0o644), j.Library.export(f, "meeting.mp4", key)); err != nil {
+			t.Fatal(err)
+		}
+		outcome := store.Outcome{Location: filepath.Join(KeptFolder, "r", part, "meeting.mp4"), Err: errors.New("a part is lost")}
+		j.Notified(`{"options":{"egress":"e"},"path":"out/talk.mp4"}`, ledger.Result{Size: 1}, outcome)
+		if got.Location != filepath.Join(j.Library.Root, ExportFolder, key) || got.Err != nil {
+			t.Errorf("%s: %+v", key, got)
+		}
+	}
+}
+
+func TestOwnBucketWithoutKeysOutlastsAMove(t *testing.T) {
+	o := component.Options{"format": "mp4", "meetingFile": true, "filePath": "talk", "credentials": map[string]any{"bucket": "media", "region": "r"}}
+	for _, own := range []*store.Target{nil, {Bucket: "other"}} {
+		k := Kind{Environment: own != nil, Uploads: store.New(t.Context(), store.Options{Environment: own})}
+		if _, err := k.Check(o); err != nil {
+			t.Errorf("a node with the bucket %+v ends the recording: %v", own, err)
+		}
+		if got := (Joiner{Uploads: k.Uploads}).target(order{Options: o}); got != own {
+			t.Errorf("a node with the bucket %+v delivers to %+v", own, got)
+		}
+		if err := k.CheckNew(t.Context(), o); !errors.Is(err, component.ErrS3Settings) {
+			t.Errorf("a new recording on a node with the bucket %+v: %v", own, err)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func (r *recording) stills() roomvideo.Stills {
 		q.update(func(s *state) { suffix, s.Stills = fmt.Sprintf("%05d.jpeg", s.Stills), s.Stills+1 })
 		name := stillStem + "_" + suffix
 		err := r.folder.replace(name, jpeg, false)
-		if err == nil && q.order.ImagePrefix != "" && o["credentials"] == nil && !q.kind.Environment {
+		if err == nil && q.order.ImagePrefix != "" && q.kind.Uploads.Foreign(o["credentials"]) == nil && !q.kind.Environment {
 			err = q.kind.Library.export(r.folder, name, q.order.ImagePrefix+suffix)
 		}
 		r.problems.Report("images", err)

@@ -62,8 +62,8 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	return map[string]any{"urls": shown, "live": false, "subscribeMode": o.Text("subscribeMode")}, nil
 }
 
-// CheckNew is for component.CheckNew.
-func (k Kind) CheckNew(component.Options) error {
+// CheckNew is for component.Admit.
+func (k Kind) CheckNew(context.Context, component.Options) error {
 	if err := k.Probe.Faults().Encoder; err != nil {
 		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
 	}

@@ -1,8 +1,6 @@
 package room
 
 import (
-	"path"
-
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -62,27 +60,10 @@ func (c ComponentConfig) Rule() ComponentRule {
 	if c.Type == ComponentHLS && o.Is("transcode") || c.Type == ComponentRecording && playable {
 		rule.VideoCodec = ""
 	}
-	if c.isFileEgress() {
+	if c.Type == ComponentRecording && o[component.EgressOption] != nil {
 		rule.Single = false
 	}
 	return rule
-}
-
-func (c ComponentConfig) isFileEgress() bool {
-	return c.Type == ComponentRecording && c.Options[component.EgressOption] != nil
-}
-
-// Overwrites reports whether an egress may write the file or the images of another recording. Only the
-// room's node knows which bucket a recording without credentials has, so that may be any.
-func (c ComponentConfig) Overwrites(other ComponentConfig) bool {
-	same := func(option string) bool {
-		a, b := component.Options(c.Options).Text(option), component.Options(other.Options).Text(option)
-		return a != "" && b != "" && path.Clean("/"+a) == path.Clean("/"+b)
-	}
-	mine, _ := c.Options["credentials"].(map[string]any)
-	theirs, _ := other.Options["credentials"].(map[string]any)
-	apart := mine != nil && theirs != nil && component.Options(mine).Text("bucket") != component.Options(theirs).Text("bucket")
-	return c.isFileEgress() && other.Type == ComponentRecording && !apart && (same("filePath") || same("imagePrefix"))
 }
 
 // Admits says whether a room takes a component of the type now: nil, ErrComponentCodec or

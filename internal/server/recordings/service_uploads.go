@@ -23,7 +23,7 @@ func UploadFolders() []string {
 
 func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	cfg := s.opts.Config
-	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.Ledger.Settle}
+	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.Ledger.Settle, Nodes: s.opts.Nodes}
 	o.Paused = s.Streams.Leftovers.Adopt
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)

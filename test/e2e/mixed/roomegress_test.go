@@ -65,6 +65,17 @@ func TestSeveralEgressesInARoom(t *testing.T) {
 	})
 }
 
+func TestEgressBesideARESTRecording(t *testing.T) {
+	withServices(t, 1, standalone, nil, func(t *testing.T, l *serviceLab) {
+		n := l.Nodes[0]
+		l.twirp(n, "RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
+		const options = `{"format":"mp4","meetingFile":true,"audioOnly":true,"filePath":"{room_name}"}`
+		l.expect(n.Fjord, apiRequest{http.MethodPost, "/room/talk/component", `{"type":"recording","options":` + options + `}`}, http.StatusCreated)
+		l.twirp(n, startEgress, audioFile("talk.ogg"), http.StatusPreconditionFailed, "already has a recording")
+		l.twirp(n, startEgress, audioFile("other.ogg"), http.StatusOK)
+	})
+}
+
 // In simulated time, both egresses begin each of their parts at the same instant.
 func TestSeveralEgressesOutlastTheRestartOfEachNode(t *testing.T) {
 	withServices(t, 2, "spanning", nil, func(t *testing.T, l *serviceLab) {
@@ -125,6 +136,22 @@ func TestEgressStartsOnceWithItsRoom(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestReconnectStartsNoSecondEgress(t *testing.T) {
+	withServices(t, 1, standalone, nil, func(t *testing.T, l *serviceLab) {
+		n := l.Nodes[0]
+		first := dialRTC(t, n, tokenWithEgress("ana", `{"room":{"audioOnly":true,"file":{"filepath":"talk"}}}`))
+		refreshed := first.await("refresh_token").GetRefreshToken()
+		l.expectWebhooks("egress_started STARTING")
+		_ = first.ws.CloseNow()
+		time.Sleep(6 * time.Minute) // the empty room ends
+		l.expect(n.Fjord, apiRequest{http.MethodGet, "/room/talk", ""}, http.StatusNotFound)
+		dialRTC(t, n, refreshed).await("join")
+		if list := l.egresses(n); len(list) != 1 || len(n.Matches("without the egress of its token")) != 1 {
+			t.Errorf("the list is %+v, and the log:\n%s", list, n.Log())
+		}
+	})
 }
 
 func TestEgressOfANewRoomFailsVisibly(t *testing.T) {

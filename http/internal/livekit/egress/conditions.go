@@ -2,7 +2,6 @@ package egress
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/s3config"
 	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -44,10 +42,8 @@ func (a API) checkReleases(ctx context.Context, in room.Room, r request) error {
 	if feature == "" {
 		return nil
 	}
-	for _, reply := range a.Tracker.options.Records.Nodes.AskAll(ctx, component.EgressReleaseRequest, []byte("{}")) {
-		if errors.Is(reply.Err, nodes.ErrUnsupported) && !errors.Is(reply.Err, nodes.ErrFishjam) { // no room moves to Fishjam
-			return twirp.Errorf(twirp.FailedPrecondition, "%s, which needs Fjord 0.6.0 on every node: upgrade %s", feature, reply.Node)
-		}
+	if node := component.OlderNode(ctx, a.Tracker.options.Records.Nodes); node != "" {
+		return twirp.Errorf(twirp.FailedPrecondition, "%s, which needs Fjord 0.6.0 on every node: upgrade %s", feature, node)
 	}
 	return nil
 }

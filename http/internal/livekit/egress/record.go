@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -220,9 +222,22 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	return info
 }
 
+// timeSuffix ends the name of a file that must not replace an earlier one.
+var timeSuffix = regexp.MustCompile(`_[0-9]{14}(\.[a-z0-9]+)$`)
+
+// deliveredName adds the suffix of a location to the requested name.
+func deliveredName(requested, location string) string {
+	folder, name := path.Split(requested)
+	if delivered := path.Base(location); timeSuffix.ReplaceAllString(delivered, "$1") == name {
+		return folder + delivered
+	}
+	return requested
+}
+
 func (o output) describeFile(info *lkpb.EgressInfo) {
 	for _, f := range info.FileResults {
 		f.StartedAt, f.EndedAt, f.Location, f.Size, f.Duration = o.Began, o.Left, o.Location, o.Size, o.Duration
+		f.Filename = deliveredName(f.Filename, o.Location)
 		if len(info.StreamResults) == 0 {
 			info.Result = &lkpb.EgressInfo_File{File: f}
 		}

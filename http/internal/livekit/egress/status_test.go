@@ -111,3 +111,20 @@ func TestFailedStreamDoesNotFailTheFile(t *testing.T) {
 		})
 	}
 }
+
+func TestFilenameNamesTheDeliveredObject(t *testing.T) {
+	for _, c := range []struct{ requested, location, want string }{
+		{"/out/talk.mp4", "https://store.test/media/out/talk_20270101120000.mp4", "/out/talk_20270101120000.mp4"},
+		{"/out/talk.mp4", "https://store.test/media/out/talk.mp4", "/out/talk.mp4"},
+		{"a_20260101120000.ogg", "/files/a_20260101120000.ogg", "a_20260101120000.ogg"},
+		{"a_20260101120000.ogg", "/files/a_20260101120000_20270101120000.ogg", "a_20260101120000_20270101120000.ogg"},
+		{"talk.mp4", "/files/part/meeting.mp4", "talk.mp4"},
+		{"talk.mp4", "", "talk.mp4"},
+	} {
+		info := &lkpb.EgressInfo{FileResults: []*lkpb.FileInfo{{Filename: c.requested}}}
+		output{Location: c.location}.describeFile(info)
+		if got := info.FileResults[0].Filename; got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -40,12 +40,12 @@ func TestUploadBelowABasePathAfterARestart(t *testing.T) {
 	}))
 	defer front.Close()
 	target := Target{Endpoint: front.URL + "/storage/v1/s3", Bucket: "media", Region: "us-east-1", AccessKeyID: testkit.BucketKey, SecretAccessKey: "another"}
-	if _, err := CheckTarget("s3", &target, ""); !strings.Contains(fmt.Sprint(err), "s3.secretAccessKey was rejected") {
+	if err := readMissingKey(t.Context(), target, ""); !strings.Contains(fmt.Sprint(err), "secretAccessKey was rejected") {
 		t.Errorf("with a wrong secret: %v", err)
 	}
 	target.SecretAccessKey = testkit.BucketSecret
-	if warning, err := CheckTarget("s3", &target, ""); warning != "" || err != nil {
-		t.Fatal(warning, err)
+	if err := readMissingKey(t.Context(), target, ""); err != nil {
+		t.Fatal(err)
 	}
 
 	down.Store(true)

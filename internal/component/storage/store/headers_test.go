@@ -2,11 +2,14 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 func TestStoredHeaders(t *testing.T) {
@@ -44,12 +47,42 @@ func TestOwnBucketNeedsNoKeys(t *testing.T) {
 		{"https://store.test", "http://store.test", "media", "", false},
 		{"", "https://store.test", "media", "", false},
 		{"", "not a URL", "media", "", false},
-		{"", "", "other", "", false},
+		{"", "", "other", "", true}, // after a move
 		{"", "", "media", "id", false},
 	} {
 		u := New(t.Context(), Options{Environment: &Target{Endpoint: c.node, Bucket: "media"}})
 		if got := u.Foreign(map[string]any{"endpoint": c.endpoint, "bucket": c.bucket, "accessKeyId": c.key}); (got == nil) != c.own {
 			t.Errorf("%+v: %+v", c, got)
 		}
+	}
+}
+
+// olderNode is a cluster with a node of release 0.5.0.
+type olderNode struct{ nodes.Cluster }
+
+func (olderNode) AskAll(context.Context, string, []byte) []nodes.Reply {
+	return []nodes.Reply{{Node: "old", Err: nodes.ErrUnsupported}}
+}
+
+func TestBucketsOfNewComponents(t *testing.T) {
+	own, below := &Target{Bucket: "media"}, Target{Endpoint: "http://127.0.0.1/storage/s3", Bucket: "media", AccessKeyID: "id"}
+	for _, c := range []struct {
+		node   Options
+		target Target
+		want   string
+	}{
+		{Options{Environment: own}, Target{Bucket: "media", Region: "r"}, "<nil>"},
+		{Options{Environment: own}, Target{Bucket: "other", Region: "r"}, "s3.accessKeyId is empty"},
+		{Options{}, Target{Bucket: "media", Region: "r"}, "s3.accessKeyId is empty"},
+		{Options{}, below, "<nil>"},
+		{Options{Nodes: olderNode{}}, below, "upgrade old"},
+		{Options{Nodes: olderNode{}}, Target{Endpoint: "http://127.0.0.1/", Bucket: "media"}, "<nil>"},
+	} {
+		if err := New(t.Context(), c.node).CheckNew(t.Context(), "s3", &c.target); !strings.HasSuffix(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	if version := (Entry{Target: &below}).oldestVersion(); version != 4 {
+		t.Errorf("a journal whose endpoint has a path has version %d", version)
 	}
 }

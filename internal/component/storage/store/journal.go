@@ -67,7 +67,7 @@ type secrets struct {
 
 func (e Entry) oldestVersion() int {
 	switch {
-	case e.Headers != (Headers{}), e.Alternative != "":
+	case e.Headers != (Headers{}), e.Alternative != "", e.Target != nil && e.Target.address().Path != "":
 		return 4
 	case e.Selection != (Selection{}):
 		return 3

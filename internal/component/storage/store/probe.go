@@ -41,6 +41,10 @@ func CheckTarget(option string, t *Target, prefix string) (warning string, err e
 func probe(ctx context.Context, t Target, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	return readMissingKey(ctx, t, prefix)
+}
+
+func readMissingKey(ctx context.Context, t Target, prefix string) error {
 	b, err := openBucket(t)
 	if err != nil {
 		return &settingError{"endpoint", err}

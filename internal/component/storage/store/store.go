@@ -17,12 +17,14 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // Options configure Uploads.
 type Options struct {
-	Root        string  // FJ_RESOURCES_BASE_PATH
-	Environment *Target // of the node; nil: none
+	Root        string        // FJ_RESOURCES_BASE_PATH
+	Environment *Target       // of the node; nil: none
+	Nodes       nodes.Cluster // nil: there are no others
 	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
 	Key     []byte
 	OldKeys [][]byte // open the journals of earlier runs

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -95,18 +96,38 @@ func (t Target) address() s3config.Address {
 	return address
 }
 
-// Foreign is TargetOf, but also nil if the request names the node's own bucket without keys. The
-// node's credentials then apply, and they are never sent to an endpoint that a request has chosen.
+// Foreign is TargetOf, but also nil if the request means the node's own bucket. The node's credentials then
+// apply, and they are never sent to an endpoint that a request has chosen. A request with neither keys nor an
+// endpoint means that on every node, so its recording continues after a move to a node with another bucket or none.
 func (u *Uploads) Foreign(v any) *Target {
 	t := TargetOf(v)
-	if t == nil || t.AccessKeyID != "" || t.SecretAccessKey != "" {
-		return t
-	}
-	own := u.options.Environment
-	if own != nil && t.Bucket == own.Bucket && (t.Endpoint == "" || own.Endpoint != "" && t.address() == own.address()) {
+	if t != nil && !t.hasKeys() && (t.Endpoint == "" || u.isOwn(*t)) {
 		return nil
 	}
 	return t
+}
+
+func (t Target) hasKeys() bool { return t.AccessKeyID != "" || t.SecretAccessKey != "" }
+
+func (u *Uploads) isOwn(t Target) bool {
+	own := u.options.Environment
+	return own != nil && t.Bucket == own.Bucket && (t.Endpoint == "" || own.Endpoint != "" && t.address() == own.address())
+}
+
+// CheckNew refuses the bucket in an option of a new component, for reasons that must not end a running one.
+func (u *Uploads) CheckNew(ctx context.Context, option string, t *Target) error {
+	switch {
+	case t == nil:
+	case !t.hasKeys() && t.Endpoint == "" && !u.isOwn(*t):
+		return fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, t.validate())
+	case t.address().Path != "" && u.options.Nodes != nil:
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		if node := component.OlderNode(ctx, u.options.Nodes); node != "" {
+			return fmt.Errorf("%w: %s.endpoint has a path, which needs Fjord 0.6.0 on every node: upgrade %s", component.ErrS3Settings, option, node)
+		}
+	}
+	return nil
 }
 
 // Environment is the node's own bucket, or nil.
