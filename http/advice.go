@@ -42,21 +42,21 @@ var errorAdvice = errorTexts{
 	{room.ErrPeerNotFound, "use a peer's 'id' from GET /room/{room_id}, not its identity or its token"},
 	{room.ErrPeerNotConnected, "a client must first connect with the peer's token"},
 	{room.ErrTrackNotFound, "use a track's 'id' from GET /room/{room_id}"},
-	{room.ErrHiddenViewer, "send 'hidden': false, which makes the peer a participant"},
-	{room.ErrNotManual, "add the peer with 'options.subscribeMode': 'manual'"},
+	{room.ErrHiddenViewer, `send "hidden":false, which makes the peer a participant`},
+	{room.ErrNotManual, `add the peer with "options":{"subscribeMode":"manual"}`},
 	{room.ErrComponentNotFound, "use a component's 'id' from GET /room/{room_id}; the log names the cause if a component has crashed"},
-	{room.ErrSubscribeMode, "add the component with 'options.subscribeMode': 'manual'"},
+	{room.ErrSubscribeMode, `add the component with "options":{"subscribeMode":"manual"}`},
 	{room.ErrFilePath, "'options.filePath' must be a relative path below the folder file_component_sources in FJ_RESOURCES_BASE_PATH"},
 	{room.ErrFramerateForAudio, "leave out 'options.framerate'"},
-	{room.ErrNoCredentials, "to record to the node's disk, set 'options.format': 'mp4' or 'options.meetingFile': true; the format msr needs 'options.credentials' or FJ_S3_BUCKET"},
+	{room.ErrNoCredentials, `to record to the node's disk, set "options":{"format":"mp4"} or "options":{"meetingFile":true}; the format msr needs 'credentials' within 'options', or FJ_S3_BUCKET`},
 	{room.ErrTwoCredentials, "leave out 'options.credentials', or unset the node's FJ_S3_ variables"},
 	{room.ErrTwoPrefixes, "leave out 'options.pathPrefix', or unset FJ_S3_PATH_PREFIX"},
-	{room.ErrNoFFmpeg, "install ffmpeg or set FJ_FFMPEG to its path, and restart the node; a meeting file with 'options.audioOnly': true needs no ffmpeg"},
+	{room.ErrNoFFmpeg, `install ffmpeg or set FJ_FFMPEG to its path, and restart the node; a recording with "options":{"meetingFile":true,"audioOnly":true} needs no ffmpeg`},
 	{room.ErrNoDiskSpace, "free some space in FJ_RESOURCES_BASE_PATH, or lower FJ_MIN_FREE_DISK"},
 	{room.ErrTranscoderLimit, "raise FJ_MAX_TRANSCODERS, or send media that needs no transcoding"},
 	{room.ErrInCall, "add another sip component for each call"},
 	{room.ErrCallLimit, "widen FJ_SIP_RTP_PORT_RANGE, or end a call"},
-	{telephony.ErrNoTrunk, "use a trunk's 'id' from GET /telephony/trunk; to call a phone, it must have 'direction': 'outbound'"},
+	{telephony.ErrNoTrunk, `use a trunk's 'id' from GET /telephony/trunk; to call a phone, it must have "direction":"outbound"`},
 }
 
 func adviseOn(w http.ResponseWriter, err error) {
@@ -69,13 +69,13 @@ const (
 	apiTokenAdvice  = "send the header 'Authorization: Bearer TOKEN' with the node's FJ_SERVER_API_TOKEN, or with development if that is not set"
 	ownTokenAdvice  = "with FJ_SERVER_API_TOKEN, the default port is 8080, so also set FJ_PORT to keep this one"
 	streamKeyAdvice = "the bearer token must be a stream key, a peer token or a join token of this room, not the API token; fjord stream-key ROOM makes one"
-	noRoomAdvice    = "create the room with POST /room; a restart ends a room unless it has 'persistent': true or a valid invitation or stream key"
+	noRoomAdvice    = `create the room with POST /room; a restart ends a room unless it has "persistent":true or a valid invitation or stream key`
 	elsewhereAdvice = "the room is on another node: send its requests there, or set FJ_ROOM_ROUTING=transparent on all nodes"
 	noFileAdvice    = "'options.filePath' is relative to the folder file_component_sources in FJ_RESOURCES_BASE_PATH, on the room's node"
 	nodeNameAdvice  = "use a node's whole name from GET /cluster"
 	streamAdvice    = "/hls/{room_id}/index.m3u8 exists a few seconds after the room's hls component has received media; " +
-		"/recording/{room_id}/index.m3u8 needs its 'options.persistent': true"
-	recordingAdvice = "GET /recording lists the HLS streams with 'options.persistent': true, and GET /local-recording lists the files of recording components"
+		`/recording/{room_id}/index.m3u8 needs that component to have "options":{"persistent":true}`
+	recordingAdvice = `GET /recording lists the HLS streams with "options":{"persistent":true}, and GET /local-recording lists the files of recording components`
 )
 
 // howToEnable explains disabledComponent, whose text is Fishjam's.
@@ -91,14 +91,15 @@ var furtherNeeds = map[string]string{
 
 // codecAdvice explains room.ErrComponentCodec, which a room also gets if it enforces no codec.
 func codecAdvice(kind string) string {
-	const create = "create the room with 'videoCodec': 'h264'"
+	const newRoom = `use a new room with "videoCodec":"h264"` +
+		"; a room's codec cannot be changed, so to keep the id, delete this room first, which ends its links and keys"
 	switch kind {
 	case room.ComponentHLS:
-		return create + ", or set 'options.transcode': true, which needs ffmpeg"
+		return `set "options":{"transcode":true}, which needs ffmpeg, or ` + newRoom
 	case room.ComponentRecording:
-		return "set 'options.format': 'mp4' or 'options.meetingFile': true, which take any codec; for the default format msr, " + create
+		return `set "options":{"format":"mp4"} or "options":{"meetingFile":true}, which take any codec; for the default format msr, ` + newRoom
 	}
-	return "this type of component needs a room that enforces H.264: " + create
+	return "this type of component needs a room that enforces H.264: " + newRoom
 }
 
 // routeAdvice explains the 404 of a request that matches none of the routes.

@@ -100,7 +100,7 @@ func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
 		return
 	}
 	if _, _, elsewhere := a.addresses.nodeOf(c.Request.Context(), id); !elsewhere {
-		advise(c.Writer, "the rule refuses callers while its room does not exist: create the room, or use a rule with 'createRoom': true")
+		advise(c.Writer, `the rule refuses callers while its room does not exist: create the room, or use a rule with "createRoom":true`)
 	}
 }
 

@@ -58,7 +58,7 @@ func expectResponses(t *testing.T, node *testkit.Fjord, requests []firstRequest)
 		}
 		quoted, _ := json.Marshal(strings.ReplaceAll(r.errors, "$PEER", peer))
 		sameBody := r.errors == "" || string(text) == `{"errors":`+string(quoted)+`}` || string(text) == `{"errors":{"detail":`+string(quoted)+`}}`
-		warning := strings.Join(response.Header.Values("Warning"), "\n")
+		warning := strings.ReplaceAll(strings.Join(response.Header.Values("Warning"), "\n"), `\"`, `"`)
 		if response.StatusCode != r.status || !sameBody || !strings.Contains(warning, r.warning) || r.warning == "" && warning != "" {
 			t.Errorf("%s: %d %s\n%s", r.request, response.StatusCode, text, warning)
 		}
@@ -94,15 +94,15 @@ func TestRefusalsOfADefaultNodeNameARemedy(t *testing.T) {
 			{"POST /room/a/peer/ana/stream_key", "", 404, "Peer ana does not exist", "not its identity"},
 			{`POST /room/a/peer/$PEER/message {"message":"Hello"}`, "", 409, "Peer $PEER is not connected", "the peer's token"},
 			{`PATCH /room/a/peer/$PEER/track/audio {"muted":true}`, "", 404, "Peer $PEER has no track audio", "track's 'id'"},
-			{`POST /room/a/peer/$PEER/subscribe_peer {"peer_id":"x"}`, "", 400, "Peer $PEER was not added with subscribeMode manual", "'options.subscribeMode'"},
+			{`POST /room/a/peer/$PEER/subscribe_peer {"peer_id":"x"}`, "", 400, "Peer $PEER was not added with subscribeMode manual", `"options":{"subscribeMode":"manual"}`},
 			{`POST /room/b/peer {"type":"webrtc","hidden":true}`, "", 201, "", ""},
-			{`PATCH /room/b/peer/$PEER {"permissions":{"publishAudio":true}}`, "", 400, "Peer $PEER is a hidden viewer, which cannot publish", "'hidden': false"},
+			{`PATCH /room/b/peer/$PEER {"permissions":{"publishAudio":true}}`, "", 400, "Peer $PEER is a hidden viewer, which cannot publish", `"hidden":false`},
 			{`PATCH /room/b/peer/$PEER {"hidden":false,"permissions":{"publishAudio":true}}`, "", 204, "", ""},
 
 			{component + `{"type":"camera"}`, "", 400, "Invalid component type", "rtsp"},
 			{component + `{"type":"rtsp"}`, "", 400, "Components of type rtsp" + disabled, "add rtsp to FJ_COMPONENTS_USED"},
-			{component + `{"type":"rtsp"}`, "", 400, "Components of type rtsp" + disabled, "'videoCodec': 'h264'"},
-			{component + `{"type":"hls"}`, "", 400, "Components of type hls" + disabled, "'options.transcode': true"},
+			{component + `{"type":"rtsp"}`, "", 400, "Components of type rtsp" + disabled, `"videoCodec":"h264"; a room's codec cannot be changed`},
+			{component + `{"type":"hls"}`, "", 400, "Components of type hls" + disabled, `"options":{"transcode":true}`},
 			{component + `{"type":"sip"}`, "", 400, "Components of type sip" + disabled, "FJ_SIP_IP"},
 			{component + `{"type":"rtmp"}`, "", 400, "Components of type rtmp" + disabled, "ffmpeg"},
 			{"DELETE /room/a/component/hls", "", 404, "Component hls does not exist", "component's 'id'"},
@@ -112,7 +112,7 @@ func TestRefusalsOfADefaultNodeNameARemedy(t *testing.T) {
 			{"POST /whip", "", 404, "Not Found", "/whip/{room_id}"},
 			{"POST /whip/a", "Prefer: advice", 401, "Invalid token", "fjord stream-key"},
 			{"GET /hls/a/index.m3u8", "", 404, "File not found", "hls component"},
-			{"GET /recording/a/index.m3u8", "", 404, "File not found", "'options.persistent'"},
+			{"GET /recording/a/index.m3u8", "", 404, "File not found", `"options":{"persistent":true}`},
 			{"DELETE /recording/a", "", 404, "Recording not found", "/local-recording"},
 			{"GET /local-recording/a/part_1/meeting.mp4", "", 404, "File not found", "'path'"},
 		})
@@ -138,10 +138,10 @@ func TestRefusalsOfComponentsNameARemedy(t *testing.T) {
 		node := sendFirstRequests(t, map[string]string{"FJ_COMPONENTS_USED": "recording file sip", "FJ_SIP_IP": "192.0.2.1", "FJ_FFMPEG": "off"}, []firstRequest{
 			{`POST /room {"roomId":"a"}`, "", 201, "", ""},
 			{`POST /room {"roomId":"b","videoCodec":"h264"}`, "", 201, "", ""},
-			{component + `{"type":"recording"}`, "", 400, "Incompatible video codec enforced in room a", "'options.format': 'mp4'"},
-			{`POST /room/b/component {"type":"recording"}`, "", 400, "S3 credentials has to be passed either by request or at application startup as envs", "'options.format': 'mp4'"},
+			{component + `{"type":"recording"}`, "", 400, "Incompatible video codec enforced in room a", `"options":{"format":"mp4"}`},
+			{`POST /room/b/component {"type":"recording"}`, "", 400, "S3 credentials has to be passed either by request or at application startup as envs", `"options":{"format":"mp4"}`},
 			{`POST /room/b/component {"type":"recording","options":{"format":"mp4"}}`, "", 201, "", ""},
-			{component + `{"type":"recording","options":{"meetingFile":true}}`, "", 400, "", "'options.audioOnly': true"},
+			{component + `{"type":"recording","options":{"meetingFile":true}}`, "", 400, "", `"options":{"meetingFile":true,"audioOnly":true}`},
 			{component + `{"type":"recording","options":{"meetingFile":true,"audioOnly":true}}`, "", 201, "", ""},
 			{component + `{"type":"recording","options":{"format":"mp4"}}`, "", 400, "Reached recording components limit in room a", "delete the other"},
 			{component + `{"type":"file"}`, "", 400, `Required field "filePath" missing`, "within 'options'"},
@@ -151,7 +151,7 @@ func TestRefusalsOfComponentsNameARemedy(t *testing.T) {
 			{`POST /telephony/trunk {"direction":"inbound","numbers":["100"]}`, "", 201, "", "FJ_SIP_DIAL_IN=true"},
 			{`POST /telephony/rule {"roomId":"a","pin":"1"}`, "", 201, "", "FJ_SIP_DIAL_IN=true"},
 			{`POST /telephony/rule {"roomId":" office ","pin":"2"}`, "", 201, "", "'roomId' has a space"},
-			{`POST /telephony/rule {"roomId":"office","pin":"3"}`, "", 201, "", "'createRoom': true"},
+			{`POST /telephony/rule {"roomId":"office","pin":"3"}`, "", 201, "", `"createRoom":true`},
 		})
 		testkit.Within(t, time.Minute, "fjord check would warn of the trunk", func() bool {
 			_, view, _ := node.Do(http.MethodGet, "/cluster/view", "")
