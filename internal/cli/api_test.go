@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -53,6 +54,7 @@ func TestAPITakesInputAsUsersTypeIt(t *testing.T) {
 		{`POST|/room/a/peer|{"type":"webrtc","identity":"“Zoë”"}`, 0, `"identity":"“Zoë”"`, ""},
 		{`POST|/room/a/invitation|{"validSecond":60}`, 0, `/call#`, "warning: unknown field 'validSecond'"},
 		{`POST|/room/a/component|{"type":"recording"}`, 1, "", "warning: add recording to FJ_COMPONENTS_USED"},
+		{`GET|/recording/a/index.m3u8`, 1, "", `"options":{"persistent":true}`},
 		{`GET|/room/café 100% #1`, 1, "", "404 Not Found: Room café 100% #1 does not exist"},
 		{`GET|/room/a%20b`, 1, "", "Room a b does not exist"},
 		{`GET|/room/b`, 1, "", "warning: create the room with POST /room"},
@@ -154,8 +156,8 @@ func TestInviteMakesLinksThatJoin(t *testing.T) {
 		t.Errorf("they expire at %v and %v", links.ExpiresAt, again.ExpiresAt)
 	}
 	for args, want := range map[string]string{
-		"invite|Café Q3/Q4": "write Cafe-Q3-Q4", "stream-key|team|meeting": "write team-meeting", "invite|会议": "only the letters A to Z",
-		"invite|--valid=31d|a": "to 30d", "invite": "Usage: fjord invite",
+		"invite|Café Q3/Q4": "write Cafe-Q3-Q4", "stream-key|team|meeting": "write team-meeting", "invite|会议": "only letters (a to z, A to Z)",
+		"invite|--valid=31d|a": "to 30d", "invite|--valid=7|a": "such as 7d", "invite": "Usage: fjord invite",
 	} {
 		status, _, stderr := l.fjord(strings.Split(args, "|")...)
 		if status == 0 || !strings.Contains(stderr, want) {
@@ -182,5 +184,57 @@ func TestStreamKeyNamesThePublicAddresses(t *testing.T) {
 	printed[any](t, l, "api", "POST", "https://call.example.com/media/room", `{"roomId":"old","videoCodec":"vp8"}`)
 	if _, _, stderr := l.fjord("stream-key", "old"); !strings.Contains(stderr, "videoCodec vp8") {
 		t.Errorf("no warning: %s", stderr)
+	}
+}
+
+func TestLifetimeOfLinksNeedsAUnit(t *testing.T) {
+	const refused = 0
+	for text, want := range map[string]time.Duration{
+		"7s": 7 * time.Second, "7d": 168 * time.Hour, "1d12h": 36 * time.Hour, "1h30m": 90 * time.Minute,
+		"7": refused, "1d12": refused, "1d-2h": refused, "30d1s": refused, "1.5d": refused, "d": refused, "7days": refused,
+	} {
+		var a inviteArgs
+		err := a.setLifetime(text)
+		seconds, _ := a.lifetime["validSeconds"].(int64)
+		if (err != nil) != (want == refused) || seconds != int64(want/time.Second) {
+			t.Errorf("%s: %d s, %v", text, seconds, err)
+		}
+	}
+}
+
+func TestLinksAndKeysReplaceAWildcardAddress(t *testing.T) {
+	for _, host := range []string{"0.0.0.0:8080", "[::]:8080"} {
+		l, _ := userOf(t, map[string]string{"FJ_HOST": host})
+		for command, links := range map[string]int{"invite": 2, "stream-key": 1} {
+			status, stdout, stderr := l.fjord(command, "a")
+			if status != 0 || strings.Count(stdout, "http://localhost:8080/") != links || !strings.Contains(stderr, "FJ_HOST") || !strings.Contains(stderr, "HTTPS") {
+				t.Errorf("%s with %s: status %d\n%s%s", command, host, status, stdout, stderr)
+			}
+		}
+	}
+}
+
+func TestLinksAndKeysSayWhatLimitsThem(t *testing.T) {
+	l, _ := userOf(t, nil)
+	printed[any](t, l, "api", "POST", "/room", `{"roomId":"brief","peerlessPurgeTimeout":600}`)
+	printed[any](t, l, "api", "POST", "/room", `{"roomId":"a"}`)
+	printed[any](t, l, "api", "POST", "/room/a/peer", `{"type":"webrtc","identity":"Ana","permissions":{"publishVideo":false}}`)
+	for _, c := range []struct{ args, want, unwanted string }{
+		{"invite brief", "empty for 600 s", "FJ_HOST"},
+		{"invite a", "Valid until", "warning"},
+		{"stream-key a", "set FJ_RTMP_PORT", "warning"},
+		{"api GET /room/a", `"attributes":{"name":"Encoder"}`, "warning"},
+		{"stream-key --identity=Ana a", "may not publish", "FJ_HOST"},
+		{"invite --server-api-token=wrong a", "refuses the token", "Authorization"},
+	} {
+		_, stdout, stderr := l.fjord(strings.Fields(c.args)...)
+		if !strings.Contains(stdout+stderr, c.want) || strings.Contains(stderr, c.unwanted) {
+			t.Errorf("fjord %s:\n%s%s", c.args, stdout, stderr)
+		}
+	}
+	args := []string{"stream-key", "--json", "--identity=Studio", "a"}
+	first, again := printed[encoderSettings](t, l, args...), printed[encoderSettings](t, l, args...)
+	if first != again {
+		t.Errorf("%+v, and then %+v", first, again)
 	}
 }

@@ -39,7 +39,7 @@ func inviteCommand() command {
 			return runWithRoom(c, "invite", func(server restClient, r openedRoom) error { return a.run(c, server, r) })
 		},
 		flags: []urfave.Flag{
-			valueFlag("valid", "time", "how long the links last: up to 30d, or forever for as long as the room exists (default 24h)", a.setLifetime),
+			valueFlag("valid", "time", "how long the links last: from 1s to 30d, such as 1d12h, or forever for as long as the room exists (default 24h)", a.setLifetime),
 			switchFlag("json", "print roomId, url, hostUrl and expiresAt as JSON", &a.json),
 		},
 		examples: []string{"fjord invite standup", "fjord invite --valid=7d standup", "fjord invite --json standup | jq -r .url"},
@@ -51,17 +51,26 @@ func (a *inviteArgs) setLifetime(value string) error {
 		a.lifetime = map[string]any{"permanent": true}
 		return nil
 	}
-	valid, err := durationOrSeconds(value)
-	if number, inDays := strings.CutSuffix(value, "d"); inDays {
-		var days uint64
-		days, err = strconv.ParseUint(number, 10, 16)
-		valid = time.Duration(days) * 24 * time.Hour
-	}
+	valid, err := durationWithDays(value)
 	if err != nil || valid < time.Second || valid > room.MaxInvitationSeconds*time.Second {
-		return errors.New("want a time from 1s to 30d, such as 2h or 7d, or forever")
+		return errors.New("want a time from 1s to 30d in whole days (d), hours (h), minutes (m) or seconds (s), such as 7d or 1d12h, or forever")
 	}
 	a.lifetime = map[string]any{"validSeconds": int64(valid / time.Second)}
 	return nil
+}
+
+// durationWithDays is time.ParseDuration with an optional number of days in front.
+func durationWithDays(text string) (time.Duration, error) {
+	number, rest, hasDays := strings.Cut(text, "d")
+	if !hasDays {
+		return time.ParseDuration(text)
+	}
+	days, err := strconv.ParseUint(number, 10, 16)
+	if err != nil {
+		return 0, err
+	}
+	part, err := time.ParseDuration("0" + rest) // the zero allows an empty rest, and no sign
+	return time.Duration(days)*24*time.Hour + part, err
 }
 
 func (a inviteArgs) run(c call, server restClient, r openedRoom) error {
@@ -69,7 +78,11 @@ func (a inviteArgs) run(c call, server restClient, r openedRoom) error {
 	if err != nil {
 		return err
 	}
+	if seconds := r.Config.PeerlessPurgeTimeout; seconds > 0 {
+		server.warn(fmt.Sprintf("the links end with the room, which its peerlessPurgeTimeout deletes once it has been empty for %d s", seconds))
+	}
 	defer noteIfLocal(c, links.URL)
+	links.URL, links.HostURL = withoutWildcard(links.URL), withoutWildcard(links.HostURL)
 	if a.json {
 		return json.NewEncoder(c.stdout).Encode(links)
 	}

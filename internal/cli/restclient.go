@@ -64,7 +64,10 @@ func (r restClient) request(method, path string, body []byte, read func(*http.Re
 	}
 	defer func() { _ = response.Body.Close() }()
 	for _, header := range response.Header.Values("Warning") {
-		r.warn(warningText(header))
+		// The user cannot set that header, and the error names the flag for the token.
+		if response.StatusCode != http.StatusUnauthorized || !strings.Contains(header, "Authorization") {
+			r.warn(warningText(header))
+		}
 	}
 	location := response.Header.Get("Location")
 	switch {

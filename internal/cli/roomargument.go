@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -35,8 +36,11 @@ func runWithRoom(c call, name string, run func(restClient, openedRoom) error) in
 // openedRoom is a room that exists.
 type openedRoom struct {
 	ID     room.ID
-	Config struct{ VideoCodec string }
-	node   string // the other node that has it, if the server does not route requests
+	Config struct {
+		VideoCodec           string
+		PeerlessPurgeTimeout int
+	}
+	node string // the other node that has it, if the server does not route requests
 }
 
 func (r openedRoom) path() string { return "/room/" + url.PathEscape(string(r.ID)) }
@@ -82,7 +86,7 @@ func findRoom(server restClient, id room.ID) (r openedRoom, found bool, err erro
 // invalidRoomID suggests the id that the dashboard would make of a name. The commands do not use it
 // unasked, because two names can give the same id.
 func invalidRoomID(name string) error {
-	const rule = "a room's id may contain only the letters A to Z, digits, hyphens and underscores"
+	const rule = "a room's id may contain only letters (a to z, A to Z), digits, hyphens and underscores"
 	unaccented := strings.Map(func(r rune) rune {
 		if unicode.IsMark(r) {
 			return -1
@@ -105,10 +109,24 @@ func publicURL(server restClient, address string) string {
 	return diagnostics.PublicURL(server.cfg, address)
 }
 
-// noteIfLocal says that other devices cannot use a URL on loopback.
+// withoutWildcard puts localhost in place of 0.0.0.0 or ::, which a server without FJ_HOST advertises if it listens on all addresses.
+func withoutWildcard(link string) string {
+	u, err := url.Parse(link)
+	if err != nil || !net.ParseIP(u.Hostname()).IsUnspecified() {
+		return link
+	}
+	return strings.Replace(link, strings.TrimSuffix(u.Host, ":"+u.Port()), "localhost", 1)
+}
+
+// noteIfLocal says that other devices cannot use a URL that the server has returned.
 func noteIfLocal(c call, link string) {
 	u, err := url.Parse(link)
-	if err == nil && diagnostics.IsLoopback(u.Hostname()) {
+	switch {
+	case err != nil:
+	case withoutWildcard(link) != link:
+		_, _ = fmt.Fprintln(c.stderr, "note: the server does not know its public address, so this output has localhost, which only this machine can reach. "+
+			"For other devices, set FJ_HOST on the server. Their browsers allow the camera and the microphone only over HTTPS: see FJ_DOMAIN, or docs/start/phone.md in the manual.")
+	case diagnostics.IsLoopback(u.Hostname()):
 		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, follow \"Try it from your phone\" in the manual (docs/start/phone.md).\n", u.Hostname())
 	}
 }

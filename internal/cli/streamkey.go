@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,17 @@ type encoderSettings struct {
 	RTMPURL   string  `json:"rtmpUrl,omitempty"`
 }
 
+// encoderPeer is a new peer, or the one that already had the identity.
+type encoderPeer struct {
+	ID          string
+	Hidden      bool
+	Permissions *room.EffectivePermissions // nil: the defaults
+}
+
+func (p encoderPeer) mayPublish() bool {
+	return !p.Hidden && (p.Permissions == nil || p.Permissions.PublishAudio && p.Permissions.PublishVideo)
+}
+
 func streamKeyCommand() command {
 	var a streamKeyArgs
 	return command{
@@ -40,7 +52,7 @@ func streamKeyCommand() command {
 			return runWithRoom(c, "stream-key", func(server restClient, r openedRoom) error { return a.run(c, server, r) })
 		},
 		flags: []urfave.Flag{
-			nameFlag("identity", "name", "the encoder's name in the call; with the same name, the command reuses its peer (default: a new peer)", &a.identity, "Studio"),
+			nameFlag("identity", "name", "the encoder's name in the call; with the same name, the command prints the same key again (default: a new peer named Encoder)", &a.identity, "Studio"),
 			switchFlag("json", "print roomId, peerId, streamKey, whipUrl and rtmpUrl as JSON", &a.json),
 		},
 		examples: []string{"fjord stream-key stage", "fjord stream-key --identity=Studio stage", "fjord stream-key --json stage | jq -r .streamKey"},
@@ -56,13 +68,12 @@ func (a streamKeyArgs) run(c call, server restClient, r openedRoom) error {
 		server.warn("this room has the videoCodec vp8, but OBS and most other encoders send H.264; for them, use another room")
 	}
 	defer noteIfLocal(c, s.WHIPURL)
+	s.WHIPURL, s.RTMPURL = withoutWildcard(s.WHIPURL), withoutWildcard(s.RTMPURL)
 	if a.json {
 		return json.NewEncoder(c.stdout).Encode(s)
 	}
 	text := "WHIP server: " + s.WHIPURL + "\n"
-	if s.RTMPURL != "" {
-		text += "RTMP server: " + s.RTMPURL + "\n"
-	}
+	text += "RTMP server: " + cmp.Or(s.RTMPURL, "off; to turn it on, set FJ_RTMP_PORT on the server") + "\n"
 	_, err = fmt.Fprintf(c.stdout, "%sStream key:  %s\n\nIn OBS, choose the service WHIP, and enter the key as the bearer token.\n"+
 		"To revoke the key: fjord api DELETE %s/peer/%s\n", text, s.StreamKey, r.path(), s.PeerID)
 	return err
@@ -80,9 +91,11 @@ func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettin
 	fields := map[string]any{"type": "webrtc", "exempt": true} // an encoder cannot wait for a host, or unmute itself
 	if a.identity != "" {
 		fields["identity"] = a.identity
+	} else {
+		fields["attributes"] = map[string]string{"name": "Encoder"} // an identity would give all encoders one peer
 	}
 	var added struct {
-		Peer   struct{ ID string }
+		Peer   encoderPeer
 		Socket string `json:"peer_websocket_url"`
 	}
 	err = server.ask(http.MethodPost, r.path()+"/peer", fields, &added)
@@ -90,6 +103,10 @@ func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettin
 		return s, err
 	}
 	peerPath := r.path() + "/peer/" + added.Peer.ID
+	if !added.Peer.mayPublish() {
+		server.warn(fmt.Sprintf("a peer with the identity %q exists already, and may not publish both audio and video; "+
+			"choose another --identity, or change its permissions with PATCH %s", a.identity, peerPath))
+	}
 	err = server.ask(http.MethodPost, peerPath+"/stream_key", nil, &s)
 	if err != nil && a.identity == "" { // a peer with an identity may have existed before
 		return s, errors.Join(err, server.ask(http.MethodDelete, peerPath, nil, nil))

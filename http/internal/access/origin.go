@@ -123,6 +123,10 @@ func (o Origins) lists(r *http.Request, from *url.URL) bool {
 	}
 	host, _, _ := strings.Cut(o.Host, "/")
 	own := &url.URL{Host: host}
+	// A server on all addresses has no name without FJ_HOST. Its own pages work on loopback, to which fjord invite links.
+	if net.ParseIP(own.Hostname()).IsUnspecified() && isLoopback(from.Hostname()) && from.Host == r.Host {
+		return true
+	}
 	return sameHost(from.Hostname(), own.Hostname()) || isLoopback(from.Hostname()) && isLoopback(own.Hostname())
 }
 
