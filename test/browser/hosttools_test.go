@@ -30,14 +30,24 @@ func TestHostPanel(t *testing.T) {
 	ana.do("evaluate", map[string]any{"code": module + `.then((m) => new URL("#" + m.info.viewerInvitation, location.href).href)`}, &url)
 
 	const name = "<b>Ben</b> with a name that is too long"
+	ana.do("shoot", map[string]any{"width": landscape.width, "height": landscape.height}, nil)
+	ana.do("evaluate", map[string]any{"code": `void document.querySelector("#host-locked").scrollIntoView()`}, nil)
 	ben := ana.onPhone(name, url)
 	ben.says("#lobby-room", "You are a viewer")
 	ben.do("fill", map[string]any{"selector": "#name", "text": name}, nil)
 	ben.click("Join")
 	ben.says("#trouble", "Waiting for the host")
+	ben.says("#enter", "Waiting…")
 	ben.accessible("waiting room")
 	ben.shoot("call-waiting-phone", 390, 844, "light")
 	ana.says("#waiting-list", name)
+	for _, w := range []window{landscape, upright} {
+		ana.do("shoot", map[string]any{"width": w.width, "height": w.height}, nil)
+		ana.until("Admit is in view: "+w.name, `((button, { x, bottom } = button.getBoundingClientRect()) =>
+			document.elementFromPoint(x + 9, bottom - 2) === button)(document.querySelector("#waiting-list button"))`)
+		ana.shoot("call-admit-"+w.name, w.width, w.height, "light")
+	}
+	ana.do("shoot", map[string]any{"width": 390, "height": 844}, nil)
 	ana.accessible("host tools")
 	ana.shoot("call-host-tools-phone", 390, 844, "light")
 	ana.until("nothing is clipped", `[...document.querySelectorAll("#host *, #views *")].every((e) => e.getBoundingClientRect().right <= 390)`)

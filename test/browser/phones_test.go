@@ -115,6 +115,7 @@ func TestCallPageOnPhones(t *testing.T) {
 	others.run(`film(0)`)
 	ana.sees("Ben")
 	ana.fits("two", all...)
+	checkLongNames(ana)
 	others.run(`film(0, false)`)
 	ana.until("Ben has turned his phone", `((video) => video.videoWidth > video.videoHeight)(`+tile("Ben")+`.querySelector("video"))`)
 	ana.fits("two-rotated", all...)
@@ -143,6 +144,21 @@ func TestCallPageOnPhones(t *testing.T) {
 	ana.until("the screen may lock", `locks.every((lock) => lock.released)`)
 	ana.fits("left", landscape, upright)
 	ana.quiet()
+}
+
+// checkLongNames lengthens the room's title and the name in the main tile, for one measurement in a call of two.
+func checkLongNames(v *visitor) {
+	v.t.Helper()
+	for _, w := range []window{landscape, upright} {
+		v.do("shoot", map[string]any{"width": w.width, "height": w.height}, nil)
+		v.until("long names leave the notice on one line, and end before the self-view: "+w.name, `(() => {
+			const box = (selector) => document.querySelector(selector).getBoundingClientRect();
+			const added = ["#room", "#focus .name"].map((selector) => document.querySelector(selector).appendChild(new Text("-long".repeat(30))));
+			const fits = box("#recorded").height < 32 && box("#room").width > 50 && box("#focus .caption").right < box("#people").left;
+			for (const text of added) text.remove();
+			return fits;
+		})()`)
+	}
 }
 
 // usePhoneDevices changes to the back camera, and resumes a microphone that the system never unmutes.

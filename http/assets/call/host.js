@@ -46,7 +46,7 @@ async function refresh() {
   const known = new Set([...meeting.waiting, ...meeting.viewers.filter(({ hand }) => hand)].map(({ id }) => id));
   meeting = next ?? meeting;
   if (meeting.waiting.some(({ id }) => !known.has(id))) {
-    showHint("A guest is waiting. Open the host tools to admit them.");
+    showHint(byId("host").hidden ? "A guest is waiting. Open the host tools to admit them." : "A guest is waiting.");
     chime();
   } else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
   for (const name of settings) find(`host-${name}`, HTMLInputElement).checked = Boolean(meeting[name]);
@@ -107,7 +107,9 @@ function drawLists() {
   setText(byId("restricted"), meeting.locked ? "Locked" : meeting.waitingRoom ? "Waiting room" : "");
   if (byId("host").hidden) return;
   const found = viewers.filter(({ name = "" }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
+  const wasEmpty = byId("host-waiting").hidden;
   drawWaiting(waiting);
+  if (wasEmpty && waiting.length) byId("host").scrollTop = 0;
   drawHands([...raised, ...viewers.filter(({ hand }) => hand)]);
   drawViewers(found.sort((a, b) => Number(b.hand ?? 0) - Number(a.hand ?? 0)), viewers.length);
 }

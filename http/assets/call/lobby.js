@@ -29,6 +29,7 @@ export function drawLobby() {
   byId("lobby-media").hidden = byId("lobby-devices").hidden = !usesDevices();
   buttons.listen.hidden = waiting || !usesDevices();
   byId("stop-waiting").hidden = !waiting;
+  if (buttons.enter.disabled) setText(buttons.enter, waiting ? "Waiting…" : "Connecting…");
   if (waiting) setText(byId("trouble"), call.state.text);
   const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
   byId("lobby-notice").hidden = !uses;

@@ -81,7 +81,7 @@ export function publicURL(address, api) {
 // makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
 export const makeStreamKey = (path, room) => guarded(async () => {
   const { ports } = await request("GET", "/cluster/ports");
-  const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, { type: "webrtc", exempt: true });
+  const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, { type: "webrtc", exempt: true, attributes: { name: "Encoder" } });
   const { streamKey } = await request("POST", `${path}/peer/${peer.id}/stream_key`).catch(async (e) => {
     await request("DELETE", `${path}/peer/${peer.id}`);
     throw e;
