@@ -43,7 +43,7 @@ func (a apiToken) tokenFault(r *http.Request) string {
 func abortUnauthorized(c *gin.Context, text string) {
 	c.Abort()
 	if text == devmode.TokenRefusal(c.Request.Context()) {
-		advise(c.Writer, ownTokenAdvice)
+		advise(c.Writer, defaultPortAdvice)
 	} else {
 		advise(c.Writer, apiTokenAdvice)
 	}
@@ -57,7 +57,7 @@ func (a *api) pageMay(w http.ResponseWriter, r *http.Request) bool {
 	}
 	values := commonValues(requestID(r)) // without them the page would not see why
 	setCommonHeaders(w.Header(), values[:])
-	advise(w, ownTokenAdvice+"; a page on another host then still needs FJ_CHECK_ORIGIN for its websockets")
+	advise(w, defaultPortAdvice+"; a page on another host then still needs FJ_CHECK_ORIGIN for its websockets")
 	writeError(w, http.StatusForbidden, "This web page may not use this server, whose token is known: "+a.Pages.Advice())
 	return false
 }

@@ -260,6 +260,7 @@ func (c *composer) encode(ctx context.Context, at int64) (err error) {
 		_ = c.closeEncoder() // the next one shows whether a fault lasts
 	}
 	if c.encoder == nil {
+		defer c.load.awaitStart(ctx, c, encoding)()
 		if c.encoder, err = startEncoder(ctx, c.group, c.program, c.canvas.size, c.format, at, c.emit); err != nil {
 			return err
 		}

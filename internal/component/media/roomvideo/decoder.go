@@ -94,7 +94,7 @@ func (d *decoder) options(s size) (input, output string) {
 
 // decode runs one process. It returns nil at a keyframe that needs another output size.
 func (d *decoder) decode(ctx context.Context, f component.Frame, s size) error {
-	loaded := d.composer.load.awaitStart(ctx, d.composer)
+	loaded := d.composer.load.awaitStart(ctx, d.composer, decoding)
 	defer loaded()
 	zero, started := f.At, time.Now()
 	ctx, kill := context.WithCancelCause(ctx)

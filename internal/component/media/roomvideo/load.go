@@ -9,23 +9,32 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
+// maxStartTime is how long a process that has no output yet keeps others from starting.
+const maxStartTime = 500 * time.Millisecond
+
+// stage is the job of an ffmpeg process. Each has its own queue, because a move needs the encoder's
+// first frame sooner than all decoders can start.
+type stage int
+
 const (
-	// maxStartTime is how long a decoder that has no output yet keeps others from starting.
-	maxStartTime = 500 * time.Millisecond
-	// recheckPeriod is how often a decoder that waits to start checks whether the node has recovered.
-	recheckPeriod = 100 * time.Millisecond
+	decoding stage = iota
+	encoding
 )
 
 // Load is what the composers of a node share. A nil one limits nothing.
 type Load struct {
-	composers sync.Map      // *composer
-	starting  chan struct{} // has a value for each decoder that is starting while the node runs late
+	composers sync.Map         // *composer
+	starting  [2]chan struct{} // by stage; each has a value for each ffmpeg that is starting
 	throttle  throttle
 }
 
 // NewLoad makes one without composers.
 func NewLoad() *Load {
-	return &Load{starting: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), throttle: throttle{watching: make(chan struct{}, 1)}}
+	l := &Load{throttle: throttle{watching: make(chan struct{}, 1)}}
+	for s := range l.starting {
+		l.starting[s] = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+	}
+	return l
 }
 
 func (l *Load) add(c *composer) (remove func()) {
@@ -62,28 +71,30 @@ func (l *Load) restrains(c *composer) bool {
 	return c.level() > 0
 }
 
-// awaitStart lets one decoder start at a time for every two cores, while the node runs late. Loading ffmpeg
-// costs as much as dozens of frames, so grids that start at once would delay calls. Call started when it has loaded.
-func (l *Load) awaitStart(ctx context.Context, c *composer) (started func()) {
-	for l.restrains(c) && l.throttle.isLate() {
-		select {
-		case l.starting <- struct{}{}:
-			started = sync.OnceFunc(func() { <-l.starting })
-			run.Timer(maxStartTime, run.LogPanic, started)
-			return started
-		case <-c.ending:
-			return func() {}
-		case <-ctx.Done():
-			return func() {}
-		case <-time.After(recheckPeriod):
-		}
+// awaitStart lets one process of a stage start at a time for every two cores. Loading ffmpeg costs as much as
+// dozens of frames, so grids that start at once would delay calls before the throttle could notice it.
+// Call started when it has loaded.
+func (l *Load) awaitStart(ctx context.Context, c *composer, s stage) (started func()) {
+	if !l.restrains(c) {
+		return func() {}
 	}
-	return func() {}
+	select {
+	case l.starting[s] <- struct{}{}:
+	case <-c.ending:
+		return func() {}
+	case <-ctx.Done():
+		return func() {}
+	}
+	started = sync.OnceFunc(func() { <-l.starting[s] })
+	run.Timer(maxStartTime, run.LogPanic, started)
+	return started
 }
 
-// yield precedes each frame that a composer decodes or draws. One that keeps up at full quality never waits.
+// yield precedes each frame that a composer decodes or draws. One that keeps up at full quality waits
+// only while the node runs late, because calls suffer before a composer lags.
 func (l *Load) yield(ctx context.Context, c *composer) {
-	if c.level() == 0 && c.now() < c.due.Load()+int64(minLag) || !l.restrains(c) {
+	keepsUp := c.level() == 0 && c.now() < c.due.Load()+int64(minLag)
+	if !l.restrains(c) || keepsUp && !l.throttle.isLate() {
 		return
 	}
 	wait := l.throttle.reserve(time.Now())

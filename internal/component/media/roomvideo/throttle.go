@@ -14,7 +14,7 @@ const (
 	minSpacing   = 100 * time.Microsecond
 	maxSpacing   = 20 * time.Millisecond
 	spacingDecay = 128
-	// lateSpacing takes several late probes, or one that is 40 ms late.
+	// lateSpacing takes several late probes, or one that is 20 ms late.
 	lateSpacing = 5 * time.Millisecond
 )
 
@@ -49,7 +49,7 @@ func (t *throttle) observe(late time.Duration) {
 	defer t.mu.Unlock()
 	switch {
 	case late > probeLate:
-		t.spacing = min(max(2*t.spacing, late/8), maxSpacing)
+		t.spacing = min(max(2*t.spacing, late/4), maxSpacing)
 	case t.spacing > minSpacing:
 		t.spacing -= t.spacing / spacingDecay
 	default:
