@@ -24,6 +24,10 @@ const (
 	// settleTime is how long a connection must have carried media to count as live. Some servers
 	// accept any key, and close the connection a moment later.
 	settleTime = 1500 * time.Millisecond
+	// acceptTime is how long it must have carried media to show that the key is right. MediaMTX reads 2 s before it checks the key.
+	acceptTime = 3500 * time.Millisecond
+	// stableTime is how long a connection must carry media to end an outage that began with a shorter one.
+	stableTime = 10 * time.Second
 	// slowHold is how long errSlow shows after media was left out.
 	slowHold = 10 * time.Second
 )
@@ -39,9 +43,14 @@ type unit struct {
 }
 
 type status struct {
-	live  bool
-	fault error
+	live     bool
+	accepted bool // the connection has lasted for acceptTime
+	unstable bool // a live connection has ended before stableTime, and none has lasted that long since
+	fault    error
 }
+
+// healthy is false during an outage, which can include short connections.
+func (s status) healthy() bool { return s.live && !s.unstable }
 
 // destination keeps one server supplied. A slow or absent one delays no other.
 type destination struct {
@@ -57,6 +66,7 @@ type destination struct {
 
 	mu        sync.Mutex
 	current   status
+	carried   time.Duration // by the latest connection that was live
 	connected bool
 	needsKey  bool
 	skippedAt time.Time
@@ -91,15 +101,31 @@ func (d *destination) setStatus(live bool, fault error) {
 	if live && time.Since(d.skippedAt) < slowHold {
 		fault = errSlow
 	}
-	same := live && d.current.live && (fault == nil) == (d.current.fault == nil)
-	if fault != nil {
-		fault = d.describe(fault)
+	before := d.current
+	next := status{live: live, accepted: live && d.carried >= acceptTime}
+	next.unstable = (before.unstable || before.live && !live) && d.carried < stableTime
+	if live && next.unstable {
+		next.fault = before.fault
+	} else if fault != nil {
+		next.fault = d.describe(fault)
 	}
-	d.current = status{live, fault}
+	same := live && before.live && next.accepted == before.accepted && next.unstable == before.unstable && (next.fault == nil) == (before.fault == nil)
+	d.current = next
 	d.mu.Unlock()
 	if !same {
 		d.changed()
 	}
+}
+
+// noteCarried takes the duration of the media that the current connection has carried.
+func (d *destination) noteCarried(carried time.Duration) {
+	if carried < settleTime {
+		return
+	}
+	d.mu.Lock()
+	d.carried = carried
+	d.mu.Unlock()
+	d.setStatus(true, nil)
 }
 
 func (d *destination) setConnected(connected bool) {
@@ -117,7 +143,7 @@ func (d *destination) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if d.status().live {
+		if d.status().accepted {
 			backoff = firstBackoff
 		}
 		d.setStatus(false, err)
@@ -184,8 +210,8 @@ func (d *destination) send(c *connection, ended <-chan error) (err error) {
 		} else {
 			err = w.WriteMPEG4Audio(w.Tracks[1], at, u.audio)
 		}
-		if err == nil && at >= settleTime {
-			d.setStatus(true, nil)
+		if err == nil {
+			d.noteCarried(at)
 		}
 	}
 	return err

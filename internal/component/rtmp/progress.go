@@ -3,6 +3,7 @@ package rtmp
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,17 +21,19 @@ func (st *stream) changed() {
 	if st.ended {
 		return
 	}
-	live := false
+	live, accepted := false, false
 	for i, d := range st.destinations {
 		s := d.status()
+		live, accepted = live || s.live, accepted || s.accepted
 		var slow error
-		if s.live {
-			live, slow, s.fault = true, s.fault, nil
+		if s.healthy() {
+			slow, s.fault = s.fault, nil
 		}
 		st.problems.Update(outagePart(i), s.fault)
 		st.problems.Update(fmt.Sprint("bitrate ", i), slow)
 	}
 	st.seat.Set("live", live)
+	st.state.Unconfirmed = !accepted && (st.state.Unconfirmed || live && !st.state.WasLive)
 	st.state.WasLive = st.state.WasLive || live
 	p := st.progress()
 	st.seat.Save(st.state)
@@ -51,16 +54,34 @@ func (st *stream) progress() component.Progress {
 	for i, d := range st.destinations {
 		s, known := d.status(), &p.Destinations[i]
 		if slices.Contains(problem.Lasting, outagePart(i)) {
-			p.Lasting-- // Failed reports it, and only once for all runs
-			known.Failed = cmp.Or(known.Failed, now.Add(-component.LastingProblem).UnixNano())
+			p.Lasting--  // Failed reports it, and only once for all runs
+			if !s.live { // a live connection may still end the outage
+				known.Failed = cmp.Or(known.Failed, now.Add(-component.LastingProblem).UnixNano())
+			}
 		}
 		if s.live {
-			known.Began, known.Failed = cmp.Or(known.Began, now.UnixNano()), 0
+			known.Began = cmp.Or(known.Began, now.UnixNano())
 		}
-		known.Live, p.Faults = s.live, append(p.Faults, s.fault)
+		if s.healthy() {
+			known.Failed = 0
+		}
+		known.Live, p.Faults = s.healthy(), append(p.Faults, s.fault)
 	}
 	st.state.Destinations, st.state.Problem = p.Destinations, component.JoinProblems(st.earlier, problem.Past)
 	return p
+}
+
+// refused reports whether the stream was live only on connections that servers closed before acceptTime. st.mu is held.
+func (st *stream) refused() bool {
+	unstable := false
+	for _, d := range st.destinations {
+		s := d.status()
+		if s.healthy() {
+			return false
+		}
+		unstable = unstable || s.unstable
+	}
+	return unstable && st.state.Unconfirmed
 }
 
 func (st *stream) end(ctx context.Context, failure error) {
@@ -72,8 +93,15 @@ func (st *stream) end(ctx context.Context, failure error) {
 	}
 	p := st.progress()
 	p.Stage, p.Err, p.Problem = component.Ended, cmp.Or(failure, component.Failure(ctx)), st.state.Problem
+	refused := st.refused()
+	if p.Err == nil && refused {
+		p.Err = errors.New(component.JoinProblems("no destination has accepted the stream", p.Problem))
+	}
 	if p.Err != nil {
 		for i, d := range p.Destinations {
+			if refused { // no viewer has received anything, so the duration is 0
+				d.Failed = d.Began
+			}
 			p.Destinations[i].Failed = cmp.Or(d.Failed, time.Now().UnixNano())
 		}
 	}

@@ -77,3 +77,78 @@ func TestOutagesOfDestinations(t *testing.T) {
 		}
 	})
 }
+
+// play runs a script, which can read the latest report, and returns the last one.
+func play(t *testing.T, script func(st *stream, latest func() component.Progress)) component.Progress {
+	t.Helper()
+	reports := make(chan component.Progress, 1000)
+	var last component.Progress
+	latest := func() component.Progress {
+		for synctest.Wait(); len(reports) > 0; {
+			last = <-reports
+		}
+		return last
+	}
+	kind := offline{Kind{Progress: func(p component.Progress) { reports <- p }}, func(st *stream) { script(st, latest) }}
+	if err := component.NewSeat(component.SeatOptions{}).Run(t.Context(), kind, kind, component.Options{component.EgressOption: "e"}); err != nil {
+		t.Fatal(err)
+	}
+	return latest()
+}
+
+// connections has a server close some connections after a duration of media each.
+func connections(d *destination, count int, each time.Duration) {
+	for range count {
+		time.Sleep(2 * time.Second)
+		d.noteCarried(each)
+		time.Sleep(2 * time.Second)
+		d.setStatus(false, errClosed)
+	}
+}
+
+func TestShortConnectionsDoNotEndAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		play(t, func(st *stream, latest func() component.Progress) {
+			d := st.destinations[0]
+			connections(d, 9, 5*time.Second)
+			d.noteCarried(stableTime - time.Second)
+			if p := latest(); p.Destinations[0].Failed == 0 || p.Faults[0] == nil {
+				t.Errorf("after 32 s of short connections: %+v", p)
+			}
+			d.noteCarried(stableTime)
+			if p := latest(); p.Destinations[0].Failed != 0 || p.Faults[0] != nil {
+				t.Errorf("with a stable connection: %+v", p)
+			}
+			d.setStatus(false, errClosed)
+			d.noteCarried(settleTime)
+			if p := latest(); !p.Destinations[0].Live || p.Faults[0] != nil {
+				t.Errorf("after the break of a stable connection: %+v", p)
+			}
+		})
+	})
+}
+
+func TestResultAfterShortConnections(t *testing.T) {
+	for name, c := range map[string]struct {
+		closed      int
+		each        time.Duration
+		live, fails bool
+	}{
+		"short and healthy": {live: true},
+		"wrong key":         {closed: 2, each: 2 * time.Second, fails: true},
+		"accepted":          {closed: 2, each: 4 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			last := play(t, func(st *stream, _ func() component.Progress) {
+				connections(st.destinations[0], c.closed, c.each)
+				st.destinations[0].noteCarried(settleTime)
+				if err := st.awaitFirst(t.Context()); (err != nil) != c.fails {
+					t.Errorf("%s, after %s: %v", name, firstWait, err)
+				}
+			})
+			if d := last.Destinations[0]; (last.Err != nil) != c.fails || last.NoMedia || d.Live != c.live || d.Began == 0 || c.fails && d.Failed != d.Began {
+				t.Errorf("%s: %+v", name, last)
+			}
+		})
+	}
+}

@@ -73,6 +73,7 @@ func (k Kind) CheckNew(context.Context, component.Options) error {
 // state is what a run leaves to the next. It is part of the format state-3.
 type state struct {
 	WasLive      bool                    `json:"wasLive,omitempty"`
+	Unconfirmed  bool                    `json:"unconfirmed,omitempty"` // it was live, but no connection has lasted for acceptTime
 	Destinations []component.Destination `json:"destinations,omitempty"`
 	Problem      string                  `json:"problem,omitempty"` // component.ProblemState.Past of all runs
 }
@@ -116,7 +117,10 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 		return err
 	}
 	aac, _ := mix.Codec().(*mp4codecs.MPEG4Audio) // Check has refused a program without AAC
-	for _, a := range list {
+	for i, a := range list {
+		if len(list) > 1 { // URLs may differ only in their keys
+			a.shown = fmt.Sprintf("destination %d, %s", i+1, a.shown)
+		}
 		d := newDestination(a, k.Allow, &aac.Config, st.changed)
 		d.metadata, d.continues = metadataOf(o), s.Suspended
 		st.destinations = append(st.destinations, d)
@@ -180,7 +184,7 @@ func (st *stream) awaitFirst(ctx context.Context) error {
 	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if st.state.WasLive {
+	if st.state.WasLive && !st.refused() {
 		return nil
 	}
 	return errors.New(component.JoinProblems(fmt.Sprintf("no destination has accepted the stream within %s", wait), st.seat.Problem().Current))
