@@ -250,6 +250,13 @@ func (s *Seat) Identity(origin string) sfu.Identity {
 	return s.others[origin].Identity
 }
 
+// IsParticipant reports whether an origin is in the room, and is not a component such as a file or a camera.
+func (s *Seat) IsParticipant(origin string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.others[origin].Type == sfu.TypeWebRTC
+}
+
 // Withheld reports whether an origin of the component has lost a track to a permission, and has
 // neither published since nor left. The channel of Tracks is closed when that changes.
 func (s *Seat) Withheld() bool {

@@ -52,6 +52,9 @@ func NoteLevel(t *Track, level uint8, p *rtp.Packet) {
 	t.loudness.note(level, p)
 }
 
+// LacksLevels reports whether audio has arrived, and none of it with a level. Speech is then never on.
+func (t *Track) LacksLevels() bool { return t.loudness.measured.Load() && !t.loudness.reported.Load() }
+
 // needsDecoding is Demand.Contested for a remote track.
 func (l *loudness) needsDecoding() bool {
 	return l.contested.Load() && l.measured.Load() && !l.reported.Load()
@@ -147,8 +150,8 @@ func (l *loudness) takeFacts(f *loudnessFacts, now int64) {
 		l.changed() // its packets may have begun
 		return
 	}
+	l.reported.Store(!f.NoLevels) // before measured, for LacksLevels
 	l.measured.Store(true)
-	l.reported.Store(!f.NoLevels)
 	l.byPeak.Store(!f.BySpeech)
 	l.mu.Lock()
 	l.peak = peak{decibels: min(f.Peak, voice.Silence), at: now}

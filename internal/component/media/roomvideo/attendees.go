@@ -19,16 +19,18 @@ type attendee struct {
 // attendees are in the order of their arrival.
 type attendees []*attendee
 
-// follow adapts to the room's tracks.
-func (all *attendees) follow(tracks []*sfu.Track, now int64) {
+// follow adapts to the room's tracks. A participant whose audio has no levels counts as having spoken once, when
+// that audio begins, so that it does not displace later speakers.
+func (all *attendees) follow(tracks []*sfu.Track, isParticipant func(owner string) bool, now int64) {
 	known := map[string]*attendee{}
 	for _, a := range *all {
 		a.track, known[a.owner] = nil, a
 	}
 	for _, t := range tracks {
 		speaks, _ := t.Speech()
-		speaks = speaks && t.Kind() == sfu.Audio && t.MutedBy() == ""
 		a := known[t.Owner()]
+		speaks = speaks || (a == nil || a.spoke == 0) && t.LacksLevels() && isParticipant(t.Owner())
+		speaks = speaks && t.Kind() == sfu.Audio && t.MutedBy() == ""
 		if t.Screen() || a == nil && !speaks && t.Kind() != sfu.Video {
 			continue
 		}

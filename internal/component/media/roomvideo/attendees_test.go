@@ -77,7 +77,7 @@ func (s *stage) expect(after time.Duration, want string) {
 			videos = append(videos, slot{track: t, tile: newTile(vp8Size, smallSize()), seen: s.now})
 		}
 	}
-	s.attendees.follow(s.tracks, s.now)
+	s.attendees.follow(s.tracks, func(owner string) bool { return owner != "file" }, s.now)
 	s.slots = keepSlots(s.slots, append(videos, s.attendees.placeholders(videos, s.now)...), s.tracks, s.now)
 	var got []string
 	for _, slot := range s.slots {
@@ -112,6 +112,28 @@ func TestParticipantKeepsItsPlaceWithoutACamera(t *testing.T) {
 	}
 	s.remove(ann, annAudio, bob)
 	s.expect(time.Minute, "(eve)")
+}
+
+func TestParticipantWithoutAudioLevelsGetsATile(t *testing.T) {
+	s := newStage(t)
+	for _, owner := range []string{"listener", "file", "muted", "encoder"} {
+		s.publish(owner, sfu.Audio) // has sent nothing yet
+		feed, err := s.members[owner].Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "fed", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if owner == "listener" {
+			feed.SetLevel(127)
+		}
+		if err := feed.Write([]byte{0xf8, 0xff, 0xfe}, 960, false); err != nil {
+			t.Fatal(err)
+		}
+		if owner == "muted" {
+			s.mute(feed.Track(), sfu.MutedByServer)
+		}
+		s.tracks = append(s.tracks, feed.Track())
+	}
+	s.expect(planPeriod, "(encoder)")
 }
 
 func TestVideosAndSpeakersComeFirstInAFullGrid(t *testing.T) {

@@ -236,7 +236,7 @@ func (d *director) plan() <-chan struct{} {
 		needed = d.firstTrack != 0 || d.Live
 	}
 	if d.Placeholders {
-		d.attendees.follow(tracks, now)
+		d.attendees.follow(tracks, d.seat.IsParticipant, now)
 	}
 	d.spotlight.follow(slices.Concat(videos, d.attendees.speakersWithout(videos)), tracks, now)
 	switch {
