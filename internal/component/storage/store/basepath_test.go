@@ -95,3 +95,19 @@ func TestPathsOfEndpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainNotFoundNamesThePath(t *testing.T) {
+	gateway := httptest.NewServer(http.NotFoundHandler())
+	defer gateway.Close()
+	target := Target{Endpoint: gateway.URL + "/storage/v2/s3", Bucket: "media", Region: "us-east-1", AccessKeyID: "id", SecretAccessKey: "secret"}
+	name := filepath.Join(t.TempDir(), "talk.ogg")
+	for _, size := range []int{1, minPartSize + 1} {
+		if err := os.WriteFile(name, make([]byte, size), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := Put(t.Context(), target, Headers{}, "talk.ogg", name)
+		if !refused(err) || !strings.Contains(err.Error(), "404 to an upload: check the endpoint's path") {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}

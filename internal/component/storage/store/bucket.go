@@ -193,7 +193,7 @@ func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, re
 	options.ContentType, options.DisableContentSha256 = contentType(key), b.unsignedBody
 	if file.Size() > minPartSize {
 		if err := b.putParts(ctx, key, file, options, parts, changed); err != nil {
-			return forgetIfGone(parts, err)
+			return uploadFailure(parts, err)
 		}
 		options = minio.PutObjectOptions{ContentType: options.ContentType} // only the first request may have metadata
 	}
@@ -220,13 +220,25 @@ func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, re
 		b.unconditional = true
 		return b.put(ctx, key, file, replace, parts, changed)
 	}
-	return forgetIfGone(parts, err)
+	return uploadFailure(parts, err)
 }
 
-// forgetIfGone starts a multipart upload again when the store no longer has its parts.
-func forgetIfGone(parts *multipart, err error) error {
-	if code := responseOf(err).Code; code == "NoSuchUpload" || code == "InvalidPart" {
+// notFoundError replaces the text of NoSuchKey, which minio-go makes of any 404 without an S3 error in its body.
+type notFoundError struct{ cause error }
+
+func (notFoundError) Error() string {
+	return "the store responded with 404 to an upload: check the endpoint's path and the bucket"
+}
+
+func (e notFoundError) Unwrap() error { return e.cause }
+
+// uploadFailure explains a plain 404, and starts a multipart upload again when the store no longer has its parts.
+func uploadFailure(parts *multipart, err error) error {
+	switch responseOf(err).Code {
+	case "NoSuchUpload", "InvalidPart":
 		*parts = multipart{}
+	case "NoSuchKey":
+		return notFoundError{err}
 	}
 	return err
 }
