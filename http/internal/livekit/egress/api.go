@@ -101,11 +101,11 @@ func (a API) launch(ctx context.Context, in room.Room, r request, first record, 
 	if err := a.Rooms.Keep(ctx, in); err != nil {
 		return err
 	}
-	return a.add(ctx, first, configs)
+	return a.add(ctx, first, configs, len(in.Components))
 }
 
-// add adds all components of an egress, or none.
-func (a API) add(ctx context.Context, first record, configs []roomtype.ComponentConfig) error {
+// add adds all components of an egress, or none. The room has a number of others.
+func (a API) add(ctx context.Context, first record, configs []roomtype.ComponentConfig, others int) error {
 	r := first
 	for i, c := range configs {
 		text, _ := json.Marshal(tag{first, c.Type}) // plain data
@@ -118,7 +118,7 @@ func (a API) add(ctx context.Context, first record, configs []roomtype.Component
 		if err == nil {
 			continue
 		}
-		if err = refusal(err, c.Type); i > 0 { // the earlier component has reported the egress
+		if err = refusal(err, c.Type, others+i); i > 0 { // the earlier component has reported the egress
 			a.Tracker.records.Put(r.with(c.Type, output{Stage: component.Ended, Updated: time.Now().UnixNano(), Error: err.Error()}))
 			a.Tracker.Flush(ctx)
 		}
@@ -130,14 +130,16 @@ func (a API) add(ctx context.Context, first record, configs []roomtype.Component
 }
 
 // refusal says in LiveKit's codes why a room has not taken a component.
-func refusal(err error, kind string) error {
+func refusal(err error, kind string, components int) error {
 	switch {
 	case errors.Is(err, room.ErrComponentsDisabled):
 		return twirp.Errorf(twirp.FailedPrecondition, "add %s to FJ_COMPONENTS_USED on every node, and restart them", kind)
 	case errors.Is(err, room.ErrNoFFmpeg):
-		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it or set FJ_FFMPEG, and restart the node")
+		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it; only a node that has started without any ffmpeg needs a restart")
+	case errors.Is(err, room.ErrComponentLimit) && components >= room.MaxComponents:
+		return twirp.Errorf(twirp.FailedPrecondition, "the room already has %d components, which is the limit", room.MaxComponents)
 	case errors.Is(err, room.ErrComponentLimit):
-		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording with this filepath or filename_prefix, or %d components", room.MaxComponents)
+		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording with this filepath or filename_prefix")
 	case errors.Is(err, room.ErrCompositionLimit):
 		return twirp.Errorf(twirp.Unavailable, "the room's node composes as many videos as FJ_MAX_COMPOSITIONS allows")
 	case errors.Is(err, room.ErrNoDiskSpace):

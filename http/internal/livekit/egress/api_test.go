@@ -177,6 +177,12 @@ func TestMethodsNeedTheGrant(t *testing.T) {
 	}
 }
 
+func TestFullRoomIsNotBlamedOnTheFilepath(t *testing.T) {
+	if text := refusal(room.ErrComponentLimit, "recording", room.MaxComponents).Error(); !strings.Contains(text, "256 components") || strings.Contains(text, "filepath") {
+		t.Error(text)
+	}
+}
+
 func TestRefusalsOfTheRoom(t *testing.T) {
 	for name, c := range map[string]struct {
 		err  error
