@@ -11,8 +11,8 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// stage arranges the slots of tracks as the director does, without decoding them.
-type stage struct {
+// slotLab arranges the slots of tracks as the director does, without decoding them.
+type slotLab struct {
 	t         *testing.T
 	room      *sfu.Room
 	members   map[string]*sfu.Member
@@ -23,8 +23,8 @@ type stage struct {
 }
 
 type performer struct {
-	id    string
-	stage *stage
+	id  string
+	lab *slotLab
 }
 
 func (p performer) Info() sfu.EndpointInfo { return sfu.EndpointInfo{ID: p.id, Type: "test"} }
@@ -33,19 +33,19 @@ func (performer) Evicted(error) {}
 
 func (p performer) Notify(n sfu.Notice) {
 	if joined, ok := n.(sfu.Joined); ok {
-		p.stage.members[p.id] = joined.Member
+		p.lab.members[p.id] = joined.Member
 	}
 }
 
-func newStage(t *testing.T) *stage {
+func newSlotLab(t *testing.T) *slotLab {
 	room, err := sfupeer.NewLab(t).Engine.NewRoom(sfu.RoomOptions{ID: "r"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &stage{t: t, room: room, members: map[string]*sfu.Member{}}
+	return &slotLab{t: t, room: room, members: map[string]*sfu.Member{}}
 }
 
-func (s *stage) publish(owner string, kind sfu.Kind) *sfu.Track {
+func (s *slotLab) publish(owner string, kind sfu.Kind) *sfu.Track {
 	s.t.Helper()
 	if s.members[owner] == nil {
 		if err := s.room.AddEndpoint(performer{owner, s}); err != nil {
@@ -61,14 +61,14 @@ func (s *stage) publish(owner string, kind sfu.Kind) *sfu.Track {
 	return tracks[0]
 }
 
-func (s *stage) mute(t *sfu.Track, by sfu.MutedBy) { s.members[t.Owner()].MuteTrack(t.ID(), by) }
+func (s *slotLab) mute(t *sfu.Track, by sfu.MutedBy) { s.members[t.Owner()].MuteTrack(t.ID(), by) }
 
-func (s *stage) remove(gone ...*sfu.Track) {
+func (s *slotLab) remove(gone ...*sfu.Track) {
 	s.tracks = slices.DeleteFunc(s.tracks, func(t *sfu.Track) bool { return slices.Contains(gone, t) })
 }
 
 // expect takes the owners of the slots after some time, with placeholders in parentheses.
-func (s *stage) expect(after time.Duration, want string) {
+func (s *slotLab) expect(after time.Duration, want string) {
 	s.t.Helper()
 	s.now += int64(after)
 	var videos []slot
@@ -89,7 +89,7 @@ func (s *stage) expect(after time.Duration, want string) {
 }
 
 func TestParticipantKeepsItsPlaceWithoutACamera(t *testing.T) {
-	s := newStage(t)
+	s := newSlotLab(t)
 	ann, annAudio, bob, eve := s.publish("ann", sfu.Video), s.publish("ann", sfu.Audio), s.publish("bob", sfu.Video), s.publish("eve", sfu.Audio)
 	s.expect(planPeriod, "ann bob")
 	s.mute(ann, sfu.MutedByServer)
@@ -115,7 +115,7 @@ func TestParticipantKeepsItsPlaceWithoutACamera(t *testing.T) {
 }
 
 func TestParticipantWithoutAudioLevelsGetsATile(t *testing.T) {
-	s := newStage(t)
+	s := newSlotLab(t)
 	for _, owner := range []string{"listener", "file", "muted", "encoder"} {
 		s.publish(owner, sfu.Audio) // has sent nothing yet
 		feed, err := s.members[owner].Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "fed", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
@@ -137,7 +137,7 @@ func TestParticipantWithoutAudioLevelsGetsATile(t *testing.T) {
 }
 
 func TestVideosAndSpeakersComeFirstInAFullGrid(t *testing.T) {
-	s := newStage(t)
+	s := newSlotLab(t)
 	s.mute(s.publish("muted", sfu.Video), sfu.MutedByServer)
 	s.expect(planPeriod, "(muted)")
 	const cameras = "a b c d e f g h i j k l m n o"
