@@ -9,7 +9,13 @@ import (
 
 // SetComponents records the components that run on this node, if it is the owner.
 func (r *Replica) SetComponents(id room.ID, list []Component, from Node, edited bool) {
-	if s, err := r.find(id); err == nil && s.Home.Value == r.self {
+	s, err := r.find(id)
+	allowed := err == nil && s.Home.Value == r.self
+	if err != nil && len(list) == 0 { // they have ended with a purge, and must not continue if a peer takes it back
+		s = r.rooms[id]
+		allowed = s != nil && s.Running().Node == r.self
+	}
+	if allowed {
 		r.change(s, func(e *roomrecord.Edit) { e.SetComponents(list, from, edited) })
 	}
 }

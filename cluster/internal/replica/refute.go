@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/room"
 )
 
 // A node that was cut off for long has taken the others for dead, and its timers may have removed
@@ -39,4 +40,16 @@ func (r *Replica) refute(s *state, u *Update) (refuted bool) {
 		u.Purged, refuted = write(r, false), true
 	}
 	return refuted
+}
+
+// lostLastPeer reports whether the peer that left last was lost with its media node or its signaling
+// node. If that node is only cut off, the peer may be connected there.
+func (s *state) lostLastPeer(ended func(Node) bool) bool {
+	var last Peer
+	for _, p := range s.Whole().Peers {
+		if p.DisconnectedAt > last.DisconnectedAt {
+			last = p
+		}
+	}
+	return last.Presence.Reason == room.NodeLost && !ended(last.Presence.Seat)
 }

@@ -99,6 +99,9 @@ type Duties struct {
 	HandedOver bool // the node with the components has given this one the room
 	InUse      bool // it has connected peers or components
 	Components Components
+
+	Purged    bool // a timeout has ended the room, which leaves Deleted and Components as they were
+	Refutable bool // the room may continue on the other side of a network partition
 }
 
 // Duties are zero for a room that is not known.
@@ -109,6 +112,8 @@ func (r *Replica) Duties(id room.ID) Duties {
 	}
 	d := Duties{Config: s.Config(), Attributes: s.Attributes(), Life: s.Life.At, Deleted: s.Deleted.At, Home: s.Visible() && s.Home.Value == r.self, Components: s.Running()}
 	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, s.InUse()
+	d.Purged = s.Purged.Value && !s.Over(s.Life.At)
+	d.Refutable = d.Purged && s.lostLastPeer(r.world.Ended)
 	return d
 }
 

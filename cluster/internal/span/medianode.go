@@ -28,7 +28,10 @@ type mediaNode struct {
 // partOf finds or makes one. s.mu is held.
 func (s *mediaNode) partOf(id room.ID) *part {
 	if s.parts[id] == nil {
-		s.parts[id] = &part{id: id, connections: map[string]*connection{}, joining: map[string][]*connection{}, components: &componentHost{s: s, id: id}}
+		s.parts[id] = &part{
+			id: id, connections: map[string]*connection{}, joining: map[string][]*connection{},
+			components: &componentHost{s: s, id: id}, work: make(workLock, 1),
+		}
 	}
 	return s.parts[id]
 }
