@@ -42,14 +42,13 @@ func (r *Replica) refute(s *state, u *Update) (refuted bool) {
 	return refuted
 }
 
-// lostLastPeer reports whether the peer that left last was lost with its media node or its signaling
-// node. If that node is only cut off, the peer may be connected there.
-func (s *state) lostLastPeer(ended func(Node) bool) bool {
-	var last Peer
+// hasLostPeer reports whether a peer was lost with a node that is not known to have ended. If that
+// node is only cut off, the peer may be connected there.
+func (s *state) hasLostPeer(ended func(Node) bool) bool {
 	for _, p := range s.Whole().Peers {
-		if p.DisconnectedAt > last.DisconnectedAt {
-			last = p
+		if p.Presence.Reason == room.NodeLost && !ended(p.Presence.Seat) {
+			return true
 		}
 	}
-	return last.Presence.Reason == room.NodeLost && !ended(last.Presence.Seat)
+	return false
 }

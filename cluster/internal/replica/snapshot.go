@@ -113,7 +113,7 @@ func (r *Replica) Duties(id room.ID) Duties {
 	d := Duties{Config: s.Config(), Attributes: s.Attributes(), Life: s.Life.At, Deleted: s.Deleted.At, Home: s.Visible() && s.Home.Value == r.self, Components: s.Running()}
 	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, s.InUse()
 	d.Purged = s.Purged.Value && !s.Over(s.Life.At)
-	d.Refutable = d.Purged && s.lostLastPeer(r.world.Ended)
+	d.Refutable = d.Purged && s.hasLostPeer(r.world.Ended)
 	return d
 }
 

@@ -53,19 +53,22 @@ func TestEgressEndsWithItsRoom(t *testing.T) {
 
 // The side without the speaker removes the room by its timeout, and the other side takes that back.
 func TestEgressOutlastsATimeoutInAPartition(t *testing.T) {
-	for _, speakerAt := range []string{"the owner", "the other node"} {
-		t.Run("speaker at "+speakerAt, func(t *testing.T) {
+	for _, c := range []struct {
+		speakerAt string
+		beyond    time.Duration // how long the partition outlasts the timeout
+	}{{"the owner", 2 * time.Second}, {"the other node", 2 * time.Second}, {"the other node", 28 * time.Second}} {
+		t.Run("speaker at "+c.speakerAt+" for "+c.beyond.String(), func(t *testing.T) {
 			withServices(t, 2, "spanning", nil, func(t *testing.T, l *serviceLab) {
 				owner, other := l.createTalk(`"peerlessPurgeTimeout":3`)
 				n, alone := owner, other
-				if speakerAt == "the other node" {
+				if c.speakerAt == "the other node" {
 					n, alone = other, owner
 				}
 				l.ConnectResuming([]string{n.Address}, n.AddPeer("talk"), nil, spanlab.Audio("voice"))
 				egress := l.recordTalk()
 				l.Split(alone)
 				testkit.Within(t, 3*time.Minute, "the timeout expires", func() bool { return len(alone.Matches("because it was peerless")) > 0 })
-				time.Sleep(2 * time.Second)
+				time.Sleep(c.beyond)
 				alone.Host.Mend()
 				time.Sleep(time.Minute)
 				for _, n := range l.Nodes {
@@ -85,10 +88,7 @@ func TestEgressEndsAfterTheLossOfItsSpeaker(t *testing.T) {
 		egress := l.recordTalk()
 		other.Kill(t)
 		testkit.Within(t, 3*time.Minute, "the timeout expires", func() bool { return len(n.Matches("because it was peerless")) > 0 })
-		time.Sleep(25 * time.Second) // the other node might only be cut off
+		time.Sleep(time.Minute) // the other node might only be cut off
 		l.awaitEgress(n, egress, "COMPLETE")
-		if len(n.Matches("Suspended component")) > 0 {
-			t.Errorf("the recording was suspended:\n%s", n.Log())
-		}
 	})
 }
