@@ -84,6 +84,13 @@ func (st *stream) refused() bool {
 	return unstable && st.state.Unconfirmed
 }
 
+// awaitsAcceptance reports whether a stream that counts as refused has a connection that may still last.
+func (st *stream) awaitsAcceptance() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.refused() && slices.ContainsFunc(st.destinations, func(d *destination) bool { return d.status().live })
+}
+
 func (st *stream) end(ctx context.Context, failure error) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -93,6 +100,11 @@ func (st *stream) end(ctx context.Context, failure error) {
 	}
 	p := st.progress()
 	p.Stage, p.Err, p.Problem = component.Ended, cmp.Or(failure, component.Failure(ctx)), st.state.Problem
+	for i, d := range st.destinations {
+		if d.status().accepted && p.Destinations[i].Failed == 0 { // it has recovered, although not for stableTime yet
+			p.Destinations[i].Live, p.Faults[i] = true, nil
+		}
+	}
 	refused := st.refused()
 	if p.Err == nil && refused {
 		p.Err = errors.New(component.JoinProblems("no destination has accepted the stream", p.Problem))

@@ -152,3 +152,21 @@ func TestResultAfterShortConnections(t *testing.T) {
 		})
 	}
 }
+
+func TestConnectionThatIsYoungAtTheDeadlineMayLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		last := play(t, func(st *stream, _ func() component.Progress) {
+			d := st.destinations[0]
+			connections(d, 1, 2*time.Second)
+			st.firstWait = 5 * time.Second
+			d.noteCarried(settleTime)
+			time.AfterFunc(st.firstWait+time.Second, func() { d.noteCarried(acceptTime) })
+			if err := st.awaitFirst(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+		if last.Err != nil || !last.Destinations[0].Live || last.Faults[0] != nil {
+			t.Errorf("a stop before the connection is stable reports %+v", last)
+		}
+	})
+}

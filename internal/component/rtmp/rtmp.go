@@ -182,6 +182,13 @@ func (st *stream) awaitFirst(ctx context.Context) error {
 		return nil
 	case <-time.After(wait):
 	}
+	if st.awaitsAcceptance() {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(acceptTime):
+		}
+	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.state.WasLive && !st.refused() {
