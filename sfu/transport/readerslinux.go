@@ -45,6 +45,8 @@ type readers struct {
 
 // start begins to read the media port.
 func (r *readers) start(s *Socket) {
+	r.mu.Lock() // the first reader may see an overflow at once
+	defer r.mu.Unlock()
 	r.active, r.needed = 1, 1
 	first := s.newInbox(&s.udpPort)
 	r.addMedia(first)
@@ -155,7 +157,7 @@ func (r *readers) resize(s *Socket, count int) error {
 	return nil
 }
 
-// addMedia needs r.mu once a reader runs.
+// addMedia needs r.mu.
 func (r *readers) addMedia(in *inbox) {
 	var list []*inbox
 	if old := r.media.Load(); old != nil {
