@@ -67,7 +67,8 @@ func generalVariables() []Variable {
 			Name: "FJ_CHECK_ORIGIN", Type: "true, false, :conn or origins", Default: "true",
 			Doc: "Which web pages may open websockets: those on `FJ_HOST`'s host (`true`), all (`false`), those on the host that was asked " +
 				"(`:conn`, which heeds `Forwarded` and `X-Forwarded-Proto` and `-Host` of proxies), or those on a list besides, separated by spaces or commas (`host`, `//host:port`, `//*.host`, `scheme://host`). In development mode this goes " +
-				"for REST too, and pages on loopback and 10.0.2.2 are let in besides; likewise with the token `development` once this is set.",
+				"for REST too, and pages on loopback and 10.0.2.2 are let in besides; likewise with the token `development` once this is set. " +
+				"A server that advertises `0.0.0.0` also accepts its own pages on loopback.",
 			read: readCheckOrigin,
 			show: func(c Config) string { return c.CheckOrigin.String() },
 		},
