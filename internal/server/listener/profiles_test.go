@@ -37,7 +37,8 @@ func TestProfilesNeedTheirSetting(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if response.Body.Close(); response.StatusCode != want {
+			response.Body.Close()
+			if response.StatusCode != want {
 				t.Errorf("with %q, %s: %d, want %d", setting, url, response.StatusCode, want)
 			}
 		}

@@ -137,7 +137,8 @@ func (m *meeting) joinLiveKit(in *scope, n *spanlab.Node, p signalclient.Partici
 		return track != ""
 	}))
 	check(m.t, client.Subscribe(track, true))
-	if m.connections++; p.Publishes {
+	m.connections++
+	if p.Publishes {
 		m.tracks++
 	}
 }

@@ -64,7 +64,8 @@ func (r *receiver) take(p *rtp.Packet) {
 		r.streams[p.SSRC] = s
 	}
 	number, _ := s.unwrap.Unwrap(p.SequenceNumber)
-	if s.packets++; s.packets == 1 {
+	s.packets++
+	if s.packets == 1 {
 		s.lowest = number
 	}
 	s.lowest, s.highest = min(s.lowest, number), max(s.highest, number)
