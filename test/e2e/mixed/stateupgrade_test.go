@@ -108,44 +108,49 @@ func TestUpgradeOfOneServerAndTheWayBack(t *testing.T) {
 // TestRollingUpgradeOfSpanningNodes has the remaining mode.
 func TestRollingUpgradeWithoutSpanning(t *testing.T) {
 	t.Parallel()
-	release, found := testkit.ReleaseBinary(t, lastWithState1)
+	for _, commit := range testkit.ReleasesSince(lastWithState1) {
+		for _, mode := range []string{"off", "transparent", "by id"} {
+			realSubtest(t, commit+" "+mode, func(t *testing.T) { upgradeWithoutSpanning(t, commit, mode) })
+		}
+	}
+}
+
+func upgradeWithoutSpanning(t *testing.T, commit, mode string) {
+	t.Helper()
+	release, found := testkit.ReleaseBinary(t, commit)
 	if !found {
 		t.Log("this clone lacks the commit, so the nodes restart with the current version")
 	}
-	for _, mode := range []string{"off", "transparent", "by id"} {
-		realSubtest(t, mode, func(t *testing.T) {
-			l := newModeLab(t, 2)
-			for _, n := range l.Nodes {
-				n.Binary = release
+	l := newModeLab(t, 2)
+	for _, n := range l.Nodes {
+		n.Binary = release
+	}
+	l.start(mode, l.Nodes...)
+	l.add(1)
+	l.deleteOldest()
+	calls := map[*spanlab.Node][2]*spanlab.Peer{}
+	testkit.Within(t, spanlab.Limit, "each node has a call", func() bool {
+		if n := l.add(1); calls[n][0] == nil {
+			room := l.kept[len(l.kept)-1].id
+			calls[n] = [2]*spanlab.Peer{l.Join(n, room, camera("speaker")), l.Join(n, room)}
+		}
+		return len(calls) == len(l.Nodes)
+	})
+	for _, n := range l.Nodes {
+		n.Binary = ""
+		l.restart(n, mode)
+		l.check("after the upgrade of " + n.Name)
+		if mode != "off" { // in the first round, requests cross between the releases
+			for _, r := range l.kept {
+				l.Others(l.nodeOf(r.id))[0].AddPeer(r.id)
 			}
-			l.start(mode, l.Nodes...)
-			l.add(1)
-			l.deleteOldest()
-			calls := map[*spanlab.Node][2]*spanlab.Peer{}
-			testkit.Within(t, spanlab.Limit, "each node has a call", func() bool {
-				if n := l.add(1); calls[n][0] == nil {
-					room := l.kept[len(l.kept)-1].id
-					calls[n] = [2]*spanlab.Peer{l.Join(n, room, camera("speaker")), l.Join(n, room)}
-				}
-				return len(calls) == len(l.Nodes)
-			})
-			for _, n := range l.Nodes {
-				n.Binary = ""
-				l.restart(n, mode)
-				l.check("after the upgrade of " + n.Name)
-				if mode != "off" { // in the first round, requests cross between the releases
-					for _, r := range l.kept {
-						l.Others(l.nodeOf(r.id))[0].AddPeer(r.id)
-					}
-				}
-				calls[n] = [2]*spanlab.Peer{l.Rejoin(n, calls[n][0].Account, camera("speaker")), l.Rejoin(n, calls[n][1].Account)}
-				for _, call := range calls {
-					if call[1].Sees("speaker"); !call[0].Open() || !call[1].Open() {
-						t.Fatal("the upgrade has closed a websocket of the other node")
-					}
-				}
+		}
+		calls[n] = [2]*spanlab.Peer{l.Rejoin(n, calls[n][0].Account, camera("speaker")), l.Rejoin(n, calls[n][1].Account)}
+		for _, call := range calls {
+			if call[1].Sees("speaker"); !call[0].Open() || !call[1].Open() {
+				t.Fatal("the upgrade has closed a websocket of the other node")
 			}
-		})
+		}
 	}
 }
 
