@@ -183,12 +183,14 @@ func TestBenchServers(t *testing.T) {
 	}
 	pinClients(t)
 	rounds := int(numberFromEnv(t, "ROUNDS", 3))
-	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(cmp.Or(os.Getenv("LOADS"), "camera|meeting|20 rooms|voice"))
+	servers, loads := regexp.MustCompile(cmp.Or(os.Getenv("SERVERS"), "(?i)fjord|batch_io|janus")), regexp.MustCompile(cmp.Or(os.Getenv("LOADS"), "camera|spaced|meeting|20 rooms|voice"))
 	for _, s := range []struct {
 		name string
 		load loadtest.Load
 	}{
 		{name: "one camera", load: loadtest.Load{Video: 1000, People: []int{20, 80, 200}}},
+		// A server cannot send several of these packets to a viewer in one message. A sleep lasts slightly longer than asked.
+		{name: "spaced packets", load: loadtest.Load{Video: 1000, PacketGap: 900 * time.Microsecond, People: []int{80}}},
 		{name: "a meeting", load: loadtest.Load{Video: 1000, Meeting: true, People: []int{9}}},
 		// For a machine on which 20 rooms overload LiveKit.
 		{name: "10 rooms of 3", load: loadtest.Load{Video: 1000, Meeting: true, Rooms: 10, People: []int{3}}},

@@ -25,6 +25,9 @@ type Load struct {
 	Simulcast bool // cameras send three layers, of which Video is the top one
 	FrameRate int  // of each camera; 0: 30
 
+	// PacketGap is the time between the packets of a frame, as after a narrow uplink; 0: they leave together.
+	PacketGap time.Duration
+
 	// Feedback has the clients offer transport-cc and REMB, and send what the server negotiates.
 	Feedback bool
 
@@ -130,6 +133,7 @@ func (l Load) sources(name string) (list []*mediaclient.Source) {
 	}
 	size, count := l.frame(l.Video)
 	s := &mediaclient.Source{ID: name + ":picture", Kind: "video", Codec: "VP8", Interval: time.Second / time.Duration(l.FrameRate), Size: size, Packets: count}
+	s.PacketGap = l.PacketGap
 	if l.Simulcast {
 		s.RIDs = []string{"l", "m", "h"}
 		for _, share := range []int{16, 5, 1} { // as the SDKs' 150, 500 and 2500 kbit/s

@@ -39,6 +39,8 @@ type Source struct {
 	NoLevel bool
 	// Payload, if set, gives the packet of each frame of real audio.
 	Payload func(frame int) []byte
+	// PacketGap is the time between the packets of a frame; 0: they leave together.
+	PacketGap time.Duration
 	// Gapless has it catch up after a stall, with timestamps that count frames, as those of a microphone do.
 	Gapless bool
 	// Video, if set, gives the payloads of the next frame of real video. Each encoding calls it on its
@@ -260,6 +262,9 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 			packets, payload = len(payloads), func(i int) []byte { return payloads[i] }
 		}
 		for i := range packets {
+			if i > 0 && s.PacketGap > 0 {
+				time.Sleep(s.PacketGap)
+			}
 			sequence++
 			p := &rtp.Packet{
 				Header:  rtp.Header{Version: 2, SequenceNumber: sequence, Timestamp: timestamp, Marker: i == packets-1},
