@@ -88,6 +88,17 @@ func TestPortsOfAStranger(t *testing.T) {
 	}
 }
 
+func TestUntrustedCertificateNamesTheRemedy(t *testing.T) {
+	api := httptest.NewTLSServer(http.NotFoundHandler())
+	defer api.Close()
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	for _, flag := range []string{"--ports=", "--media="} {
+		if status, stdout, stderr := l.fjord("check", flag+api.URL); status != exitFailure || !strings.Contains(stdout+stderr, "set SSL_CERT_FILE") {
+			t.Errorf("%s: status %d\n%s\n%s", flag, status, stdout, stderr)
+		}
+	}
+}
+
 // TestPortsOfAnotherProtocol: whatever a server of another protocol does with a request
 // that it does not understand, the answer is the same.
 func TestPortsOfAnotherProtocol(t *testing.T) {

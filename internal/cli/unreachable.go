@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -25,6 +26,8 @@ func unreachable(host string, err error) error {
 	var lookup *net.DNSError
 	var text string
 	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		text = fmt.Sprintf("This machine does not trust the certificate of %s. If it is self-signed, set SSL_CERT_FILE to a copy of it.", host)
 	case errors.Is(err, node.ErrHostUnresolvable), errors.As(err, &lookup):
 		text = fmt.Sprintf("The name %s does not resolve. Is it in DNS or /etc/hosts? An address will do, too.", host)
 	case !errors.As(err, &dial) || dial.Op != "dial" || dial.Addr == nil:

@@ -18,9 +18,9 @@ func TestDocsFromAPhone(t *testing.T) {
 	lab := testkit.NewLab(t)
 	computer, phone := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")
 	terminal := testkit.Terminal{Host: computer, Dir: t.TempDir()}
-	start := testkit.Doc(t, "docs/start/phone.md", "Start a server", 4)
-	terminal.Run(t, strings.Join(start[:3], "\n"))
-	terminal.Serve(t, start[3], "192.0.2.1:8080").WaitLog(t, 5*time.Second, "https://192.0.2.1:8080/dashboard")
+	start := testkit.Doc(t, "docs/start/phone.md", "Start a server", 5)
+	terminal.Run(t, strings.Join(start[:4], "\n"))
+	terminal.Serve(t, start[4], "192.0.2.1:8080").WaitLog(t, 5*time.Second, "https://192.0.2.1:8080/dashboard")
 	printed := terminal.Run(t, testkit.Doc(t, "docs/start/phone.md", "Join the call", 1)[0])
 	links := regexp.MustCompile(`https://192\.0\.2\.1:8080/call#\S+`).FindAllString(printed, -1)
 	if len(links) != 2 {
