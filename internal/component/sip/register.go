@@ -34,7 +34,23 @@ type registration struct {
 	contact string                // that the registrar may have
 	due     bool                  // a renewal
 	servers atomic.Pointer[[]hop] // of the latest renewal
+	failure atomic.Pointer[RegistrationFailure]
 }
+
+// RegistrationFailure says why the latest renewal has failed.
+type RegistrationFailure struct {
+	Reason error
+	Status int       // of the registrar's response, or 0 without one
+	Since  time.Time // of the first failure in a row
+}
+
+// registrarError is a final response that is not a success.
+type registrarError struct {
+	status int
+	line   string
+}
+
+func (e registrarError) Error() string { return e.line }
 
 func newRegistration(p *provider) *registration {
 	return &registration{exchange: p.agent.newExchange(p.account, nil), provider: p, tag: rand.Text(), expiry: registerExpiry}
@@ -80,6 +96,9 @@ func (a *Agent) Register(ctx context.Context, o Outgoing) (*Registration, error)
 // Registered reports whether the latest renewal has succeeded.
 func (r *Registration) Registered() bool { return r.binding.provider.working.Load() != nil }
 
+// Failure is nil before the first result, after a success, and once the registration is ending.
+func (r *Registration) Failure() *RegistrationFailure { return r.binding.failure.Load() }
+
 // Renew registers again now.
 func (r *Registration) Renew() { r.binding.offer(func() { r.binding.due = true }) }
 
@@ -113,17 +132,31 @@ func (r *registration) maintain(ctx context.Context, delay time.Duration) {
 		registered := p.working.Load() != nil
 		if delay, err = r.renew(ctx); err == nil {
 			backoff = registerBackoff
+			r.failure.Store(nil)
 			if !registered {
 				p.agent.Logger.Info("SIP account has registered", "registrar", p.account.host, "username", p.account.username)
 			}
 		} else if ctx.Err() == nil {
 			delay, backoff = backoff, min(2*backoff, registerPeriod)
+			r.noteFailure(err)
 			p.agent.Logger.Warn("SIP registration failed, calls continue", "registrar", p.account.host, "username", p.account.username, "reason", err, "retry_in", delay)
 		}
 	}
+	r.failure.Store(nil) // a silent registrar delays the end
 	if r.contact != "" {
 		_, _ = r.request(p.lifetime, r.link.hop, 0, transactionTimeout) // else the binding expires
 	}
+}
+
+func (r *registration) noteFailure(err error) {
+	failure := RegistrationFailure{Reason: err, Since: time.Now()}
+	if previous := r.failure.Load(); previous != nil {
+		failure.Since = previous.Since
+	}
+	if response, ok := errors.AsType[registrarError](err); ok {
+		failure.Status = response.status
+	}
+	r.failure.Store(&failure)
 }
 
 // sleep waits for the next renewal, which comes early if the connection closes. It returns false
@@ -167,7 +200,8 @@ func (r *registration) renew(ctx context.Context) (time.Duration, error) {
 			r.provider.working.Store(&to)
 			return min(r.granted(response)/2, registerPeriod), nil
 		}
-		if err = errors.New(statusLine(response)); response.StatusCode != sip.StatusServiceUnavailable {
+		err = registrarError{status: response.StatusCode, line: statusLine(response)}
+		if response.StatusCode != sip.StatusServiceUnavailable {
 			break
 		}
 	}

@@ -28,7 +28,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, recordProblems, dialInProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, recordProblems, dialInProblems, registrationProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -64,6 +64,13 @@ func dialInProblems(_ context.Context, s *Reporter) []overview.Problem {
 		Text: "There is an inbound SIP trunk, but this node takes no calls from phones.",
 		Fix:  "Set FJ_SIP_DIAL_IN=true, or false if only other nodes should take them, and restart the node.",
 	}}
+}
+
+func registrationProblems(_ context.Context, s *Reporter) []overview.Problem {
+	if s.in.RegistrationProblems == nil {
+		return nil
+	}
+	return s.in.RegistrationProblems()
 }
 
 // isLocalSetup reports whether nothing suggests that clients come from other machines: the server advertises

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/state/statestore"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
@@ -48,6 +49,8 @@ type Inputs struct {
 	UnreadableRecords func() map[string]int
 	// HasInboundTrunks may be nil.
 	HasInboundTrunks func() bool
+	// RegistrationProblems are those of the SIP accounts that this node registers. It may be nil.
+	RegistrationProblems func() []overview.Problem
 
 	Certificate *domain.Manager // nil without ACME
 	Addresses   *domain.Media   // nil without WebRTC

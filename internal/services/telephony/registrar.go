@@ -86,6 +86,8 @@ type registrar struct {
 	started  bool
 	dialIn   bool
 	bindings map[string]*binding // by account
+	// unstarted has the accounts that could not begin to register in the latest round.
+	unstarted map[string]error
 }
 
 // account identifies the registration that trunks of both directions may share.
@@ -193,6 +195,7 @@ func (r *registrar) gather(ctx context.Context) {
 func (r *registrar) apply(ctx context.Context, own claims, trunks map[string]Trunk) (due []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.unstarted = map[string]error{}
 	maps.DeleteFunc(r.bindings, func(account string, b *binding) bool {
 		if t, wanted := trunks[account]; !wanted || t.Password != b.trunk.Password || t.outgoing().Transport != b.trunk.outgoing().Transport {
 			b.stop()
@@ -231,6 +234,7 @@ func (r *registrar) start(ctx context.Context, t Trunk) {
 	registration, err := o.Agent.Register(ctx, t.outgoing())
 	if err != nil {
 		stop()
+		r.unstarted[t.account()] = err
 		r.service.refusals.Log(slog.LevelWarn, "register", "a trunk cannot register", "trunk_id", t.ID, "reason", err)
 		return
 	}

@@ -132,6 +132,7 @@ const (
 	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
 	KindDialIn        = "dial_in"
+	KindRegistration  = "sip_registration"
 	KindUpload        = "upload"
 	KindWebhook       = "webhook"
 	KindReplication   = "replication"
