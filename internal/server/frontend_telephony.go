@@ -19,7 +19,7 @@ func (f *frontend) openTelephony() (err error) {
 	}
 	log := f.log.Slog("room")
 	f.phones = &sip.Agent{IP: f.cfg.SIPIP, Port: f.cfg.SIPPort, FirstPort: f.cfg.SIP.FirstPort, LastPort: f.cfg.SIP.LastPort, Machine: f.disk.Machine, Logger: log}
-	f.phones.TLSPort = f.cfg.SIP.TLSPort
+	f.phones.TLSPort, f.phones.Advise = f.cfg.SIP.TLSPort, listener.AdvisePort
 	if f.phones.TLSPort != 0 {
 		if f.phones.TLS, err = f.sipCertificate(log); err != nil {
 			return fmt.Errorf("SIP over TLS: %w", err)

@@ -44,6 +44,8 @@ type Agent struct {
 	TLSPort int
 	// Machine has the sockets. nil is the system.
 	Machine machine.Machine
+	// Advise adds the remedy to the error of a port, whose variable it gets. It may be nil.
+	Advise func(err error, variable string) error
 
 	listener atomic.Pointer[answerer] // nil: it takes no calls
 	decoders roommix.Decoders
@@ -73,7 +75,7 @@ func (a *Agent) open() (err error) {
 	}
 	if a.socket == nil {
 		if a.socket, err = a.listenUDP(netip.IPv4Unspecified(), a.Port); err != nil {
-			return fmt.Errorf("SIP port %d: %w", a.Port, err)
+			return a.portError(overUDP, a.Port, err)
 		}
 		a.dns, a.dial = machineResolver{a.machine()}, a.dialTCP
 	}
@@ -93,6 +95,18 @@ func (a *Agent) open() (err error) {
 		}
 	})
 	return nil
+}
+
+// portError describes a signaling port that cannot be opened.
+func (a *Agent) portError(transport string, port int, err error) error {
+	err = fmt.Errorf("SIP port %d: %w", port, err)
+	switch {
+	case a.Advise == nil:
+		return err
+	case transport == overTLS:
+		return a.Advise(err, "FJ_SIP_TLS_PORT")
+	}
+	return a.Advise(err, "FJ_SIP_PORT")
 }
 
 // Close ends the agent after its components.

@@ -95,7 +95,7 @@ func (a *Agent) Listen(board Switchboard) error {
 func (l *answerer) listen(a *Agent, transport string, port int) error {
 	socket, err := a.machine().Listen(a.tasks.Context(), &net.ListenConfig{}, "tcp4", fmt.Sprintf("0.0.0.0:%d", port))
 	if err != nil {
-		return fmt.Errorf("SIP port %d: %w", port, err)
+		return a.portError(transport, port, err)
 	}
 	a.tasks.Go("listener", func(ctx context.Context) error {
 		defer run.OnDone(ctx, run.LogPanic, func() { _ = socket.Close() })()

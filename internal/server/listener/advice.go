@@ -15,9 +15,15 @@ import (
 // advise adds to the error of a socket that cannot be bound which variable to
 // change: port is that of its port, ip that of its address.
 func advise(err error, port, ip string) error {
-	switch {
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("%w: set %s to an address of this machine", err, ip)
+	}
+	return AdvisePort(err, port)
+}
+
+// AdvisePort does so for a socket on all addresses, which has only the variable of its port.
+func AdvisePort(err error, port string) error {
+	switch {
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: set %s to a port above 1023, or let the program bind lower ones: %s", err, port, bindPermission())
 	case errors.Is(err, syscall.EADDRINUSE):
