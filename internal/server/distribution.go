@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
@@ -56,6 +58,9 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		SetupTime: d.ConnectTimeout, Hidden: d.Hidden || d.HiddenFromBEAM, Mesh: !d.Observer(),
 		TLS: tls, Allow: distAllow(d), Logger: log.Slog("node"),
 	})
+	if errors.Is(err, epmd.ErrTimeout) {
+		err = fmt.Errorf("%w: the node reaches its EPMD over loopback, so a firewall on this machine must accept loopback traffic", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
 	}

@@ -70,3 +70,9 @@ func TestOccupiedPortNamesItsVariable(t *testing.T) {
 		})
 	}
 }
+
+func TestSilentEPMDSuggestsTheFirewall(t *testing.T) {
+	failsToStart(t, map[string]string{
+		"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "silent@localhost", "FJ_DIST_COOKIE": "test", "ERL_EPMD_PORT": occupy(t, "tcp"),
+	}, "must accept loopback traffic")
+}
