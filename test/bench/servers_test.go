@@ -67,6 +67,8 @@ type contender struct {
 	start func(t *testing.T) loadtest.Server
 	// meetings is false for a server that gets only the broadcast.
 	meetings bool
+	// oneLayer spares a server the lower simulcast layers, which no viewer requests.
+	oneLayer bool
 }
 
 func contenders() []contender {
@@ -75,7 +77,8 @@ func contenders() []contender {
 		{name: "fjord-livekit", start: startOursAsLiveKit},
 		{name: "LiveKit", start: func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }, meetings: true},
 		{name: "LiveKit, batch_io", start: startBatchingLiveKit, meetings: true},
-		{name: "Janus", start: startJanus},
+		// With simulcast, Janus forwards none of the synthetic video.
+		{name: "Janus", start: startJanus, oneLayer: true},
 	}
 }
 
@@ -226,6 +229,7 @@ func (c contender) measure(t *testing.T, l loadtest.Load) (carried []loadtest.St
 	if server == nil {
 		return nil // it is not installed
 	}
+	l.Simulcast = l.Simulcast && !c.oneLayer
 	steps, err := loadtest.Run(t.Context(), sameCipher{server}, l, func(loadtest.Step) {})
 	if err != nil {
 		fmt.Printf("%s: %v\n", c.name, err) // an overloaded server is a result, not a failure
