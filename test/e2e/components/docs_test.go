@@ -150,3 +150,16 @@ func TestDocsPhone(t *testing.T) {
 	caller.Press("4711#")
 	shell.await("fjord api GET /room/office", `"sip_+15550111"`)
 }
+
+func TestDocsRegisterAtAPBX(t *testing.T) {
+	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
+	port, pbx := testkit.FreePortText(t), telephone.NewProvider(t)
+	commands := testkit.Doc(t, "docs/guides/sip.md", "Register at a PBX", 3)
+	commands[0] = strings.Replace(commands[0], "pbx.example.com", pbx.Address(), 1)
+	shell, _ := followGuide(t, "FJ_SIP_DIAL_IN=true FJ_SIP_PORT="+port+" "+server, commands[:2])
+	if contact := pbx.Expect("REGISTER").Header("Contact"); !strings.Contains(contact, "sip:700@127.0.0.1:"+port) {
+		t.Fatalf("the extension has registered as %s", contact)
+	}
+	telephone.NewCaller(t, "127.0.0.1:"+port, "201", "700").Call(telephone.NewPhone(t))
+	shell.await(commands[2], `"sip_201"`)
+}
