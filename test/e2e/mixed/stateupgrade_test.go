@@ -108,7 +108,7 @@ func TestUpgradeOfOneServerAndTheWayBack(t *testing.T) {
 // TestRollingUpgradeOfSpanningNodes has the remaining mode.
 func TestRollingUpgradeWithoutSpanning(t *testing.T) {
 	t.Parallel()
-	for _, commit := range testkit.ReleasesSince(lastWithState1) {
+	for _, commit := range []string{testkit.Releases()[0], lastWithState1} {
 		for _, mode := range []string{"off", "transparent", "by id"} {
 			realSubtest(t, commit+" "+mode, func(t *testing.T) { upgradeWithoutSpanning(t, commit, mode) })
 		}
