@@ -80,7 +80,10 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(r.rejoinWait() + holdMargin)}
 	c.unlisted = o.Is("meetingFile")
 	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log())
-	video := roomvideo.Options{Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, Load: r.sequence.kind.Load, ConstantSize: true, Emit: c.addVideo}
+	video := roomvideo.Options{
+		Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, Load: r.sequence.kind.Load,
+		ConstantSize: true, StallWait: roommix.FileDelay, Emit: c.addVideo,
+	}
 	if o.Is("meetingFile") {
 		video.Format, video.Stills, video.Placeholders = roomvideo.FormatOf(o), r.stills(), true
 		if r.boundary.overlaps { // otherwise the joined file repeats the frames since the last keyframe

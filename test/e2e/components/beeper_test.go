@@ -64,9 +64,17 @@ func startBeeper(t *testing.T, n *node, room string) *beeper {
 func (b *beeper) enterAt(n *node) { b.entry.Store(must(url.Parse(n.API))) }
 
 // awaitSilence returns just after the next beep, and gives its number.
-func (b *beeper) awaitSilence() int {
-	const end = 250 * time.Millisecond
-	number := (time.Since(b.began)-end)/time.Second + 1
-	time.Sleep(time.Until(b.began.Add(number*time.Second + end)))
+func (b *beeper) awaitSilence() int { return b.await(250 * time.Millisecond) }
+
+// stallBeforeBeep stalls the link just before the next beep and its flash, which then arrive as late as any packet.
+func (b *beeper) stallBeforeBeep(d time.Duration) {
+	b.await(-50 * time.Millisecond)
+	b.Stall(d)
+}
+
+// await returns at the next time that has an offset from the start of a beep, and gives that beep's number.
+func (b *beeper) await(offset time.Duration) int {
+	number := (time.Since(b.began)-offset)/time.Second + 1
+	time.Sleep(time.Until(b.began.Add(number*time.Second + offset)))
 	return int(number)
 }

@@ -33,7 +33,7 @@ func TestMeetingFileOutlivesAllDisks(t *testing.T) {
 	owner.awaitEgress(started.ID, hasStatus("ACTIVE"))
 	first := publisher.awaitSilence()
 	for parts := 1; parts <= 2; parts++ {
-		publisher.Stall(1500 * time.Millisecond)
+		publisher.stallBeforeBeep(1500 * time.Millisecond)
 		publisher.enterAt(other)
 		publisher.awaitSilence() // unlike a browser, Pion drops some packets in a move
 		owner.terminate(t)
@@ -44,7 +44,7 @@ func TestMeetingFileOutlivesAllDisks(t *testing.T) {
 		testkit.WaitMesh(t, limit, owner.Fjord, other.Fjord)
 		owner, other = other, owner
 	}
-	publisher.Stall(1500 * time.Millisecond)
+	publisher.stallBeforeBeep(1500 * time.Millisecond)
 	last := publisher.awaitSilence()
 	other.egress("StopEgress", `{"egressId":"`+started.ID+`"}`)
 	hooks.expect(t, "/all first", completeWebhooks()...)

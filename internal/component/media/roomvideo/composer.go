@@ -21,6 +21,8 @@ const (
 	// its first frame, when all processes are starting.
 	decodeWait      = time.Second
 	firstDecodeWait = 5 * time.Second
+	// stallPoll is how often a composer looks for the frames of a stalled video.
+	stallPoll = 20 * time.Millisecond
 	// stillPeriod is how often an unchanged canvas is encoded.
 	stillPeriod = 240 * time.Millisecond
 	// At the end, the delayed frames are drawn within flushTime, and the processes are killed
@@ -66,6 +68,9 @@ type composer struct {
 	canvas  canvas
 	encoder *encoder
 	encoded int64 // the time of the last frame
+	// grace is the longest wait for a stalled video after Delay. held is the part of the composer's
+	// lag that such a wait has caused, which is no sign of an overload.
+	grace, held int64
 }
 
 func (d *director) startComposer() *composer {
@@ -73,7 +78,7 @@ func (d *director) startComposer() *composer {
 		program: d.FFmpeg, format: d.Format.withDefaults(), live: d.Live, stills: &d.Stills, load: d.Load, now: d.now, group: run.NewGroup(d.group.Context(), "composer", d.seat.Log()),
 		emit:   func(unit [][]byte, at int64) { _, _ = d.emit(unit, at) },
 		ending: make(chan struct{}), done: make(chan struct{}), err: errExited, begin: never, end: never,
-		pace: pace{full: smallSize(), constantSize: d.ConstantSize},
+		pace: pace{full: smallSize(), constantSize: d.ConstantSize}, grace: int64(max(0, d.StallWait-Delay)),
 	}
 	if d.ConstantSize {
 		c.pace.full, c.pace.maxRate = c.format.size, c.format.maxRate
@@ -156,19 +161,9 @@ func (c *composer) problems() (slow, encoder error) {
 
 // run returns an error if it cannot encode at all.
 func (c *composer) run(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for at := c.now() - int64(Delay); ; {
-		c.due.Store(at + int64(Delay))
-		timer.Reset(time.Duration(at + int64(Delay) - c.now()))
-		select {
-		case <-ctx.Done():
+		if !c.awaitTurn(ctx, at) {
 			return nil
-		case <-timer.C:
-			if c.now() < at+int64(Delay) {
-				continue
-			}
-		case <-c.ending:
 		}
 		c.mu.Lock()
 		q, begin, end := c.pace.quality(), c.begin, c.end
@@ -189,6 +184,39 @@ func (c *composer) run(ctx context.Context) error {
 	}
 }
 
+// awaitTurn waits until a frame is to be drawn. It reports false if ctx ends first.
+func (c *composer) awaitTurn(ctx context.Context, at int64) bool {
+	for stalled := false; ctx.Err() == nil; {
+		lag := c.now() - at - int64(Delay)
+		wait := time.Duration(-lag)
+		if stalled {
+			c.held = max(c.held, min(lag, c.grace))
+		}
+		c.held = min(c.held, max(lag, 0))
+		c.due.Store(at + int64(Delay) + c.held)
+		if stalled = lag >= 0 && lag < c.grace && c.lacks(at); stalled {
+			wait = min(stallPoll, time.Duration(c.grace-lag))
+		} else if lag >= 0 {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		case <-c.ending:
+			return true
+		}
+	}
+	return false
+}
+
+// lacks reports whether a video that is still visible has no frame from a time on. It cannot tell
+// a stalled connection from a screen that does not change.
+func (c *composer) lacks(at int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.scenes) > 0 && slices.ContainsFunc(c.scenes[len(c.scenes)-1].visible, func(t *tile) bool { return t.endsBefore(at) })
+}
+
 // next returns the time of the next frame: planned, unless the composer has to skip.
 func (c *composer) next(planned int64, slow bool) int64 {
 	c.mu.Lock()
@@ -198,8 +226,8 @@ func (c *composer) next(planned int64, slow bool) int64 {
 		const speed = int64((Delay+maxLag)/flushTime + 1)
 		return max(planned, c.end-(c.flushed-now)*speed)
 	}
-	earliest := now - int64(Delay+maxLag)
-	if now-planned > int64(Delay+maxLag/3) {
+	earliest := now - c.held - int64(Delay+maxLag)
+	if now-c.held-planned > int64(Delay+maxLag/3) {
 		c.pace.postponeRise(now)
 	}
 	c.pace.observe(now, slow || planned < earliest)

@@ -36,9 +36,11 @@ type Options struct {
 	Live bool
 	// Placeholders, with ConstantSize, gives a tile to participants whose camera is off.
 	Placeholders bool
-	Load         *Load // may be nil
-	Format       Format
-	Stills       Stills
+	// StallWait replaces Delay, if it is longer, while the frames of a visible video have not arrived.
+	StallWait time.Duration
+	Load      *Load // may be nil
+	Format    Format
+	Stills    Stills
 	// Emit receives each access unit with its time on the room's clock, in order and one call at
 	// a time. An error says that the unit is unusable. keyFrameDue asks for a keyframe.
 	Emit func(unit [][]byte, at int64) (keyFrameDue bool, err error)

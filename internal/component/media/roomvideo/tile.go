@@ -131,6 +131,13 @@ func (t *tile) backlog() time.Duration {
 	return min(time.Duration(t.position-t.pending[0]), time.Since(t.busySince))
 }
 
+// endsBefore reports whether the tile decodes every frame, and its newest one is before a time.
+func (t *tile) endsBefore(at int64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.chained && !t.sparse && t.newest < at
+}
+
 func (t *tile) resize(box size) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
