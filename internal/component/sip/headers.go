@@ -2,9 +2,10 @@ package sip
 
 import (
 	"strings"
-	"unicode"
 
 	"github.com/emiago/sipgo/sip"
+
+	"github.com/fjord-media/fjord/internal/base/printable"
 )
 
 // Headers are those of the far end's INVITE or answer, by their names in lower case. The values are
@@ -12,19 +13,13 @@ import (
 type Headers map[string]string
 
 func readHeaders(list []sip.Header) Headers {
-	printable := func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return ' '
-		}
-		return r
-	}
 	headers := Headers{}
 	for _, h := range list {
 		name := strings.ToLower(h.Name())
 		if !headerName.MatchString(name) || IsCredential(name) {
 			continue
 		}
-		value := strings.Map(printable, h.Value()) // which also replaces invalid UTF-8
+		value := printable.Text(h.Value())
 		if earlier, repeated := headers[name]; repeated {
 			value = earlier + ", " + value
 		}

@@ -1,11 +1,10 @@
 package diagnostics
 
 import (
-	"strings"
 	"time"
-	"unicode"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/printable"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -34,10 +33,5 @@ func printableError(text string) string {
 	if runes := []rune(text); len(runes) > maxErrorRunes {
 		text = string(runes[:maxErrorRunes]) + "…"
 	}
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return ' '
-		}
-		return r
-	}, text)
+	return printable.Text(text)
 }

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
-	"unicode"
 
+	"github.com/fjord-media/fjord/internal/base/printable"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -48,15 +47,10 @@ func (r *registrar) problems() (list []overview.Problem) {
 }
 
 func registrationProblem(account string, reason error, fix string) overview.Problem {
-	printable := func(r rune) rune { // the registrar chooses the reason phrase, and a terminal shows it
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}
+	// The registrar chooses the reason phrase, and a terminal shows it.
 	return overview.Problem{
 		Severity: overview.SeverityWarning, Kind: overview.KindRegistration,
-		Text: strings.Map(printable, fmt.Sprintf("The SIP account %s cannot register: %v.", account, reason)),
+		Text: printable.Text(fmt.Sprintf("The SIP account %s cannot register: %v.", account, reason)),
 		Fix:  fix + " The node keeps trying until you delete the account's trunks.",
 	}
 }
