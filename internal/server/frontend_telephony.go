@@ -19,7 +19,7 @@ func (f *frontend) openTelephony() (err error) {
 	}
 	log := f.log.Slog("room")
 	f.phones = &sip.Agent{IP: f.cfg.SIPIP, Port: f.cfg.SIPPort, FirstPort: f.cfg.SIP.FirstPort, LastPort: f.cfg.SIP.LastPort, Machine: f.disk.Machine, Logger: log}
-	f.phones.TLSPort, f.phones.Advise = f.cfg.SIP.TLSPort, listener.AdvisePort
+	f.phones.TLSPort, f.phones.Advise = f.cfg.SIP.TLSPort, adviseSIPPort
 	if f.phones.TLSPort != 0 {
 		if f.phones.TLS, err = f.sipCertificate(log); err != nil {
 			return fmt.Errorf("SIP over TLS: %w", err)
@@ -32,6 +32,13 @@ func (f *frontend) openTelephony() (err error) {
 		Running: func(id room.ID) bool { return f.cluster().Owns(id) },
 	})
 	return err
+}
+
+func adviseSIPPort(err error, secure bool) error {
+	if secure {
+		return listener.AdvisePort(err, "FJ_SIP_TLS_PORT")
+	}
+	return listener.AdvisePort(err, "FJ_SIP_PORT")
 }
 
 // sipCertificate follows renewals, as the other TLS ports do.

@@ -44,8 +44,8 @@ type Agent struct {
 	TLSPort int
 	// Machine has the sockets. nil is the system.
 	Machine machine.Machine
-	// Advise adds the remedy to the error of a port, whose variable it gets. It may be nil.
-	Advise func(err error, variable string) error
+	// Advise adds the remedy to the error of Port, or of TLSPort if secure. It may be nil.
+	Advise func(err error, secure bool) error
 
 	listener atomic.Pointer[answerer] // nil: it takes no calls
 	decoders roommix.Decoders
@@ -100,13 +100,10 @@ func (a *Agent) open() (err error) {
 // portError describes a signaling port that cannot be opened.
 func (a *Agent) portError(transport string, port int, err error) error {
 	err = fmt.Errorf("SIP port %d: %w", port, err)
-	switch {
-	case a.Advise == nil:
+	if a.Advise == nil {
 		return err
-	case transport == overTLS:
-		return a.Advise(err, "FJ_SIP_TLS_PORT")
 	}
-	return a.Advise(err, "FJ_SIP_PORT")
+	return a.Advise(err, transport == overTLS)
 }
 
 // Close ends the agent after its components.
