@@ -83,6 +83,7 @@ func TestBEAMRegisteredOverV6(t *testing.T) {
 // otpProgram is OTP's epmd.
 func otpProgram(t *testing.T) string {
 	t.Helper()
+	testkit.NeedTools(t, programName)
 	path, err := exec.LookPath(programName)
 	if err != nil {
 		t.Fatal(err)

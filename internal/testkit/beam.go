@@ -110,6 +110,7 @@ Loop(Loop).`
 func StartBEAM(t testing.TB, o BEAMOptions) *BEAM {
 	t.Helper()
 	if o.OTP.Erl == "" {
+		NeedTools(t, "erl")
 		o.OTP.Erl = "erl"
 	}
 	if o.Cookie == "" {

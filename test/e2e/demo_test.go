@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,8 +30,12 @@ func TestDemo(t *testing.T) {
 	p.WaitLog(t, 5*time.Second, `test pattern in it:\n(.*\n)+  http://localhost:4001/call#\S+\n`)
 	p.WaitLog(t, time.Second, `f2 \| .*\[info\] \[libcluster:epmd_cluster\] connected to :f1@localhost\n`)
 	p.WaitLog(t, time.Second, `f1 \| .*accepted connection from :f2@localhost\n`)
-	if lines := p.Matches(`.*\[(warning|error)\].*`); len(lines) != 0 {
-		t.Errorf("a newcomer sees warnings: %q", lines)
+	wanted := 0
+	if _, err := exec.LookPath("ffmpeg"); err != nil { // only root's make test installs it
+		wanted = 2
+	}
+	if lines := p.Matches(`.*\[(warning|error)\].*`); len(lines) != wanted || len(p.Matches(`\[warning\] ffmpeg isn't installed`)) != wanted {
+		t.Errorf("a newcomer sees the warnings %q, and should see %d, about a missing ffmpeg", lines, wanted)
 	}
 	for _, address := range []string{"localhost:4001", "localhost:4002"} {
 		if n := strings.Count(p.Log(), `"fishjam_address":"`+address+`"`); n != 1 {
