@@ -194,7 +194,9 @@ func (c *composer) awaitTurn(ctx context.Context, at int64) bool {
 		}
 		c.held = min(c.held, max(lag, 0))
 		c.due.Store(at + int64(Delay) + c.held)
-		if stalled = lag >= 0 && lag < c.grace && c.lacks(at); stalled {
+		// The first frame does not wait, because a move waits for that frame.
+		stalled = c.encoded != 0 && lag >= 0 && lag < c.grace && c.lacks(at)
+		if stalled {
 			wait = min(stallPoll, time.Duration(c.grace-lag))
 		} else if lag >= 0 {
 			return true

@@ -20,13 +20,14 @@ func TestComposerWaitsForAStalledVideo(t *testing.T) {
 		{name: "stalled", grace: grace, arrives: 1510 * time.Millisecond, want: 1520 * time.Millisecond},
 		{name: "stalled for too long", grace: grace, arrives: 3 * time.Second, want: Delay + grace},
 		{name: "a stream", arrives: 1510 * time.Millisecond, want: Delay},
+		{name: "the first frame", grace: grace, arrives: 3 * time.Second, want: Delay, prepare: func(c *composer, _ *tile) { c.encoded = 0 }},
 		{name: "only keyframes", grace: grace, arrives: 3 * time.Second, want: Delay, prepare: func(_ *composer, t *tile) { t.setSparse(true) }},
 		{name: "unpublished", grace: grace, arrives: 3 * time.Second, want: Delay, prepare: func(c *composer, _ *tile) { c.show(scene{from: at + 1}) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				composer := &composer{now: func() int64 { return at + int64(time.Since(began)) }, grace: int64(c.grace), end: never, pace: pace{full: smallSize()}}
+				composer := &composer{now: func() int64 { return at + int64(time.Since(began)) }, grace: int64(c.grace), encoded: 1, end: never, pace: pace{full: smallSize()}}
 				camera := newTile(func(component.Frame) size { return smallSize() }, smallSize())
 				composer.show(scene{tiles: []*tile{camera}, visible: []*tile{camera}})
 				camera.push(component.Frame{At: at - int64(framePeriod), Key: true})
