@@ -31,6 +31,7 @@ func TestLogStopsGrowingOnANearlyFullDisk(t *testing.T) {
 					l.Append(Record{Message: make([]byte, 10<<10)})
 				}
 				time.Sleep(2 * flushDelay)
+				synctest.Wait() // a second flush may be due at this very instant
 			}
 			return l.Usage()
 		}
