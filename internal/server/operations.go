@@ -2,21 +2,28 @@ package server
 
 import (
 	"net/http"
+	"sync"
 
 	"github.com/fjord-media/fjord/http/assets"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 )
+
+// readCatalog parses the OpenAPI document once, because a simulated cluster starts many nodes in one
+// process. Nothing changes a catalog after it is read.
+var readCatalog = sync.OnceValues(func() (*operations.Catalog, error) {
+	document, err := assets.Read("openapi.json")
+	if err != nil {
+		return nil, err
+	}
+	return operations.Read(document)
+})
 
 // serveOperations makes the operations of REST callable over distribution, where the cookie replaces the API token.
 func (s *server) serveOperations(api http.Handler) error {
 	if s.node == nil {
 		return nil
 	}
-	document, err := assets.Read("openapi.json")
-	if err != nil {
-		return err
-	}
-	catalog, err := operations.Read(document)
+	catalog, err := readCatalog()
 	if err != nil {
 		return err
 	}
