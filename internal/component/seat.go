@@ -58,6 +58,7 @@ type Seat struct {
 	tracks    []*sfu.Track // of the others, in the order of their coming
 	published map[sfu.Kind]int
 	origins   map[string]bool
+	sorted    []string        // the keys of origins, unless that has grown since
 	withheld  map[string]bool // endpoints whose tracks wait for a permission
 	changed   chan struct{}   // closed when the tracks have changed
 }
@@ -295,7 +296,11 @@ func (s *Seat) Origins() int {
 func (s *Seat) OriginIDs() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.origins))
+	// The room asks at every change of any of its components.
+	if len(s.sorted) != len(s.origins) {
+		s.sorted = slices.Sorted(maps.Keys(s.origins))
+	}
+	return slices.Clone(s.sorted)
 }
 
 // change tells of a change; s.mu is held.
