@@ -75,8 +75,11 @@ const operations = {
     pages.set(++lastPage, entry);
     return lastPage;
   },
-  call: ({ page, name, args }) =>
-    pages.get(page).page.evaluate(([name, args]) => globalThis.peer[name](args), [name, args]),
+  // The result travels as one string, because Playwright takes seconds to serialize thousands of objects.
+  async call({ page, name, args }) {
+    const run = async ([name, args]) => JSON.stringify((await globalThis.peer[name](args)) ?? null);
+    return JSON.parse(await pages.get(page).page.evaluate(run, [name, args]));
+  },
   console: ({ page }) => pages.get(page).console,
   async close({ page }) {
     const entry = pages.get(page);

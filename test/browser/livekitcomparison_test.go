@@ -20,9 +20,10 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
+// lkSlots limits how many seeds run at a time.
+var lkSlots = make(chan struct{}, 4)
+
 const (
-	// lkConcurrentRuns is how many seeds run at a time.
-	lkConcurrentRuns = 4
 	// Nothing says when livekit-server has finished a step. Its facts count when they have not changed
 	// for lkQuiet, or for lkLongQuiet while a participant waits or the numbers of participants are due.
 	lkQuiet, lkLongQuiet = 2 * time.Second, 7 * time.Second
@@ -33,16 +34,20 @@ const (
 func TestLiveKitComparison(t *testing.T) {
 	seeds, listed := seed.List(t, len(lkCompared), 100), readLkDifferences(t)
 	records := lkReferenceRecords(t, seeds)
+	compare := func(m *lkRun, seed uint64) {
+		if records[seed] == nil {
+			m.t.Fatal("the run on livekit-server has failed")
+		}
+		m.compare(lkStepsOf(seed), records[seed], listed)
+	}
+	// The layouts share the slots, so that no slot is idle while the longest seed of one layout ends.
+	var layouts sync.WaitGroup
 	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			forEachLkSeed(t, lkSetup{nodes: nodes}, seeds, func(m *lkRun, seed uint64) {
-				if records[seed] == nil {
-					m.t.Fatal("the run on livekit-server has failed")
-				}
-				m.compare(lkStepsOf(seed), records[seed], listed)
-			})
+		layouts.Go(func() {
+			t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) { forEachLkSeed(t, lkSetup{nodes: nodes}, seeds, compare) })
 		})
 	}
+	layouts.Wait()
 }
 
 // lkReferenceRecords adds new records to FJORD_LIVEKIT_RECORDS if that is set, and then reads only that folder.
@@ -91,11 +96,10 @@ func forEachLkSeed(t *testing.T, setup lkSetup, seeds []uint64, run func(*lkRun,
 	lab.runtime("node") // before the runs share the lab
 	backend.call("use", map[string]any{"url": "http://" + spanlab.Balancer}, nil)
 	var running sync.WaitGroup
-	slots := make(chan struct{}, lkConcurrentRuns)
 	for _, seed := range seeds {
-		slots <- struct{}{}
+		lkSlots <- struct{}{}
 		running.Go(func() {
-			defer func() { <-slots }()
+			defer func() { <-lkSlots }()
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { run(newLkRun(t, backend, fmt.Sprint("seed-", seed)), seed) })
 		})
 	}

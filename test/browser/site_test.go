@@ -24,7 +24,7 @@ const ownHostOnly = "default-src 'self' data: 'unsafe-inline' 'unsafe-eval'"
 
 // The manual's site builds, and works on a phone without any other host.
 func TestSite(t *testing.T) {
-	overlap(t, heavy)
+	overlap(t, light) // it has no media, and mostly waits for a build in one thread
 	testkit.NeedTools(t, "npm")
 	folder := t.TempDir()
 	build := exec.CommandContext(t.Context(), filepath.Join(testkit.Root(t), "scripts", "site.sh"), "--base", siteBase, "--outDir", folder)
