@@ -47,10 +47,10 @@ run: build ## run one node in development mode (port 5002, loopback only)
 test: ## the unit tests, except those of transcoding, and short passes of the other suites: at most 5 minutes on two cores
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory build
-	@$(SUITES) -quick simulated unit e2e mixed netns interop media components browser
+	@$(SUITES) -quick simulated e2e netns mixed interop media unit components browser
 
-verify: deps build ## what make test leaves out, without the tests of make soak: about 20 minutes on two cores
-	@$(SUITES) -rest simulated transcoding deploy packaging release image epmdsuite e2e mixed netns kubernetes interop backends media components browser
+verify: deps build ## what make test leaves out and make race, without the tests of make soak: about 27 minutes on two cores
+	@$(SUITES) -rest transcoding race deploy packaging interop mixed epmdsuite kubernetes netns e2e release image backends components media simulated browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh
@@ -87,7 +87,7 @@ interop: deps build ## tests against real BEAM nodes (FJORD_OTP_ROOTS chooses th
 	$(SUITES) epmdsuite interop
 
 e2e: deps build ## the manual's recipes, the SDKs in a browser, clusters in network namespaces, the compose files
-	$(SUITES) simulated e2e mixed netns image media components backends browser
+	$(SUITES) e2e netns mixed image backends components media simulated browser
 
 .PHONY: compat compat-pin
 compat: build ## what earlier versions offered still works: Go names, commands, variables, routes, messages, metrics, calls, backends, client programs, their own tests

@@ -47,7 +47,8 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 			}
 		}
 	}
-	var now, end time.Duration
+	var now, end, endOfAll time.Duration
+	lanes := map[string]time.Duration{}
 	for _, j := range jobs {
 		if j.budget == 0 {
 			t.Errorf("%s has no budget in %+v", j.name, m)
@@ -55,12 +56,17 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 		if j.suite.alone && m.part != quickPass {
 			now = end
 		}
-		end = max(end, now+j.budget)
-		if !j.suite.waits(m) {
-			now += j.budget
+		own := max(now, lanes[j.suite.lane]) + j.budget
+		if j.suite.inLane(m) {
+			lanes[j.suite.lane] = own
+		} else {
+			now = own
+		}
+		if endOfAll = max(endOfAll, own); !j.suite.lowPriority(m) {
+			end = max(end, own)
 		}
 	}
-	return end
+	return endOfAll
 }
 
 func TestBudgetsAddUp(t *testing.T) {
@@ -70,7 +76,7 @@ func TestBudgetsAddUp(t *testing.T) {
 	)
 	test := building + budgetOf(t, inMakefile(t, makeTest), mode{part: quickPass, root: true})
 	all := others + test + budgetOf(t, inMakefile(t, makeVerify), mode{part: restOf, root: true}) +
-		budgetOf(t, inMakefile(t, makeCompat), mode{root: true}) + budgetOf(t, []string{"race"}, mode{root: true})
+		budgetOf(t, inMakefile(t, makeCompat), mode{root: true})
 	t.Logf("make test %s, .ci/run %s", test, all)
 	if test > 5*time.Minute || all > 35*time.Minute {
 		t.Error("the budgets allow more than 5 minutes for make test, or more than 35 for .ci/run")

@@ -26,10 +26,23 @@ func (s suite) command(dir string, c call, m mode) *exec.Cmd {
 		// These tests wait more than they compute, so more may run than there are cores.
 		args = append(args, "-parallel=8")
 	}
+	var launcher []string
 	if s.netns && m.root {
-		args = append(args, "-exec", "'"+filepath.Join(dir, "scripts/in-netns.sh")+"'")
+		launcher = append(launcher, "'"+filepath.Join(dir, "scripts/in-netns.sh")+"'")
+	}
+	if s.testEnv != "" {
+		launcher = append(launcher, "env", s.testEnv)
+	}
+	if s.lowPriority(m) {
+		launcher = append(launcher, "nice -n 19")
+	}
+	if launcher != nil {
+		args = append(args, "-exec", strings.Join(launcher, " "))
 	}
 	cmd := s.goCommand(dir, m, slices.Concat(args, c.filter(), s.flags), c.packages)
+	if s.wrapper != "" {
+		wrap(cmd, filepath.Join(dir, s.wrapper))
+	}
 	if m.soak && s.soakWrapper != "" {
 		wrap(cmd, filepath.Join(dir, s.soakWrapper))
 	}
@@ -53,7 +66,7 @@ func (s suite) buildTags() string { return strings.Trim("nomsgpack,"+s.tags, ","
 func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
 	// Fewer collections save a fifth of the compiler's and the linker's CPU time. The tests must not
 	// inherit the setting, because some measure memory.
-	args = append(args, "-toolexec", "env GOGC=400 GOMEMLIMIT=768MiB")
+	args = append(args, "-toolexec", "env GOGC=400 GOMEMLIMIT=1536MiB")
 	for _, folder := range folders {
 		args = append(args, filepath.Join(dir, folder))
 	}

@@ -8,8 +8,11 @@
 // out: together they run every test once. While a suite runs, a line now and
 // then says what it is doing.
 //
-// Suites that mostly wait run beside the ones named after them, up to the first that
-// judges media in real time. With FJORD_SOAK=1 the tests run in their long forms, and those
+// A suite in a lane runs beside the ones named after it, and each lane runs one suite at a time.
+// A suite that judges media in real time waits for all earlier ones, except the simulated
+// clusters, which run at the lowest priority.
+//
+// With FJORD_SOAK=1 the tests run in their long forms, and those
 // with the directive fjord:soak run too.
 //
 // A failed real-time test is rerun once, alone, after the suites. If it passes then, it is

@@ -47,19 +47,25 @@ func (n runner) run(names []string) int {
 			r.read(s)
 		}
 	}
-	var beside []*running
+	var beside, yielding []*running
+	lanes := map[string]*running{} // the last job of each
 	for _, j := range jobs {
 		if j.suite.alone && n.mode.part != quickPass {
 			readAll(beside...)
 			beside = nil
 		}
-		if j.suite.waits(n.mode) {
-			beside = append(beside, n.start(j))
-		} else {
+		if !j.suite.inLane(n.mode) {
 			readAll(n.start(j))
+			continue
+		}
+		started := n.startAfter(lanes[j.suite.lane], j)
+		if lanes[j.suite.lane] = started; j.suite.lowPriority(n.mode) {
+			yielding = append(yielding, started)
+		} else {
+			beside = append(beside, started)
 		}
 	}
-	readAll(beside...)
+	readAll(append(beside, yielding...)...)
 	n.settle(r)
 	r.times = append(r.times, "all "+time.Since(began).Round(time.Second).String())
 	if n.total != "" {
@@ -118,7 +124,7 @@ func (n runner) mayRun(name string, s suite, r *report) bool {
 func (n runner) compile(jobs []*job, r *report) error {
 	began, compiled := time.Now(), false
 	for _, j := range jobs {
-		if !j.realTime() {
+		if !j.realTime() && !j.suite.lowPriority(n.mode) { // only its tests yield, not its compiler
 			continue
 		}
 		if !compiled {

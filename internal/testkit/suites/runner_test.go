@@ -65,7 +65,7 @@ func (p project) runner(m mode, out io.Writer) runner {
 	env := []string{"GOWORK=off"}
 	return runner{dir: p.dir, mode: m, out: out, total: filepath.Join(p.dir, "total"), suites: map[string]suite{
 		"unit":  {packages: []string{"./..."}, timeout: "5m", fresh: true, env: env},
-		"real":  {packages: []string{"./real/..."}, tags: "e2e", timeout: "5m", fresh: true, beside: true, env: env},
+		"real":  {packages: []string{"./real/..."}, tags: "e2e", timeout: "5m", fresh: true, lane: "real", env: env},
 		"other": {packages: []string{"./other"}, tags: "e2e", timeout: "5m", fresh: true, env: env},
 	}}
 }
@@ -212,4 +212,35 @@ func TestNoRerunAfterBuildFailure(t *testing.T) {
 	if strings.Contains(out, "rerun") {
 		t.Errorf("a rerun:\n%s", out)
 	}
+}
+
+// Each test waits for a file of another, so a wrong order ends in a timeout.
+func TestLanes(t *testing.T) {
+	p := newProject(t)
+	const files = `func mark(name string) { os.WriteFile("../"+name+".mark", nil, 0o600) }; ` +
+		`func marked(name string) bool { _, err := os.Stat("../"+name+".mark"); return err == nil }; ` +
+		`func await(name string) { for !marked(name) { time.Sleep(time.Millisecond) } }; `
+	table := map[string]suite{}
+	var order []string
+	for _, c := range []struct {
+		name, body string
+		suite
+	}{
+		{"yielding", `await("alone")`, suite{lane: "idle", yields: true}},
+		{"first", `await("foreground")`, suite{lane: "a"}},
+		{"second", `if !marked("first") { t.Error("its lane is busy") }`, suite{lane: "a"}},
+		{"foreground", ``, suite{}},
+		{"alone", `if !marked("second") { t.Error("another suite still runs") }`, suite{alone: true}},
+	} {
+		p.add(c.name, "", fmt.Sprintf("%sfunc TestA(t *testing.T) { %s; mark(%q) }", files, c.body, c.name))
+		c.packages, c.timeout, c.fresh, c.env = []string{"./" + c.name}, "3m", true, []string{"GOWORK=off"}
+		table[c.name], order = c.suite, append(order, c.name)
+	}
+	var out strings.Builder
+	r := p.runner(mode{}, &out)
+	r.suites = table
+	if code := r.run(order); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+	contains(t, out.String(), "5 passed, 0 failed")
 }

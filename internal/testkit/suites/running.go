@@ -16,6 +16,7 @@ import (
 type running struct {
 	job    *job
 	events chan event
+	ended  chan struct{} // closed when its tests have ended, even if nobody has read the events
 
 	took time.Duration
 	cpu  time.Duration // of all that go test started and waited for
@@ -23,15 +24,21 @@ type running struct {
 }
 
 // start runs the job's calls of go test, one after the other.
-func (n runner) start(j *job) *running {
-	r := &running{job: j, events: make(chan event)}
+func (n runner) start(j *job) *running { return n.startAfter(nil, j) }
+
+// startAfter is start, but the first call waits for the end of another job, unless that is nil.
+func (n runner) startAfter(earlier *running, j *job) *running {
+	r := &running{job: j, events: make(chan event), ended: make(chan struct{})}
 	run.NewGroup(context.Background(), "suites", nil).Go(j.name, func(context.Context) error {
 		defer close(r.events)
 		var kept []event
 		emit := func(e event) { r.events <- e }
-		if j.suite.waits(n.mode) && !j.rerun {
+		if j.suite.inLane(n.mode) && !j.rerun {
 			// The report reads another suite meanwhile, and a full pipe would stop the tests.
 			emit = func(e event) { kept = append(kept, e) }
+		}
+		if earlier != nil {
+			<-earlier.ended
 		}
 		began := time.Now()
 		for _, c := range j.calls {
@@ -40,6 +47,7 @@ func (n runner) start(j *job) *running {
 			}
 		}
 		r.took = time.Since(began)
+		close(r.ended)
 		for _, e := range kept {
 			r.events <- e
 		}

@@ -87,7 +87,7 @@ func (s soak) runBatch(batch queue, journal *journal) *report {
 		chosen[t.test] = true
 	}
 	j := *batch[0].job
-	j.suite.beside = false // its events would arrive only at its end
+	j.suite.lane = "" // its events would arrive only at its end
 	j.choose(func(t test) bool { return chosen[t] }, s.mode)
 	r := &report{out: s.out, recorder: newRecorder(journal, s.commit, &j)}
 	if err := s.compile([]*job{&j}, r); err != nil {

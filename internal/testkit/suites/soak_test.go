@@ -107,7 +107,7 @@ func TestSoakOfThePreviousRelease(t *testing.T) {
 	n := p.runner
 	n.out, n.mode.soak, n.previous.tests = &out, true, "TestPasses|TestFails"
 	n.suites = map[string]suite{
-		"real":     {packages: []string{"./test/real"}, tags: "e2e", beside: true},
+		"real":     {packages: []string{"./test/real"}, tags: "e2e", lane: "real"},
 		"rooted":   {packages: []string{"./test/real"}, tags: "e2e", root: true},
 		"previous": {packages: []string{"./test/..."}, released: []releasedSuite{{suite: "real"}, {suite: "rooted"}}},
 	}

@@ -17,15 +17,18 @@ type suite struct {
 	timeout  string   // of each package
 	root     bool     // makes namespaces or containers
 	rootOnly string   // pattern of its tests that do; the others run for every user
-	beside   bool     // mostly waits: runs beside the suites that follow it
-	alone    bool     // judges media in real time: starts when all earlier suites have ended
+	lane     string   // it runs beside the suites that follow it, after the earlier ones of its lane; "": in the foreground
+	alone    bool     // judges media in real time: starts when all earlier suites have ended, except those that yield
+	yields   bool     // load cannot fail it, so it takes only the CPU time that other suites leave idle
 	netns    bool     // needs no network: as root, each package runs in a network namespace of its own
 	flags    []string // further ones of go test
 	env      []string // further variables
 	fresh    bool     // runs programs that go test's cache does not know of
 
 	budget      budget
-	soakWrapper string // script that prepares each call of go test in the long form, and runs it
+	wrapper     string // script that prepares each call of go test, and runs it
+	soakWrapper string // the same, only in the long form
+	testEnv     string // variables of the test programs, where they differ from those of the go command
 
 	released []releasedSuite // it runs the previous release's tests of these suites, with today's settings of each
 }
@@ -45,9 +48,12 @@ const everyOTP = "internal/testkit/otp/with-all.sh"
 // behind a build tag.
 func (s suite) realTime() bool { return s.tags != "" }
 
-// waits says whether the suite runs beside others. Without root it cannot have the network
+// inLane says whether the suite runs beside others. Without root it cannot have the network
 // namespace that it needs for that.
-func (s suite) waits(m mode) bool { return s.beside && (!s.netns || m.root) }
+func (s suite) inLane(m mode) bool { return s.lane != "" && (!s.netns || m.root) }
+
+// lowPriority says whether the suite yields. The short passes leave no CPU time idle, and make soak runs one suite at a time.
+func (s suite) lowPriority(m mode) bool { return s.yields && m.part != quickPass && !m.soak }
 
 // transcoding are the packages whose unit tests would take a fifth of make test, nearly all of it in ffmpeg.
 func transcoding() []string {
@@ -61,7 +67,7 @@ var suites = map[string]suite{
 		budget: budget{quick: 210 * time.Second},
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
-		packages: []string{"./sfu", "./test/rest", "./..."},
+		packages: []string{"./sfu", "./internal/cli", "./sfu/transport", "./sfu/transcript", "./room", "./test/rest", "./..."},
 		except:   append([]string{"./test/e2e/mixed", "./deploy", "./release"}, transcoding()...),
 		ownSoak:  []string{"./cluster/internal/replica", "./test/rest"},
 	},
@@ -71,22 +77,22 @@ var suites = map[string]suite{
 		packages: transcoding(),
 	},
 	"simulated": {
-		what: "whole clusters on simulated time", timeout: "20m", beside: true,
+		what: "whole clusters on simulated time", timeout: "40m", lane: "simulated", yields: true,
 		budget:   budget{quick: 30 * time.Second, rest: 8 * time.Minute},
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"cluster-real": {
-		what: "the tests of the simulated clusters, on real processes", timeout: "60m", fresh: true, root: true, netns: true,
+		what: "the tests of the simulated clusters, on real processes", timeout: "60m", fresh: true, root: true, netns: true, lane: "cluster",
 		packages: []string{"./test/e2e/mixed"}, env: []string{"FJORD_LAB=real"},
 	},
 	"replica": { // also among the unit tests
 		what: "simulations of the replicated store", timeout: "10m", fresh: true,
 		packages: []string{"./cluster/internal/replica"},
 	},
-	"race": { // scripts/race.sh prepares race.mod for the short form
-		what: "unit tests under the race detector", packages: []string{"./..."}, timeout: "10m",
-		budget: budget{rest: 330 * time.Second}, soakWrapper: "scripts/with-race-patch.sh",
+	"race": {
+		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", lane: "compute", netns: true,
+		budget: budget{rest: 330 * time.Second}, wrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
@@ -104,14 +110,16 @@ var suites = map[string]suite{
 		// These fill a limit with megabytes or simulate hours, which is slow under the detector. The unit suite runs them.
 		without: "TestRoomsAreBounded|TestWebhooksBeyondTheOutboxAreSentFromTheLog|TestStrangerBodies|TestBodyLimit|TestOggSkipsDamage|TestBombIsDropped|" +
 			"TestSimulation|TestRandomHistories|TestRefusalDelaysTheNextEventLittle|TestRefusedEventGetsAboutTwentyAttempts|TestOutagesLoseNothing|" +
-			"TestEveryVersionOfThePlaylist|TestComposedFileSpansThePublishers|TestNoEventIsLost|TestStream",
+			"TestEveryVersionOfThePlaylist|TestComposedFileSpansThePublishers|TestNoEventIsLost|TestStream|" +
+			"TestEndedDispatchesMakeSpace|TestIngressesAreLimited|TestPhoneConcealsNoMoreThanAStream|TestSpeechIsHeardBesideTwentyNoises|TestMemoryDoesNotGrow|" +
+			"TestDamageCostsOnlyItsPart|TestWidePathGetsNoBudget|TestBudgetFollowsANarrowPath|TestTokensYieldToLaterDecisions|TestIndexEqualsACount",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
-		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod", "-exec", "env GOWORK= CGO_ENABLED=0"},
+		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod"}, testEnv: "GOWORK= CGO_ENABLED=0",
 		// By default every test program sleeps for a second before it exits.
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
-		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit",
+		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "beam",
 		budget: budget{quick: 20 * time.Second, rest: 210 * time.Second}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
@@ -119,18 +127,18 @@ var suites = map[string]suite{
 		flags:    []string{"-p=3"},
 	},
 	"epmdsuite": {
-		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, beside: true,
+		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, netns: true, lane: "hosts",
 		budget:   budget{rest: 210 * time.Second},
 		packages: []string{"./test/epmdsuite"},
 	},
 	"e2e": {
-		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, beside: true, netns: true,
+		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, lane: "hosts", netns: true,
 		budget: budget{quick: 25 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		packages: []string{"./test/e2e"},
 	},
 	"compat": {
-		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, beside: true,
+		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, lane: "compat",
 		budget:   budget{rest: 70 * time.Second},
 		packages: []string{"./test/compat"},
 	},
@@ -140,17 +148,17 @@ var suites = map[string]suite{
 		// These build the server or the library from the release's source.
 		without: "TestDocsTryIt|TestDocsHello|TestDocsEcho|TestDocsChat",
 		released: []releasedSuite{
-			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks", 10 * time.Second},
 			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", 30 * time.Second},
 			{"cluster-real", "TestBilling|TestJSONWebhooksAndCallReports|TestJoinTokens|TestRequestsOnPeerConnected|TestEveryNodeGivesTheOwnersResponse|" +
 				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet", 2 * time.Minute},
+			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks", 10 * time.Second},
 			{"media", "TestPermissionToPublish|TestPermissionToSubscribe|TestMute|TestMessages", 20 * time.Second},
 			{suite: "components"}, {suite: "epmdsuite"}, {suite: "e2e"}, {suite: "netns"},
 			{suite: "backends"}, {suite: "kubernetes"}, {suite: "image"},
 		},
 	},
 	"clients": {
-		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true,
+		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true, lane: "compat",
 		budget:   budget{rest: time.Minute},
 		packages: []string{"./test/browser"}, only: "TestReleasedPrograms",
 	},
@@ -162,13 +170,13 @@ var suites = map[string]suite{
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
-		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, beside: true, netns: true,
+		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "beam", netns: true,
 		budget: budget{quick: 25 * time.Second, rest: 5 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"media": {
-		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, beside: true,
+		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, lane: "media",
 		budget: budget{quick: 10 * time.Second, rest: 90 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestPaths",
 		packages: []string{"./test/e2e/media"},
@@ -189,7 +197,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/backends"},
 	},
 	"netns": {
-		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, beside: true, netns: true,
+		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, lane: "hosts", netns: true,
 		budget: budget{quick: 20 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestDocsSecondServer",
 		packages: []string{"./internal/testkit", "./test/e2e/netns", "./test/bench/fleet"},
@@ -204,17 +212,17 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
-		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, beside: true, module: "deploy",
+		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "compute", module: "deploy",
 		budget:   budget{rest: 35 * time.Second},
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
-		what: "unit tests of the program that makes a release", timeout: "10m", module: "release",
+		what: "unit tests of the program that makes a release", timeout: "10m", module: "release", lane: "compute",
 		budget:   budget{rest: 10 * time.Second},
 		packages: []string{"./release"}, env: []string{"GOWORK=off"},
 	},
 	"kubernetes": {
-		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true,
+		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true, lane: "hosts",
 		budget:   budget{rest: 25 * time.Second},
 		packages: []string{"./test/e2e/kubernetes"},
 	},
