@@ -10,9 +10,12 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
 )
 
-// DropData makes a one-way partition: the node still hears the other, because its TCP
-// acknowledgements pass.
+// DropData drops all but the smallest packets to another node. The node still hears the other, because
+// its TCP acknowledgements pass. So do the pings of its relay link.
 func (n *Node) DropData(to *Node) { n.Host.Drop(testkit.Packets{To: to.Host, LongerThan: 80}) }
+
+// CutOneWay makes a one-way partition: it is DropData, but no UDP passes either.
+func (n *Node) CutOneWay(to *Node) { n.DropData(to); n.DropUDP(to) }
 
 // DelayData is DropData for 150 ms, after which TCP retransmits. The kernel ends it, so a slow test
 // cannot prolong it into a partition.

@@ -134,7 +134,13 @@ func (n *relayNode) watchSilence(now int64) {
 	if n.reports && n.silence.ask(silence) {
 		n.send(relayMessage{Ping: true})
 	}
-	switch verdict := n.silence.judge(silence, now); {
+	verdict := n.silence.judge(silence, now)
+	// If only the path from here is broken, this node may be the one whose peers must move. It does not
+	// close the trunk, because the cause may be congestion, which ends when video is paused.
+	if verdict == trunkWorks && n.reports && time.Duration(n.trunk.Unanswered()) > trunkSilence {
+		verdict = trunkSuspended
+	}
+	switch {
 	case verdict == trunkWorks && n.suspended:
 		n.suspended, n.reason = false, ""
 		log.Info("trunk is up", "node", n.name, "resumed", true)

@@ -66,6 +66,7 @@ type Trunk struct {
 	need       atomic.Int32
 	budget     atomic.Int64
 	mediaBytes atomic.Int64 // sent, with headers
+	askedAt    atomic.Int64 // of the first periodic ping since the last response; 0: none
 
 	// of the media goroutine
 	in      [lanes]inLane
@@ -117,6 +118,15 @@ func (t *Trunk) EnableReports() { t.polls.Store(true) }
 // Budget is the bitrate that media may take, in bit/s; 0: unlimited.
 func (t *Trunk) Budget() int { return int(t.budget.Load()) }
 
+// Unanswered is how long the periodic pings have had no response, in ns. Unlike Silence, it also grows
+// while only the path to the other end is broken. It is 0 for an idle trunk, which pings too rarely.
+func (t *Trunk) Unanswered() int64 {
+	if at := t.askedAt.Load(); at != 0 {
+		return t.Now() - at
+	}
+	return 0
+}
+
 // SetNeed says whether probing the path is of use.
 func (t *Trunk) SetNeed(n Need) { t.need.Store(int32(n)) }
 
@@ -149,6 +159,7 @@ func (t *Trunk) Tick(now int64) {
 	t.repairs.refill(t.mediaBytes.Load(), t.Budget() != 0, now)
 	if t.idle.Load() {
 		t.SetPeriod(idleTick)
+		t.askedAt.Store(0)
 		return
 	}
 	rate, period := t.estimator.probeRate(now), probePollPeriod
@@ -158,6 +169,7 @@ func (t *Trunk) Tick(now int64) {
 	}
 	if now >= t.pingAt { // before the padding, which may fill the queue
 		t.pingAt = now + period
+		t.askedAt.CompareAndSwap(0, now)
 		t.ping(now)
 	}
 	t.pad(&sending.repair, t.padder.due(rate, t.sentBytes(), now))
@@ -205,6 +217,7 @@ func (t *Trunk) takeControl(name string, data []byte, arrival int64) {
 }
 
 func (t *Trunk) noteRoundTrip(rtt int64) {
+	t.askedAt.Store(0)
 	t.counters.RoundTrip.Store(rtt)
 	t.repairs.noteRoundTrip(rtt)
 }

@@ -36,7 +36,7 @@ func clusterFaults() []clusterFault {
 		{name: "partition", begin: func(s *scenario, n, _ node, _ time.Duration) func() { s.Split(n); return n.Host.Mend }},
 		{name: "unplug", begin: func(s *scenario, n, _ node, _ time.Duration) func() { s.Unplug(n); return n.Host.Mend }},
 		{name: "partial partition", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.Host.Cut(other.Host); return n.Host.Mend }},
-		{name: "one-way partition", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.DropData(other); return n.Host.Mend }},
+		{name: "one-way partition", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.CutOneWay(other); return n.Host.Mend }},
 		{name: "TCP resets", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.Host.Reset(other.Host); return n.Host.Mend }},
 		{name: "no UDP", begin: func(_ *scenario, n, other node, _ time.Duration) func() { n.DropUDP(other); return n.Host.Mend }},
 		{name: "stall of a link", stall: true, begin: func(_ *scenario, n, other node, lasts time.Duration) func() {

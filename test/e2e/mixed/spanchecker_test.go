@@ -59,7 +59,7 @@ func faults() []fault {
 		{name: "partition", isolates: true, inject: func(k *checker, n, _ *spanlab.Node) { k.Split(n); k.pause(k.longest()); n.Host.Mend() }},
 		{name: "pause", isolates: true, inject: (*checker).suspend},
 		{name: "partial partition", inject: func(k *checker, n, other *spanlab.Node) { n.Host.Cut(other.Host); k.convergesBeside(n) }},
-		{name: "one-way partition", inject: func(k *checker, n, other *spanlab.Node) { n.DropData(other); k.convergesBeside(n) }},
+		{name: "one-way partition", inject: func(k *checker, n, other *spanlab.Node) { n.CutOneWay(other); k.convergesBeside(n) }},
 		{name: "no UDP", inject: func(k *checker, n, other *spanlab.Node) { n.DropUDP(other); k.convergesBeside(n) }},
 	}
 }

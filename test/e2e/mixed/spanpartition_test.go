@@ -136,6 +136,24 @@ func TestCallLeavesABrokenRelayLink(t *testing.T) {
 	})
 }
 
+// The node whose peer must move is in turn the one that sends in vain, and the one that receives nothing.
+func TestCallLeavesAOneWayPartition(t *testing.T) {
+	const promised, joining = 8 * time.Second, 1500 * time.Millisecond
+	for from, to := range []int{1, 0} {
+		t.Run(fmt.Sprint("from node ", from+1), func(t *testing.T) {
+			simlab.Simulate(t, func(t *testing.T) {
+				c := spanlab.Start(t, nil)
+				room, _, _, _ := c.Room("")
+				call := startCall(t, c, room, 3)
+				c.Nodes[from].CutOneWay(c.Nodes[to])
+				time.Sleep(2 * time.Second) // until packets that were in flight prove nothing
+				since := time.Now()
+				testkit.Deadline(t, promised+joining-2*time.Second, "all clients receive each other", func() bool { return call.missing(since) == "" })
+			})
+		})
+	}
+}
+
 func TestRevocationOutlastsAnotherChange(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
 		c := spanlab.Start(t, nil)
