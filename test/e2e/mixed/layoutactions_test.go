@@ -48,7 +48,7 @@ func layoutActions() []layoutAction {
 		{"join as a guest", 5, func(s script) bool { return len(s.room.invitations) > 0 }, script.joinAsGuest},
 		{"join with a fresh token", 4, nil, script.joinWithFreshToken},
 		{"join with an old token", 3, func(s script) bool { return len(s.room.tokens) > 0 }, func(s script) bool {
-			return s.enter(layoutVisit{Account: oneOf(s.dice, s.room.tokens...)})
+			return s.enter(oneOf(s.dice, s.room.tokens...))
 		}},
 		{"make a stream key", 1, peers, func(s script) bool { return s.rest(post, s.peer(nil)+"/stream_key", nil).ok() }},
 		{"refresh a token", 1, peers, func(s script) bool { return s.rest(post, s.peer(nil)+"/refresh_token", nil).ok() }},
@@ -201,6 +201,7 @@ func (s *layoutScript) addPeer(kind string, given claims) bool {
 	}
 	body["type"], body["exempt"] = kind, s.dice.IntN(6) == 0
 	v := layoutVisit{agent: kind == "agent"}
+	v.identity, _ = body["identity"].(string)
 	if !s.rest(http.MethodPost, "/peer", body).into(&v.Account) {
 		return false
 	}
@@ -245,8 +246,8 @@ func (s *layoutScript) joinWithFreshToken() bool {
 	}
 	identity := s.identity()
 	s.transcript.add("token", identity+" "+jsonText(more))
-	s.room.tokens = append(s.room.tokens, signed(s.room.id, identity, more))
-	return s.enter(layoutVisit{Account: s.room.tokens[len(s.room.tokens)-1]})
+	s.room.tokens = append(s.room.tokens, layoutVisit{Account: signed(s.room.id, identity, more), identity: identity})
+	return s.enter(s.room.tokens[len(s.room.tokens)-1])
 }
 
 // account mostly returns one whose peer exists and is not connected.
@@ -263,6 +264,12 @@ func (s *layoutScript) account() layoutVisit {
 func (s *layoutScript) enter(v layoutVisit) bool {
 	if v.clientID == "" && s.dice.IntN(2) == 0 {
 		v.clientID = fmt.Sprint("device", s.step)
+	}
+	// Waiting sockets try their tokens once a second, so either of two could take the peer after its admission.
+	for _, earlier := range s.room.clients {
+		if earlier.waitsAs(v) {
+			earlier.leave()
+		}
 	}
 	c := s.connect(v)
 	s.room.clients = append(s.room.clients, c)

@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 type layoutVisit struct {
 	spanlab.Account
 
+	identity string // "": the peer has none
 	clientID string
 	metadata any    // nil: none
 	track    string // the id of a microphone to publish
@@ -165,6 +167,13 @@ func (c *layoutClient) inCall() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.joined && !c.closed
+}
+
+// waitsAs says whether the client is in the waiting room, for the same peer as a visit.
+func (c *layoutClient) waitsAs(v layoutVisit) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.joined && !c.closed && cmp.Or(c.identity, c.Peer.ID) == cmp.Or(v.identity, v.Peer.ID)
 }
 
 func (c *layoutClient) leave() { _ = c.conn.Close(websocket.StatusNormalClosure, "") }

@@ -46,7 +46,7 @@ type layoutScript struct {
 type scriptRoom struct {
 	id          string
 	accounts    []layoutVisit
-	tokens      []spanlab.Account
+	tokens      []layoutVisit
 	invitations []string
 	clients     []*layoutClient
 
