@@ -112,7 +112,8 @@ var suites = map[string]suite{
 			"TestSimulation|TestRandomHistories|TestRefusalDelaysTheNextEventLittle|TestRefusedEventGetsAboutTwentyAttempts|TestOutagesLoseNothing|" +
 			"TestEveryVersionOfThePlaylist|TestComposedFileSpansThePublishers|TestNoEventIsLost|TestStream|" +
 			"TestEndedDispatchesMakeSpace|TestIngressesAreLimited|TestPhoneConcealsNoMoreThanAStream|TestSpeechIsHeardBesideTwentyNoises|TestMemoryDoesNotGrow|" +
-			"TestDamageCostsOnlyItsPart|TestWidePathGetsNoBudget|TestBudgetFollowsANarrowPath|TestTokensYieldToLaterDecisions|TestIndexEqualsACount",
+			"TestDamageCostsOnlyItsPart|TestWidePathGetsNoBudget|TestBudgetFollowsANarrowPath|TestTokensYieldToLaterDecisions|TestIndexEqualsACount|" +
+			"TestInflatedBytesCountTowardsTheBudget",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
 		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod"}, testEnv: "GOWORK= CGO_ENABLED=0",
 		// By default every test program sleeps for a second before it exits.
