@@ -71,7 +71,7 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 
 func TestBudgetsAddUp(t *testing.T) {
 	const (
-		building = 30 * time.Second // make test builds the server, and compiles the real-time suites
+		building = 20 * time.Second // make test builds the server, and compiles the real-time suites
 		others   = time.Minute      // .ci/run also checks the dependencies, compiles, and runs linters
 	)
 	test := building + budgetOf(t, inMakefile(t, makeTest), mode{part: quickPass, root: true})

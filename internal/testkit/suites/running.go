@@ -16,7 +16,7 @@ import (
 type running struct {
 	job    *job
 	events chan event
-	ended  chan struct{} // closed when its tests have ended, even if nobody has read the events
+	ended  chan struct{} // closed when its tests have ended, even if the report has not read the events
 
 	took time.Duration
 	cpu  time.Duration // of all that go test started and waited for

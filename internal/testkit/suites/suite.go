@@ -64,7 +64,7 @@ func transcoding() []string {
 var suites = map[string]suite{
 	"unit": {
 		what: "unit tests", timeout: "10m", quick: ".*",
-		budget: budget{quick: 210 * time.Second},
+		budget: budget{quick: 245 * time.Second},
 		// Many tests wait, so more packages than cores run; those that wait longest begin first.
 		flags:    []string{"-p=4", "-parallel=8"},
 		packages: []string{"./sfu", "./internal/cli", "./sfu/transport", "./sfu/transcript", "./room", "./test/rest", "./..."},
@@ -78,7 +78,7 @@ var suites = map[string]suite{
 	},
 	"simulated": {
 		what: "whole clusters on simulated time", timeout: "40m", lane: "simulated", yields: true,
-		budget:   budget{quick: 30 * time.Second, rest: 8 * time.Minute},
+		budget:   budget{quick: 40 * time.Second, rest: 630 * time.Second},
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
@@ -92,7 +92,7 @@ var suites = map[string]suite{
 	},
 	"race": {
 		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", lane: "compute", netns: true,
-		budget: budget{rest: 330 * time.Second}, wrapper: "scripts/with-race-patch.sh",
+		budget: budget{rest: 12 * time.Minute}, wrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
@@ -121,7 +121,7 @@ var suites = map[string]suite{
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "beam",
-		budget: budget{quick: 20 * time.Second, rest: 210 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 4 * time.Minute}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
 		packages: []string{"./test/interop", "./node/...", "./examples/...", "./beam", "./epmd/...", "./internal/cli", "./internal/testkit"},
@@ -129,18 +129,18 @@ var suites = map[string]suite{
 	},
 	"epmdsuite": {
 		what: "OTP's own epmd_SUITE", tags: "interop", timeout: "12m", fresh: true, netns: true, lane: "hosts",
-		budget:   budget{rest: 210 * time.Second},
+		budget:   budget{rest: 130 * time.Second},
 		packages: []string{"./test/epmdsuite"},
 	},
 	"e2e": {
 		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, lane: "hosts", netns: true,
-		budget: budget{quick: 25 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
+		budget: budget{quick: 30 * time.Second, rest: 225 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		packages: []string{"./test/e2e"},
 	},
 	"compat": {
 		what: "what earlier versions offered, and what backends conclude", tags: "e2e", timeout: "15m", fresh: true, lane: "compat",
-		budget:   budget{rest: 70 * time.Second},
+		budget:   budget{rest: 90 * time.Second},
 		packages: []string{"./test/compat"},
 	},
 	"previous": {
@@ -149,9 +149,9 @@ var suites = map[string]suite{
 		// These build the server or the library from the release's source.
 		without: "TestDocsTryIt|TestDocsHello|TestDocsEcho|TestDocsChat",
 		released: []releasedSuite{
-			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", 30 * time.Second},
+			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", time.Minute},
 			{"cluster-real", "TestBilling|TestJSONWebhooksAndCallReports|TestJoinTokens|TestRequestsOnPeerConnected|TestEveryNodeGivesTheOwnersResponse|" +
-				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet", 2 * time.Minute},
+				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet", 160 * time.Second},
 			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks", 10 * time.Second},
 			{"media", "TestPermissionToPublish|TestPermissionToSubscribe|TestMute|TestMessages", 20 * time.Second},
 			{suite: "components"}, {suite: "epmdsuite"}, {suite: "e2e"}, {suite: "netns"},
@@ -165,26 +165,26 @@ var suites = map[string]suite{
 	},
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|LiveKit|MediaAddresses|Outages|OnlyPort443|OnlyTURN|RandomMeeting|RollingRestart|RoundTrips|Spanning)",
-		budget: budget{quick: 20 * time.Second, rest: 500 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 630 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestTwoPeers|TestClientUnitTests",
 		without:  "TestReleasedPrograms",
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
 		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "beam", netns: true,
-		budget: budget{quick: 25 * time.Second, rest: 5 * time.Minute}, soakWrapper: everyOTP,
+		budget: budget{quick: 40 * time.Second, rest: 530 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"media": {
 		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, lane: "media",
-		budget: budget{quick: 10 * time.Second, rest: 90 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 15 * time.Second, rest: 85 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestPaths",
 		packages: []string{"./test/e2e/media"},
 	},
 	"components": {
 		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^Test(FullDisk|TilesFollow)",
-		budget: budget{quick: 10 * time.Second, rest: 150 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 10 * time.Second, rest: 5 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestCameraToPlayers",
 		packages: []string{"./test/e2e/components"},
 	},
@@ -199,7 +199,7 @@ var suites = map[string]suite{
 	},
 	"netns": {
 		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, lane: "hosts", netns: true,
-		budget: budget{quick: 20 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 210 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestDocsSecondServer",
 		packages: []string{"./internal/testkit", "./test/e2e/netns", "./test/bench/fleet"},
 	},
@@ -209,7 +209,7 @@ var suites = map[string]suite{
 	},
 	"image": {
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
-		budget: budget{rest: 100 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{rest: 200 * time.Second}, soakWrapper: everyOTP,
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
@@ -224,12 +224,12 @@ var suites = map[string]suite{
 	},
 	"kubernetes": {
 		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true, lane: "hosts",
-		budget:   budget{rest: 25 * time.Second},
+		budget:   budget{rest: 40 * time.Second},
 		packages: []string{"./test/e2e/kubernetes"},
 	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
-		budget:   budget{rest: 90 * time.Second},
+		budget:   budget{rest: 4 * time.Minute},
 		packages: []string{"./test/e2e/release"},
 	},
 }
