@@ -90,9 +90,9 @@ var suites = map[string]suite{
 		what: "simulations of the replicated store", timeout: "10m", fresh: true,
 		packages: []string{"./cluster/internal/replica"},
 	},
-	"race": {
-		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", lane: "compute", netns: true,
-		budget: budget{rest: 12 * time.Minute}, wrapper: "scripts/with-race-patch.sh",
+	"race": { // in no lane: unit tests get no rerun, and under the detector they miss their deadlines beside other suites
+		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", netns: true,
+		budget: budget{rest: 270 * time.Second}, wrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
@@ -121,7 +121,7 @@ var suites = map[string]suite{
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "beam",
-		budget: budget{quick: 20 * time.Second, rest: 4 * time.Minute}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
 		packages: []string{"./test/interop", "./node/...", "./examples/...", "./beam", "./epmd/...", "./internal/cli", "./internal/testkit"},
@@ -134,7 +134,7 @@ var suites = map[string]suite{
 	},
 	"e2e": {
 		what: "the demo and the manual's recipes", tags: "e2e", timeout: "20m", fresh: true, lane: "hosts", netns: true,
-		budget: budget{quick: 30 * time.Second, rest: 225 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 30 * time.Second, rest: 3 * time.Minute}, soakWrapper: everyOTP,
 		quick:    "TestDemo|TestDocsDevelopmentMode|TestDocsJoinABEAM",
 		packages: []string{"./test/e2e"},
 	},
@@ -172,7 +172,7 @@ var suites = map[string]suite{
 	},
 	"mixed": {
 		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "beam", netns: true,
-		budget: budget{quick: 40 * time.Second, rest: 530 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 40 * time.Second, rest: 310 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
 	},
@@ -184,7 +184,7 @@ var suites = map[string]suite{
 	},
 	"components": {
 		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^Test(FullDisk|TilesFollow)",
-		budget: budget{quick: 10 * time.Second, rest: 5 * time.Minute}, soakWrapper: everyOTP,
+		budget: budget{quick: 10 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestCameraToPlayers",
 		packages: []string{"./test/e2e/components"},
 	},
@@ -194,12 +194,12 @@ var suites = map[string]suite{
 	},
 	"backends": {
 		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true,
-		budget:   budget{rest: 35 * time.Second},
+		budget:   budget{rest: 30 * time.Second},
 		packages: []string{"./test/backends"},
 	},
 	"netns": {
 		what: "clusters in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, lane: "hosts", netns: true,
-		budget: budget{quick: 20 * time.Second, rest: 210 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 170 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestDocsSecondServer",
 		packages: []string{"./internal/testkit", "./test/e2e/netns", "./test/bench/fleet"},
 	},
@@ -209,27 +209,27 @@ var suites = map[string]suite{
 	},
 	"image": {
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
-		budget: budget{rest: 200 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{rest: 130 * time.Second}, soakWrapper: everyOTP,
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
-		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "compute", module: "deploy",
+		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "modules", module: "deploy",
 		budget:   budget{rest: 35 * time.Second},
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
-		what: "unit tests of the program that makes a release", timeout: "10m", module: "release", lane: "compute",
+		what: "unit tests of the program that makes a release", timeout: "10m", module: "release", lane: "modules",
 		budget:   budget{rest: 10 * time.Second},
 		packages: []string{"./release"}, env: []string{"GOWORK=off"},
 	},
 	"kubernetes": {
 		what: "the chart's pods in network namespaces", tags: "e2e", timeout: "10m", fresh: true, root: true, netns: true, lane: "hosts",
-		budget:   budget{rest: 40 * time.Second},
+		budget:   budget{rest: 30 * time.Second},
 		packages: []string{"./test/e2e/kubernetes"},
 	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
-		budget:   budget{rest: 4 * time.Minute},
+		budget:   budget{rest: 150 * time.Second},
 		packages: []string{"./test/e2e/release"},
 	},
 }
