@@ -173,7 +173,7 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 		return err
 	}
 	var mu sync.Mutex
-	m := &mp4.Segmenter{Emit: chunks.add, Audio: encoder.Codec(), AudioName: sound.PlayerCodec, Lead: audioLead, Startup: o.startup()}
+	m := &mp4.Segmenter{Emit: chunks.add, Audio: encoder.Codec(), AudioName: sound.PlayerCodec, Lead: audioLead, Startup: o.startup(), Parts: o.lowLatency}
 	if m.Silence, m.SilenceFrames, err = encodeSilence(); err != nil {
 		return err
 	}

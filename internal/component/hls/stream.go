@@ -83,6 +83,7 @@ type stream struct {
 	headers  map[int]*mp4.Header
 	elapsed  float64 // end of the newest part
 	summary  summary
+	withheld *mp4.Chunk // is listed together with the next one
 
 	// Numbers of segments.
 	first     int // the first of the component, in any run
@@ -129,23 +130,14 @@ func (s *stream) segment(number int) *segment {
 // add takes the next chunk.
 func (s *stream) add(c mp4.Chunk) {
 	s.mu.Lock()
-	now := s.segment(s.next - 1)
-	begins := now == nil || now.complete
-	if begins {
-		now = s.beginSegment(c)
+	if s.addWithheld(); c.BeforeShort {
+		s.withheld = &c
+		s.mu.Unlock()
+		return
 	}
-	now.parts = append(now.parts, part{c.Data, len(c.Data), c.Duration, c.Independent})
-	now.duration, now.size, s.elapsed = now.duration+c.Duration, now.size+len(c.Data), s.elapsed+c.Duration
-	if s.disk.full(len(c.Data)) {
-		lost := mp4.Chunk{Duration: c.Duration}
-		s.disk.add(0, func() error { s.disk.broken = errSlowDisk; return s.disk.part(lost) })
-	} else {
-		s.disk.add(len(c.Data), func() error { return s.disk.part(c) })
-	}
-	s.age()
-	starts := false
+	begins, starts := s.addPart(c), false
 	if c.EndsSegment {
-		s.endSegment(now)
+		s.endSegment(s.segment(s.next - 1))
 		// Chromium's own player refuses a live playlist with fewer than three segments.
 		starts = !s.started && (s.announced || len(s.segments) >= 3 && s.elapsed >= s.startup().Seconds()-0.2)
 	}
@@ -158,6 +150,32 @@ func (s *stream) add(c mp4.Chunk) {
 	if starts && !s.announced {
 		s.playable()
 	}
+}
+
+// addWithheld is called with s.mu held.
+func (s *stream) addWithheld() {
+	if s.withheld != nil {
+		s.addPart(*s.withheld)
+		s.withheld = nil
+	}
+}
+
+// addPart reports whether the chunk begins a segment. s.mu is held.
+func (s *stream) addPart(c mp4.Chunk) (begins bool) {
+	now := s.segment(s.next - 1)
+	if begins = now == nil || now.complete; begins {
+		now = s.beginSegment(c)
+	}
+	now.parts = append(now.parts, part{c.Data, len(c.Data), c.Duration, c.Independent})
+	now.duration, now.size, s.elapsed = now.duration+c.Duration, now.size+len(c.Data), s.elapsed+c.Duration
+	if s.disk.full(len(c.Data)) {
+		lost := mp4.Chunk{Duration: c.Duration}
+		s.disk.add(0, func() error { s.disk.broken = errSlowDisk; return s.disk.part(lost) })
+	} else {
+		s.disk.add(len(c.Data), func() error { return s.disk.part(c) })
+	}
+	s.age()
+	return begins
 }
 
 // beginSegment is called with s.mu held.
@@ -295,6 +313,7 @@ func (s *stream) expire(due func(*segment) bool) {
 func (s *stream) end(onlyWindow bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.addWithheld()
 	if newest := s.segment(s.next - 1); newest != nil {
 		if !newest.complete { // the segmenter has failed
 			s.endSegment(newest)

@@ -378,3 +378,23 @@ func BenchmarkSegment(b *testing.B) {
 		})
 	}
 }
+
+func TestShortLastPartIsListedWithThePartBeforeIt(t *testing.T) {
+	for name, next := range map[string]func(*stream){
+		"short part":        func(s *stream) { s.add(mp4.Chunk{Data: []byte("short"), Duration: 0.05, EndsSegment: true}) },
+		"segmenter failure": func(s *stream) { s.end(false) },
+	} {
+		s := testStream(t, t.TempDir(), streamOptions{lowLatency: true})
+		addSegments(s, 3)
+		addPart(s, mp4.Chunk{BeforeShort: true})
+		if p := fetchPlaylist(t, s, ""); len(p.Segments) != 3 || p.Hint != partName(3, 0) {
+			t.Errorf("before the %s: %+v", name, p)
+		}
+		next(s)
+		settle(s)
+		last := fetchPlaylist(t, s, "").Segments[3]
+		if data := content(s.open(t.Context(), last.URI, nil)); strings.TrimSuffix(data, "short") != partName(3, 0) {
+			t.Errorf("after the %s, segment %+v has %q", name, last, data)
+		}
+	}
+}

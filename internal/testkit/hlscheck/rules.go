@@ -2,6 +2,7 @@ package hlscheck
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,9 @@ import (
 
 // rounding is what decimal durations may be off by, in seconds.
 const rounding = 0.001
+
+// hlsJSPadding is how much of a segment may be missing, in seconds, while hls.js treats it as buffered.
+const hlsJSPadding = 0.2
 
 func (p *Playlist) checkSegments(f *faults) {
 	f.unless(p.Target >= 1, "4.4.3.1", "the target duration is %d", p.Target)
@@ -85,6 +89,9 @@ func (p *Playlist) Follows(before *Playlist) error {
 		f.unless(s.Date.Equal(old.Date) && (s.Map == old.Map || s.Map == "" || old.Map == ""), "6.2.1", "the date or map of segment %d has changed", s.Number)
 		kept := len(s.Parts) >= len(old.Parts) && slices.Equal(s.Parts[:len(old.Parts)], old.Parts) && (old.URI == "" || len(s.Parts) == len(old.Parts))
 		f.unless(kept || len(s.Parts) == 0 && s.URI != "", "6.2.1", "the parts of segment %d have changed", s.Number)
+		if n := len(old.Parts); n > 0 && len(s.Parts) == n+1 && s.URI != "" && s.Parts[n].Duration <= hlsJSPadding {
+			*f = append(*f, fmt.Errorf("hls.js may stall: the short last part of segment %d was listed later than the part before it", s.Number))
+		}
 		if p.Skipped+before.Skipped == 0 {
 			f.unless(p.timeline(s.Number) == before.timeline(s.Number), "6.2.2", "the discontinuity sequence number of segment %d has changed", s.Number)
 		}

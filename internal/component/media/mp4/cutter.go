@@ -1,6 +1,7 @@
 package mp4
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -33,6 +34,12 @@ const (
 	minChunk = 150 * millisecond
 )
 
+// shortPart is the duration below which a segment's last part must appear in the playlist together
+// with the part before it. hls.js 1.7 treats a complete segment as buffered if at most 200 ms of it
+// are missing, and audio extends a part by up to one unit. A player that learns of such a part while
+// it appends the previous one never loads it, and stalls until the part has left the playlist.
+const shortPart = 230 * millisecond
+
 const (
 	// Gaps in the video beyond maxGap are filled with repeats. Players decode several frames ahead,
 	// and stall on video that has fewer in their buffer.
@@ -64,6 +71,8 @@ type cutter struct {
 	overtime    ticks // is added to maxDelay
 	waitUntil   ticks // no chunk gives up on video earlier
 	end         ticks // of the stream, once it is closed
+	earliestEnd ticks // of the segment, because its previous chunk was not BeforeShort
+	readyAt     ticks // when the next chunk began to await a keyframe; 0: it has not
 	sequence    uint32
 
 	repeater repeater
@@ -81,7 +90,7 @@ func (s *Segmenter) segmentTarget(at ticks) ticks {
 // startsSegment reports whether a frame ends the segment that starts at a time.
 func (s *Segmenter) startsSegment(f frame, segmentAt ticks, independent bool) bool {
 	switch age := f.at - segmentAt; {
-	case age <= 0 || !f.keyframe:
+	case age <= 0 || !f.keyframe || f.at < s.earliestEnd:
 		return false
 	case f.header != nil, age >= s.segmentTarget(segmentAt)-segmentSlack:
 		return true
@@ -105,7 +114,7 @@ func (s *Segmenter) keyframeDue() bool {
 func (s *Segmenter) cut() error {
 	for !s.closed || s.chunkAt < s.end {
 		end, endsSegment, ready := s.nextCut()
-		if !ready {
+		if !ready || !endsSegment && s.awaitsKeyframe(end) {
 			break
 		}
 		if err := s.emit(end, endsSegment); err != nil {
@@ -154,11 +163,35 @@ func (s *Segmenter) nextCut() (end ticks, endsSegment, ready bool) {
 	return end, endsSegment, complete && delay >= max(0, s.delay-delayDecay)
 }
 
+// awaitsKeyframe reports whether a chunk that is ready waits for a keyframe that would make a short
+// part after it. With a steady delay of the video, that keyframe arrives within shortPart.
+func (s *Segmenter) awaitsKeyframe(end ticks) bool {
+	at := end + shortPart
+	possible := frame{at: at, keyframe: true, gop: at - s.keyframeAt}
+	if !s.Parts || s.closed || s.lastAt >= at || s.beforeShort(end) || !s.startsSegment(possible, s.segmentAt, s.independent) {
+		return false
+	}
+	s.readyAt = cmp.Or(s.readyAt, s.now())
+	return s.now() < s.readyAt+shortPart
+}
+
+// beforeShort reports whether the segment is known to end within shortPart after a chunk that does not end it.
+func (s *Segmenter) beforeShort(end ticks) bool {
+	at := end + shortPart
+	return s.segmentAt+segmentLimit-(chunkMost-chunkLeast) < at || s.closed && s.end < at ||
+		slices.ContainsFunc(s.frames, func(f frame) bool { return f.at > end && f.at < at && s.startsSegment(f, s.segmentAt, s.independent) })
+}
+
 // emit makes the chunk up to a time.
 func (s *Segmenter) emit(end ticks, endsSegment bool) error {
 	c := Chunk{
 		Duration: float64(end-s.chunkAt) / videoRate, At: s.zero + int64(s.chunkAt)*100_000/(videoRate/10_000),
 		EndsSegment: endsSegment, EndsStream: s.final && end == s.end,
+	}
+	if s.Parts && !endsSegment {
+		if c.BeforeShort = s.beforeShort(end); !c.BeforeShort {
+			s.earliestEnd = end + shortPart
+		}
 	}
 	video, err := s.takeVideo(end, &c)
 	if err != nil {
@@ -180,7 +213,9 @@ func (s *Segmenter) emit(end ticks, endsSegment bool) error {
 	}
 	c.Data = b.Bytes()
 	s.sequence++
-	s.chunkAt, s.delay, s.overtime = end, min(s.now()-end, maxDelay+s.overtime), max(0, s.overtime-delayDecay/4)
+	// The players' buffer covers the wait for a keyframe, so that wait does not delay later chunks.
+	s.delay, s.readyAt = min(cmp.Or(s.readyAt, s.now())-end, maxDelay+s.overtime), 0
+	s.chunkAt, s.overtime = end, max(0, s.overtime-delayDecay/4)
 	if endsSegment {
 		s.segmentAt = end
 	}

@@ -20,6 +20,7 @@ type Chunk struct {
 	Header      *Header // a new init segment; only on the first chunk of a segment
 	EndsSegment bool
 	EndsStream  bool
+	BeforeShort bool // the next chunk ends the segment and may be short, so players must learn of both at once
 }
 
 // Segmenter cuts H.264 and audio into chunks and segments that meet the limits of HLS at any
@@ -38,6 +39,8 @@ type Segmenter struct {
 	Lead time.Duration
 	// Startup is how much of the stream has short segments, about four of them.
 	Startup time.Duration
+	// Parts says that players load single chunks. A segment's last chunk is then short only after one with BeforeShort.
+	Parts bool
 
 	sets    H264
 	used    []byte // parameter sets of the newest init segment
@@ -145,6 +148,9 @@ func (s *Segmenter) queue(f frame, at ticks) {
 		s.overtime = min(max(s.overtime, s.now()-at+chunkMost-maxDelay), maxOvertime)
 		at = s.chunkAt + usualFrame
 	}
+	if f.header != nil { // it must start a segment
+		at = max(at, s.earliestEnd)
+	}
 	f.at = max(at, s.lastAt+1)
 	s.lastAt, s.interval = f.at, f.at-s.lastAt
 	if f.keyframe {
@@ -209,7 +215,7 @@ func (s *Segmenter) Close() error {
 }
 
 func (s *Segmenter) flush() error {
-	s.end = max(s.now(), s.lastAt+min(max(s.interval, usualFrame), minChunk), s.chunkAt+minChunk)
+	s.end = max(s.now(), s.lastAt+min(max(s.interval, usualFrame), minChunk), s.chunkAt+minChunk, s.earliestEnd)
 	s.padAudio(int64(s.end)*audioRate/videoRate + 1)
 	return s.cut()
 }

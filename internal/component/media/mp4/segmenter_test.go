@@ -110,6 +110,9 @@ func (s *simulation) finish() (o outcome) {
 		if last := i == len(s.chunks)-1; c.EndsStream != last || last && !c.EndsSegment {
 			t.Fatalf("chunk %d of %d ends the stream: %v", i, len(s.chunks), c.EndsStream)
 		}
+		if s.Parts && !starts && c.Duration < 0.225 && !s.chunks[i-1].BeforeShort || c.BeforeShort && (c.EndsSegment || !s.chunks[i+1].EndsSegment || !s.Parts) {
+			t.Fatalf("chunk %d of %v s is before a short one: %v", i, c.Duration, c.BeforeShort)
+		}
 		if starts {
 			if o.segments = append(o.segments, 0); !c.Independent {
 				o.dependent++
@@ -197,8 +200,9 @@ func TestIrregularVideo(t *testing.T) {
 	if testkit.Soak() {
 		streams = 100
 	}
-	for range streams {
+	for i := range 2 * streams {
 		s := simulate(t)
+		s.Parts = i%2 == 1
 		for at := time.Second; at < 2*time.Minute; {
 			interval, late, obeys := between(16*time.Millisecond, 17*time.Millisecond<<random.IntN(10)), between(-time.Second, 1500*time.Millisecond), random.IntN(3) > 0
 			for range 1 + random.IntN(20) {
@@ -219,6 +223,74 @@ func TestSegmentsFollowTheKeyframesOfACamera(t *testing.T) {
 		}
 		if o := s.finish(); o.dependent > 0 || len(o.segments) > 22 {
 			t.Errorf("a keyframe every %d frames: %+v", gop, o)
+		}
+	}
+}
+
+// TestShortPartsAreAnnounced covers each way in which a segment ends. finish checks BeforeShort.
+func TestShortPartsAreAnnounced(t *testing.T) {
+	for _, late := range []time.Duration{20 * time.Millisecond, 400 * time.Millisecond, 1500 * time.Millisecond} {
+		for _, gop := range []int{0, 50, 100, 103, 157, 400} { // 0: on request
+			s, announced := simulate(t), 0
+			s.Parts = true
+			for i := range 1000 + gop/10 {
+				s.frame(time.Duration(i)*time.Second/25, late, gop == 0 && s.due && i%7 == 0 || gop > 0 && i%gop == 0)
+			}
+			o := s.finish()
+			s.inSync(o)
+			for _, c := range s.chunks {
+				if c.BeforeShort {
+					announced++
+				}
+			}
+			if o.dependent > 0 && gop < 400 || announced == 0 && gop == 100 {
+				t.Errorf("a keyframe every %d frames, %v late: %d short parts, %+v", gop, late, announced, o)
+			}
+		}
+	}
+}
+
+func TestPartsWaitOnlyBeforeTheEndOfASegment(t *testing.T) {
+	for _, fps := range []int{1, 5, 30} {
+		var left [2][]time.Duration
+		for i, parts := range []bool{false, true} {
+			s := simulate(t)
+			s.Parts = parts
+			for n := range 60 * fps {
+				s.frame(time.Duration(n)*time.Second/time.Duration(fps), 400*time.Millisecond, n%(4*fps) == 0)
+			}
+			s.finish()
+			left[i] = s.leftAt
+		}
+		waited := 0
+		for i, at := range left[0] {
+			if wait := left[1][i] - at; wait > 250*time.Millisecond {
+				t.Fatalf("at %d fps, chunk %d waited for %v", fps, i, wait)
+			} else if wait > 0 {
+				waited++
+			}
+		}
+		if waited > len(left[0])/3 { // two of eight, and more in the short segments at the start
+			t.Errorf("at %d fps, %d of %d chunks waited", fps, waited, len(left[0]))
+		}
+	}
+}
+
+func TestNewParametersMakeNoUnannouncedShortPart(t *testing.T) {
+	for change := 100; change < 115; change++ {
+		s := simulate(t)
+		s.Parts = true
+		for i := range change {
+			s.frame(time.Duration(i)*time.Second/30, 400*time.Millisecond, s.due)
+		}
+		other := seatlab.Keyframe()
+		other[0][3]++ // the level
+		if _, err := s.AddVideo(other, int64(epoch+time.Duration(change)*time.Second/30)); err != nil {
+			t.Fatal(err)
+		}
+		s.finish()
+		if !slices.ContainsFunc(s.chunks[1:], func(c Chunk) bool { return c.Header != nil }) {
+			t.Errorf("no init segment for frame %d", change)
 		}
 	}
 }
@@ -331,6 +403,7 @@ func FuzzSegmenter(f *testing.F) {
 	f.Add(seatlab.DamagedKeyframe()[0], key[1], key[2], int16(-1000))
 	f.Fuzz(func(t *testing.T, sps, pps, slice []byte, milliseconds int16) {
 		s, step := simulate(t), time.Duration(milliseconds)*time.Millisecond
+		s.Parts = milliseconds%2 != 0
 		for i, unit := range [][][]byte{{sps, pps, slice}, {pps, slice}, key, {slice}, {sps, pps, slice}} {
 			s.until(time.Duration(i) * step)
 			if _, err := s.AddVideo(unit, int64(epoch+time.Duration(i)*step)); err != nil && (i == 2 || !errors.Is(err, ErrDamaged)) {
