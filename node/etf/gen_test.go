@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"math/big"
@@ -144,11 +145,13 @@ func genExport() *rapid.Generator[Export] {
 
 func genFun() *rapid.Generator[Fun] {
 	return rapid.Custom(func(t *rapid.T) Fun {
-		f := Fun{Arity: rapid.Byte().Draw(t, "arity"), Index: uint32(rapid.IntRange(0, 1000).Draw(t, "index"))}
+		f := Fun{Index: uint32(rapid.IntRange(0, 1000).Draw(t, "index"))}
 		f.Module, f.Pid = genName(t), genPid().Draw(t, "pid")
-		copy(f.Uniq[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "uniq"))
 		f.OldIndex = int64(f.Index)
 		f.OldUniq = int64(rapid.IntRange(0, 1<<27-1).Draw(t, "old uniq"))
+		// Funs that differ only in these two fields are one map key to OTP 25, and two to OTP 27.
+		sum := sha256.Sum256(fmt.Append(nil, f.OldUniq))
+		f.Uniq, f.Arity = [16]byte(sum[:]), byte(f.Index)
 		f.Free = rapid.SliceOfN(genScalar(), 0, 3).Draw(t, "free")
 		return f
 	})
