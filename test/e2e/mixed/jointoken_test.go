@@ -55,6 +55,9 @@ func startSigningWith(t *testing.T, nodes int, routing string, change func(*span
 func awaitSigning(t *testing.T, c *spanlab.Cluster, routing string) {
 	t.Helper()
 	nodes := len(c.Nodes)
+	for _, n := range c.Nodes {
+		n.WaitUp(t)
+	}
 	if routing == "spanning" {
 		c.WaitTrunks(spanlab.Limit)
 	}
