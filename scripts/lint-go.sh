@@ -28,9 +28,9 @@ module() {
   [ "$has_release" = no ] || "${lint[@]}" --new-from-rev=1528153 ./...
 }
 
-# The image tests keep Docker's files in this folder. With a go.mod in it, ./... does not read it.
-mkdir -p build/docker
-echo "module ignored" >build/docker/go.mod
+# Tests that may be running keep Docker's files and a copy of Ergo in this folder. With a go.mod in it, ./... does not read it.
+mkdir -p build
+echo "module ignored" >build/go.mod
 
 status=0
 module || status=1

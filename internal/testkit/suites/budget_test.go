@@ -35,26 +35,26 @@ func TestExceededBudgetIsReportedAndIsNoFailure(t *testing.T) {
 
 // budgetOf is the time that the runner needs for suites if each takes its budget.
 func budgetOf(t *testing.T, names []string, m mode) time.Duration {
-	var jobs []job
+	var jobs []*job
 	for _, name := range names {
 		s := suites[name]
 		if s.released == nil {
-			jobs = append(jobs, job{name: name, suite: s, budget: s.budget.of(m)})
+			jobs = append(jobs, &job{name: name, suite: s, budget: s.budget.of(m)})
 		}
 		for _, part := range s.released {
 			if part.inCI != "" {
-				jobs = append(jobs, job{name: part.suite + " of the previous release", suite: suites[part.suite], budget: part.budget})
+				jobs = append(jobs, &job{name: part.suite + " of the previous release", suite: suites[part.suite], budget: part.budget})
 			}
 		}
 	}
 	var now, end, endOfAll time.Duration
 	lanes := map[string]time.Duration{}
-	for _, j := range jobs {
+	for _, j := range inOrder(jobs, m) {
 		if j.budget == 0 {
 			t.Errorf("%s has no budget in %+v", j.name, m)
 		}
-		if j.suite.alone && m.part != quickPass {
-			now = end
+		if j.suite.last(m) {
+			now = max(now, end)
 		}
 		own := max(now, lanes[j.suite.lane]) + j.budget
 		if j.suite.inLane(m) {
@@ -62,7 +62,7 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 		} else {
 			now = own
 		}
-		if endOfAll = max(endOfAll, own); !j.suite.lowPriority(m) {
+		if endOfAll = max(endOfAll, own); !j.suite.lowPriority(m) && !j.suite.last(m) {
 			end = max(end, own)
 		}
 	}
@@ -75,8 +75,7 @@ func TestBudgetsAddUp(t *testing.T) {
 		others   = time.Minute      // .ci/run also checks the dependencies, compiles, and runs linters
 	)
 	test := building + budgetOf(t, inMakefile(t, makeTest), mode{part: quickPass, root: true})
-	all := others + test + budgetOf(t, inMakefile(t, makeVerify), mode{part: restOf, root: true}) +
-		budgetOf(t, inMakefile(t, makeCompat), mode{root: true})
+	all := others + test + budgetOf(t, inMakefile(t, makeVerify), mode{part: restOf, root: true})
 	t.Logf("make test %s, .ci/run %s", test, all)
 	if test > 5*time.Minute || all > 35*time.Minute {
 		t.Error("the budgets allow more than 5 minutes for make test, or more than 35 for .ci/run")

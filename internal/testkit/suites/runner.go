@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -47,10 +48,10 @@ func (n runner) run(names []string) int {
 			r.read(s)
 		}
 	}
-	var beside, yielding []*running
+	var beside, untilTheEnd []*running
 	lanes := map[string]*running{} // the last job of each
-	for _, j := range jobs {
-		if j.suite.alone && n.mode.part != quickPass {
+	for _, j := range inOrder(jobs, n.mode) {
+		if j.suite.last(n.mode) {
 			readAll(beside...)
 			beside = nil
 		}
@@ -59,13 +60,13 @@ func (n runner) run(names []string) int {
 			continue
 		}
 		started := n.startAfter(lanes[j.suite.lane], j)
-		if lanes[j.suite.lane] = started; j.suite.lowPriority(n.mode) {
-			yielding = append(yielding, started)
+		if lanes[j.suite.lane] = started; j.suite.lowPriority(n.mode) || j.suite.last(n.mode) {
+			untilTheEnd = append(untilTheEnd, started)
 		} else {
 			beside = append(beside, started)
 		}
 	}
-	readAll(append(beside, yielding...)...)
+	readAll(append(beside, untilTheEnd...)...)
 	n.settle(r)
 	r.times = append(r.times, "all "+time.Since(began).Round(time.Second).String())
 	if n.total != "" {
@@ -74,6 +75,16 @@ func (n runner) run(names []string) int {
 		}
 	}
 	return r.sum(n.strict)
+}
+
+// inOrder returns the jobs in the order in which they start.
+func inOrder(jobs []*job, m mode) []*job {
+	return slices.SortedStableFunc(slices.Values(jobs), func(a, b *job) int {
+		if a.suite.last(m) == b.suite.last(m) {
+			return 0
+		}
+		return trueFirst(b.suite.last(m))
+	})
 }
 
 // plan selects the tests of the suites, and notes in the report what needs root.

@@ -227,6 +227,7 @@ func TestLanes(t *testing.T) {
 		suite
 	}{
 		{"yielding", `await("alone")`, suite{lane: "idle", yields: true}},
+		{"media", `if !marked("second") { t.Error("another suite still runs") }; await("alone")`, suite{lane: "media", alone: true}},
 		{"first", `await("foreground")`, suite{lane: "a"}},
 		{"second", `if !marked("first") { t.Error("its lane is busy") }`, suite{lane: "a"}},
 		{"foreground", ``, suite{}},
@@ -242,5 +243,5 @@ func TestLanes(t *testing.T) {
 	if code := r.run(order); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out.String(), "5 passed, 0 failed")
+	contains(t, out.String(), "6 passed, 0 failed")
 }

@@ -18,7 +18,7 @@ type suite struct {
 	root     bool     // makes namespaces or containers
 	rootOnly string   // pattern of its tests that do; the others run for every user
 	lane     string   // it runs beside the suites that follow it, after the earlier ones of its lane; "": in the foreground
-	alone    bool     // judges media in real time: starts when all earlier suites have ended, except those that yield
+	alone    bool     // judges media in real time: starts when all suites have ended that are neither alone nor yield
 	yields   bool     // load cannot fail it, so it takes only the CPU time that other suites leave idle
 	netns    bool     // needs no network: as root, each package runs in a network namespace of its own
 	flags    []string // further ones of go test
@@ -54,6 +54,9 @@ func (s suite) inLane(m mode) bool { return s.lane != "" && (!s.netns || m.root)
 
 // lowPriority says whether the suite yields. The short passes leave no CPU time idle, and make soak runs one suite at a time.
 func (s suite) lowPriority(m mode) bool { return s.yields && m.part != quickPass && !m.soak }
+
+// last says whether the suite starts after the others. The short passes judge no media, and start in the given order.
+func (s suite) last(m mode) bool { return s.alone && m.part != quickPass }
 
 // transcoding are the packages whose unit tests would take a fifth of make test, nearly all of it in ffmpeg.
 func transcoding() []string {
@@ -120,7 +123,7 @@ var suites = map[string]suite{
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
 	"interop": {
-		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "beam",
+		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "interop",
 		budget: budget{quick: 20 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
@@ -158,7 +161,7 @@ var suites = map[string]suite{
 			{suite: "backends"}, {suite: "kubernetes"}, {suite: "image"},
 		},
 	},
-	"clients": {
+	"clients": { // must not run beside release or browser, which also build the packages in client/
 		what: "the client programs of earlier versions, in Chromium", tags: "e2e", timeout: "10m", fresh: true, lane: "compat",
 		budget:   budget{rest: time.Minute},
 		packages: []string{"./test/browser"}, only: "TestReleasedPrograms",
@@ -171,7 +174,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
-		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "beam", netns: true,
+		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "mixed", netns: true,
 		budget: budget{quick: 40 * time.Second, rest: 310 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
@@ -213,12 +216,12 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
-		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "modules", module: "deploy",
+		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "interop", module: "deploy",
 		budget:   budget{rest: 35 * time.Second},
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
-		what: "unit tests of the program that makes a release", timeout: "10m", module: "release", lane: "modules",
+		what: "unit tests of the program that makes a release", timeout: "10m", module: "release", lane: "interop",
 		budget:   budget{rest: 10 * time.Second},
 		packages: []string{"./release"}, env: []string{"GOWORK=off"},
 	},

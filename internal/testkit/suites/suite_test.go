@@ -75,7 +75,6 @@ func TestNoTestIsLost(t *testing.T) {
 	}{
 		{makeTest, mode{part: quickPass, root: true}, inCI},
 		{makeVerify, mode{part: restOf, root: true}, inCI},
-		{makeCompat, mode{root: true}, inCI},
 		{`(?m)^SOAK_PARTS *:= \$\(addprefix soak-,(.*)\)`, mode{soak: true, root: true}, inSoak},
 	} {
 		for _, name := range inMakefile(t, target.suites) {
@@ -95,8 +94,13 @@ func TestNoTestIsLost(t *testing.T) {
 			}
 		}
 	}
-	if want := []mode{{root: true}, {soak: true, root: true}}; !slices.Equal(released, want) {
-		t.Errorf("the previous release's tests run in %+v, want once in make compat and once in make soak", released)
+	if want := []mode{{part: restOf, root: true}, {soak: true, root: true}}; !slices.Equal(released, want) {
+		t.Errorf("the previous release's tests run in %+v, want once in make verify and once in make soak", released)
+	}
+	for _, name := range inMakefile(t, makeCompat) {
+		if !slices.Contains(inMakefile(t, makeVerify), name) {
+			t.Errorf("make verify does not run %s, a suite of make compat", name)
+		}
 	}
 	tests, _ := projectTests()
 	if len(tests) < 2000 {
@@ -108,7 +112,7 @@ func TestNoTestIsLost(t *testing.T) {
 			want = 0
 		}
 		if inCI[test] != want {
-			t.Errorf("make test, verify and compat run %+v %d times, want %d", test, inCI[test], want)
+			t.Errorf("make test and make verify run %+v %d times, want %d", test, inCI[test], want)
 		}
 		if inSoak[test] == 0 {
 			t.Errorf("make soak does not run %+v", test)
