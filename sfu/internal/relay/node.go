@@ -134,22 +134,21 @@ func (n *relayNode) watchSilence(now int64) {
 	if n.reports && n.silence.ask(silence) {
 		n.send(relayMessage{Ping: true})
 	}
-	verdict := n.silence.judge(silence, now)
-	// If only the path from here is broken, this node may be the one whose peers must move. It does not
-	// close the trunk, because the cause may be congestion, which ends when video is paused.
-	if verdict == trunkWorks && n.reports && time.Duration(n.trunk.Unanswered()) > trunkSilence {
-		verdict = trunkSuspended
-	}
+	verdict := n.silence.judge(silence, time.Duration(n.trunk.Unanswered()), now)
 	switch {
 	case verdict == trunkWorks && n.suspended:
 		n.suspended, n.reason = false, ""
 		log.Info("trunk is up", "node", n.name, "resumed", true)
-	case verdict == trunkWorks || run.JustWoke(trunkSilence):
+	case verdict == trunkWorks || verdict == trunkUnanswered && !n.reports || run.JustWoke(trunkSilence):
 	case verdict == trunkFailed || !n.reports: // an older node has closed its end by now
 		n.drop(fmt.Sprintf("nothing has come over it for %s", silence.Truncate(time.Second)))
 	case !n.suspended:
-		n.suspended, n.reason = true, "it is silent, and may still resume"
-		log.Warn("trunk is silent, waiting for it to resume", "node", n.name)
+		state := "is silent"
+		if verdict == trunkUnanswered {
+			state = "receives packets but gets no response to its own"
+		}
+		n.suspended, n.reason = true, "it "+state+", and may still resume"
+		log.Warn("trunk "+state+", waiting for it to resume", "node", n.name)
 		n.failMoves()
 	}
 }

@@ -24,6 +24,10 @@ type silenceVerdict int
 const (
 	trunkWorks silenceVerdict = iota
 	trunkSuspended
+	// trunkUnanswered says that only the path from here is broken, so this node may be the one whose
+	// peers must move. The trunk is suspended but never closed, because the cause may be congestion,
+	// which ends when video is paused.
+	trunkUnanswered
 	trunkFailed
 )
 
@@ -38,8 +42,10 @@ func (w *silenceWatch) ask(silence time.Duration) bool {
 	return !asked
 }
 
-func (w *silenceWatch) judge(silence time.Duration, now int64) silenceVerdict {
+func (w *silenceWatch) judge(silence, unanswered time.Duration, now int64) silenceVerdict {
 	switch {
+	case silence <= trunkSilence && unanswered > trunkSilence:
+		return trunkUnanswered
 	case silence <= trunkSilence:
 		return trunkWorks
 	case silence > trunkOutage || w.respondedAt != 0 && now-w.respondedAt > int64(pingWait):

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -139,18 +140,29 @@ func TestCallLeavesABrokenRelayLink(t *testing.T) {
 // The node whose peer must move is in turn the one that sends in vain, and the one that receives nothing.
 func TestCallLeavesAOneWayPartition(t *testing.T) {
 	const promised, joining = 8 * time.Second, 1500 * time.Millisecond
-	for from, to := range []int{1, 0} {
-		t.Run(fmt.Sprint("from node ", from+1), func(t *testing.T) {
-			simlab.Simulate(t, func(t *testing.T) {
-				c := spanlab.Start(t, nil)
-				room, _, _, _ := c.Room("")
-				call := startCall(t, c, room, 3)
-				c.Nodes[from].CutOneWay(c.Nodes[to])
-				time.Sleep(2 * time.Second) // until packets that were in flight prove nothing
-				since := time.Now()
-				testkit.Deadline(t, promised+joining-2*time.Second, "all clients receive each other", func() bool { return call.missing(since) == "" })
+	for _, rtt := range []float64{0, 250} {
+		for from, to := range []int{1, 0} {
+			t.Run(fmt.Sprintf("from node %d at %v ms", from+1, rtt), func(t *testing.T) {
+				simlab.Simulate(t, func(t *testing.T) {
+					c := spanlab.Start(t, nil)
+					for _, n := range c.Nodes {
+						for _, other := range c.Others(n) {
+							n.Host.Simulated.SetLink(other.Host.Simulated, netem.Shape{Delay: rtt / 2})
+						}
+					}
+					room, _, _, _ := c.Room("")
+					call := startCall(t, c, room, 3)
+					c.Nodes[from].CutOneWay(c.Nodes[to])
+					time.Sleep(2 * time.Second) // until packets that were in flight prove nothing
+					since := time.Now()
+					limit := promised + joining + 2*time.Duration(rtt)*time.Millisecond
+					testkit.Deadline(t, limit-2*time.Second, "all clients receive each other", func() bool { return call.missing(since) == "" })
+					if log := c.Nodes[from].Log(); !strings.Contains(log, "trunk receives packets but gets no response to its own") {
+						t.Errorf("the sending node does not name the cause:\n%s", log)
+					}
+				})
 			})
-		})
+		}
 	}
 }
 
