@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
 // Run runs a test that needs only Fjord and Go clients. The body must not call t.Run or t.Parallel.
@@ -45,6 +46,16 @@ func SimulateFrom(t *testing.T, begin time.Time, test func(*testing.T)) {
 	t.Helper()
 	collectRarely()
 	testkit.SimulateFrom(t, begin, fjord, test)
+}
+
+// Seeds is seed.List for a test that has no real form. Only the simulated lab runs its long form,
+// because the real lab would run the same simulations again.
+func Seeds(t *testing.T, short, long int) []uint64 {
+	t.Helper()
+	if os.Getenv("FJORD_LAB") == "real" {
+		long = short
+	}
+	return seed.List(t, short, long)
 }
 
 // collectRarely keeps each server from setting the garbage collector of the whole test process for low memory use.

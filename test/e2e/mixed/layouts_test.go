@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 )
 
@@ -99,7 +98,7 @@ func withoutReportedPause(lines []string) []string {
 // routing mode. Backends and clients must see the same responses, lists, events and close reasons in all of them.
 func TestLayoutsAgree(t *testing.T) {
 	succeeded := map[string]bool{}
-	for _, number := range seed.List(t, 3, 100) {
+	for _, number := range simlab.Seeds(t, 3, 100) {
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			var reference *transcript
 			for i, l := range layouts() {

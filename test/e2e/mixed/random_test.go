@@ -14,7 +14,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
-	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -34,7 +33,7 @@ const (
 // A seed fixes the cluster and its faults, but not the order of goroutines, so a failure prints the history.
 func TestRandomFaults(t *testing.T) {
 	modes := []string{"off", "transparent", "by id", "spanning"}
-	for _, number := range seed.List(t, 16, 1000) {
+	for _, number := range simlab.Seeds(t, 16, 1000) {
 		mode, nodes := modes[number%4], 2+int(number/4%2)
 		t.Run(fmt.Sprintf("seed %d, %s, %d nodes", number, mode, nodes), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {

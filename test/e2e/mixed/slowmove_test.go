@@ -16,7 +16,6 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
-	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
@@ -169,7 +168,7 @@ func TestSlowClientMoves(t *testing.T) {
 // Each client stalls at any number of steps, and some just before the move. A seed also chooses the
 // delay between the nodes, and whether the source stops or drains.
 func TestMovesUnderRandomStalls(t *testing.T) {
-	for _, number := range seed.List(t, 3, 200) {
+	for _, number := range simlab.Seeds(t, 3, 200) {
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
 				c, random := startSlowCall(t, nil), rand.New(rand.NewPCG(number, 0))
