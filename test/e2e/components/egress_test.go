@@ -82,7 +82,13 @@ func newReceiver(t *testing.T) *receiver {
 // expect waits for the end of an egress at a path, and then compares all its webhooks.
 func (r *receiver) expect(t *testing.T, prefix string, want ...string) {
 	t.Helper()
-	var got []string
+	if got := r.untilEnded(t, prefix); !slices.Equal(got, want) {
+		t.Errorf("%s has received %q, want %q", prefix, got, want)
+	}
+}
+
+func (r *receiver) untilEnded(t *testing.T, prefix string) (got []string) {
+	t.Helper()
 	testkit.Within(t, limit, "egress_ended arrives at "+prefix, func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -94,9 +100,7 @@ func (r *receiver) expect(t *testing.T, prefix string, want ...string) {
 		}
 		return slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "egress_ended") })
 	})
-	if !slices.Equal(got, want) {
-		t.Errorf("%s has received %q, want %q", prefix, got, want)
-	}
+	return got
 }
 
 func completeWebhooks() []string {

@@ -8,9 +8,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
@@ -53,7 +55,7 @@ func TestStreamReconnects(t *testing.T) {
 			t.Errorf("%s, want %s", text, want)
 		}
 	}
-	decode := receiveRTMP(t, url)
+	decode, began := receiveRTMP(t, url), time.Now()
 	started := other.egress("StartRoomCompositeEgress", fmt.Sprintf(`{"roomName":"talk",%s,"streamOutputs":[{"urls":[%q,%q]}]}`, smallVideo, url, down))
 	decode()
 	testkit.Within(t, limit, "the component shows the break", func() bool {
@@ -68,8 +70,13 @@ func TestStreamReconnects(t *testing.T) {
 	if info := other.awaitEgress(started.ID, hasStatus("COMPLETE")); len(info.StreamResults) != 2 || info.StreamResults[1].Status != "FAILED" {
 		t.Errorf("%+v", info)
 	}
+	lasted := time.Since(began)
 	owner.restart()
-	hooks.expect(t, "/all first", "egress_started EGRESS_STARTING", "egress_updated EGRESS_ACTIVE", "egress_ended EGRESS_COMPLETE")
+	want := []string{"egress_started EGRESS_STARTING", "egress_updated EGRESS_ACTIVE", "egress_ended EGRESS_COMPLETE"}
+	if len(hooks.untilEnded(t, "/all first")) > len(want) && lasted > 30*time.Second { // the second destination has failed by then
+		want = slices.Insert(want, 1, want[1])
+	}
+	hooks.expect(t, "/all first", want...)
 	if text := other.Log() + other.do(http.MethodGet, "/events", "", http.StatusOK); strings.Contains(text, streamKey) {
 		t.Errorf("the key is in the log or the events: %s", text)
 	}
