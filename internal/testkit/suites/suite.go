@@ -180,7 +180,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"media": {
-		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, lane: "media",
+		what: "the media plane of the binary, with Pion clients", tags: "e2e", timeout: "10m", fresh: true, alone: true, lane: "media", netns: true,
 		budget: budget{quick: 15 * time.Second, rest: 85 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestPaths",
 		packages: []string{"./test/e2e/media"},
@@ -210,7 +210,7 @@ var suites = map[string]suite{
 		what: "many requests, bad requests and many listeners at the REST interface", timeout: "10m", fresh: true, alone: true,
 		packages: []string{"./test/rest"},
 	},
-	"image": {
+	"image": { // must not run beside other servers in the same network namespace, because it publishes UDP port 50000
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
 		budget: budget{rest: 130 * time.Second}, soakWrapper: everyOTP,
 		packages: []string{"./test/e2e/image"},
