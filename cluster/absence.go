@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -140,6 +141,9 @@ func (a *absence) newEntry(id room.ID, member string, at time.Time) tombstoneEnt
 	return tombstoneEntry{Key: key, Time: a.table.Next(key, at), Deleted: true, Merging: merging}
 }
 
+// errFoundOnFjord says that a deletion has no tombstone, because a connected node has its room.
+var errFoundOnFjord = errors.New("a connected node has the room")
+
 // recordDeletion precedes the response "not found" to a deletion. If a node is known to be absent, the
 // tombstone is the deletion's only effect, so the response waits until all others have stored it.
 func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
@@ -151,7 +155,7 @@ func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
 	if errors.Is(d.result, room.ErrNotFound) {
 		err := a.findOnFjord(ctx, d.room)
 		if !errors.Is(err, room.ErrNotFound) {
-			return err
+			return cmp.Or(err, errFoundOnFjord)
 		}
 	}
 	entry := a.newEntry(d.room, d.member, d.began)

@@ -78,11 +78,18 @@ func changeAtOwner(ctx context.Context, r *forwarder, id room.ID, do func(contex
 // deleteAtOwner is changeAtOwner for the deletion of a room, or of its peer or component.
 func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string, do func(context.Context, command.Rooms) error) error {
 	d := deletion{room: id, member: member, began: time.Now()}
-	d.result = changeAtOwner(ctx, r, id, do)
-	if r.missing == nil || !errors.Is(d.result, room.ErrNotFound) && !errors.Is(d.result, room.ErrPeerNotFound) {
-		return d.result
+	for repeats := r.locator.routes(); ; repeats = false {
+		d.result = changeAtOwner(ctx, r, id, do)
+		if r.missing == nil || !errors.Is(d.result, room.ErrNotFound) && !errors.Is(d.result, room.ErrPeerNotFound) {
+			return d.result
+		}
+		// The room's node may have connected since the first attempt, and the client takes "not found" for success.
+		if err := r.missing(ctx, d); !errors.Is(err, errFoundOnFjord) {
+			return cmp.Or(err, d.result)
+		} else if !repeats {
+			return d.result
+		}
 	}
-	return cmp.Or(r.missing(ctx, d), d.result)
 }
 
 // Get reads a room.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -229,5 +230,48 @@ func TestDeletionThatIsLearntAfterAMerge(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// The backend removes a peer every 10 ms while the owner, which was taken for dead, connects again.
+func TestRemovalsWhileAPartitionEnds(t *testing.T) {
+	for _, mode := range []string{"transparent", "by id"} {
+		t.Run(mode, func(t *testing.T) {
+			simlab.Simulate(t, func(t *testing.T) {
+				config := map[bool]string{false: weeklyRoom, true: `{"persistent":true}`}[mode == "by id"]
+				l := newAdmissionLab(t, startLasting(t, 3, mode), config)
+				for _, n := range l.Nodes {
+					for _, other := range l.Others(n) {
+						n.Host.Simulated.SetLink(other.Host.Simulated, netem.Shape{Delay: 20})
+					}
+				}
+				peers := make([]string, 500)
+				for i := range peers {
+					peers[i] = l.owner.AddPeer(l.room).Peer.ID
+				}
+				l.owner.Host.Reset(l.entry.Host)
+				testkit.Within(t, time.Minute, "the room is gone", func() bool {
+					return l.entry.Status(http.MethodGet, "/room/"+l.room, "") == http.StatusNotFound
+				})
+				l.owner.Host.Mend()
+				statuses := make([]int, len(peers))
+				var requests sync.WaitGroup
+				for i, peer := range peers {
+					requests.Go(func() { statuses[i] = l.entry.Status(http.MethodDelete, "/room/"+l.room+"/peer/"+peer, "") })
+					time.Sleep(10 * time.Millisecond)
+				}
+				requests.Wait()
+				if first, last := statuses[0], statuses[len(statuses)-1]; first != http.StatusNotFound || last != http.StatusNoContent {
+					t.Fatalf("the requests do not span the return of the owner: %v", statuses)
+				}
+				time.Sleep(3 * time.Second)
+				_, body, _ := l.owner.Do(http.MethodGet, "/room/"+l.room, "")
+				for i, peer := range peers {
+					if statuses[i] != http.StatusServiceUnavailable && strings.Contains(body, peer) {
+						t.Errorf("peer %d is still in the room, after the response %d", i, statuses[i])
+					}
+				}
+			})
+		})
 	}
 }
