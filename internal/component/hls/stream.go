@@ -130,7 +130,8 @@ func (s *stream) segment(number int) *segment {
 // add takes the next chunk.
 func (s *stream) add(c mp4.Chunk) {
 	s.mu.Lock()
-	if s.addWithheld(); c.BeforeShort {
+	s.addWithheld()
+	if c.BeforeShort {
 		s.withheld = &c
 		s.mu.Unlock()
 		return
