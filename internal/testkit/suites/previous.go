@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -210,6 +211,9 @@ func (old release) command(repository string, s suite, c call, m mode) *exec.Cmd
 	folder := c.packages[0]
 	path, _ := old.program(s, folder)
 	args := []string{"tool", "test2json", "-t", "-p", old.name + folder[1:], "sh", "-c", failScript, "sh"}
+	if runtime.GOOS == "linux" { // test2json ignores SIGINT, and a script that inherits that cannot trap Ctrl-C
+		args = append(args, "env", "--default-signal=INT")
+	}
 	if s.netns && m.root {
 		args = append(args, filepath.Join(repository, "scripts/in-netns.sh"))
 	}
