@@ -240,11 +240,7 @@ func TestRemovalsWhileAPartitionEnds(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
 				config := map[bool]string{false: weeklyRoom, true: `{"persistent":true}`}[mode == "by id"]
 				l := newAdmissionLab(t, startLasting(t, 3, mode), config)
-				for _, n := range l.Nodes {
-					for _, other := range l.Others(n) {
-						n.Host.Simulated.SetLink(other.Host.Simulated, netem.Shape{Delay: 20})
-					}
-				}
+				l.SetLinks(netem.Shape{Delay: 20})
 				peers := make([]string, 500)
 				for i := range peers {
 					peers[i] = l.owner.AddPeer(l.room).Peer.ID

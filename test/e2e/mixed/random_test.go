@@ -78,10 +78,8 @@ func startScenario(t *testing.T, random *rand.Rand, mode string, nodes int) *sce
 	})
 	shape := []netem.Shape{{Delay: testkit.LANDelay}, {Delay: testkit.LANDelay}, {Delay: 10, Loss: 1}, {Delay: 125}}[random.IntN(4)]
 	s.note("links between nodes: %v ms each way, %v %% loss", shape.Delay, shape.Loss)
+	s.SetLinks(shape)
 	for _, n := range s.Nodes {
-		for _, other := range s.Others(n) {
-			n.Host.Simulated.SetLink(other.Host.Simulated, shape)
-		}
 		s.apis = append(s.apis, &spanlab.Node{Name: n.Name, Address: n.Address, Fjord: testkit.ReachFrom(s.Clients, "http://"+n.Address, nil)})
 	}
 	l, err := s.Clients.Listen("tcp", s.Clients.Addr()+":0")

@@ -177,11 +177,7 @@ func TestMovesUnderRandomStalls(t *testing.T) {
 					c.add()
 				}
 				shape := netem.Shape{Delay: []float64{testkit.LANDelay, 20, 125}[random.IntN(3)]}
-				for _, n := range c.Nodes {
-					for _, other := range c.Others(n) {
-						n.Host.Simulated.SetLink(other.Host.Simulated, shape)
-					}
-				}
+				c.SetLinks(shape)
 				time.Sleep(time.Second)
 				for _, client := range c.clients {
 					for _, step := range moveSteps() {

@@ -145,11 +145,7 @@ func TestCallLeavesAOneWayPartition(t *testing.T) {
 			t.Run(fmt.Sprintf("from node %d at %v ms", from+1, rtt), func(t *testing.T) {
 				simlab.Simulate(t, func(t *testing.T) {
 					c := spanlab.Start(t, nil)
-					for _, n := range c.Nodes {
-						for _, other := range c.Others(n) {
-							n.Host.Simulated.SetLink(other.Host.Simulated, netem.Shape{Delay: rtt / 2})
-						}
-					}
+					c.SetLinks(netem.Shape{Delay: rtt / 2})
 					room, _, _, _ := c.Room("")
 					call := startCall(t, c, room, 3)
 					c.Nodes[from].CutOneWay(c.Nodes[to])
