@@ -99,7 +99,7 @@ func (s *Service) hasOnlyCopy() bool {
 func (s *Service) Leave(crashed bool) {
 	locked(s.shared, func() bool { s.stopping = true; return true })
 	deadline := time.Now().Add(handOverLimit)
-	s.Evacuate(crashed)
+	handedOver := s.evacuate(crashed)
 	for locked(s.shared, func() bool { return s.closeIfLast(crashed) }) && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
@@ -110,6 +110,7 @@ func (s *Service) Leave(crashed bool) {
 	s.mu.Lock()
 	defer s.unlock()
 	s.left = true
+	s.noteStop(handedOver)
 	s.notifier.leaveWebhooks()
 	s.links.send(envelope{Goodbye: true}, s.members.names()...)
 }
@@ -117,16 +118,30 @@ func (s *Service) Leave(crashed bool) {
 // closeIfLast also covers nodes that stop at the same time, and have handed rooms to each other before
 // they knew it. It reports whether such a node has yet to close something. s.mu is held.
 func (s *Service) closeIfLast(crashed bool) (waits bool) {
+	return s.isLast() && s.replica.Close(replica.LastStop{Crashed: crashed, First: s.members.rank(s.opts.Self) == 0})
+}
+
+// noteStop tells the next start whether it must look for rooms and connections whose end no node has reported.
+// In a network partition, this node cannot know whether the other side continues them or stops too. s.mu is held.
+func (s *Service) noteStop(handedOver replica.Ticket) {
 	last := s.isLast()
-	waits = last && s.replica.Close(replica.LastStop{Crashed: crashed, First: s.members.rank(s.opts.Self) == 0})
-	if !waits {
+	received, missing := s.replica.Streams.Responses(handedOver)
+	continued := !last && received > 0 && missing == 0 && len(s.replica.Owned()) == 0
+	// Such a node may have taken over the same rooms, and the events of two owners need not match the replica.
+	cutOff := s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Connected && !n.Ended() })
+	if continued || s.replica.Empty() || len(cutOff) == 0 && !s.replica.NeedsClosing() {
 		s.closer().Stopped(last)
+		return
 	}
-	return waits
+	s.opts.Logger.Info("Stopping before the other nodes have confirmed that they continue or close the rooms. The next start reports what has ended")
+	s.closer().Interrupted()
 }
 
 // Evacuate is Leave for a node that stays up, draining.
-func (s *Service) Evacuate(crashed bool) {
+func (s *Service) Evacuate(crashed bool) { s.evacuate(crashed) }
+
+// evacuate returns the ticket of the last handover.
+func (s *Service) evacuate(crashed bool) replica.Ticket {
 	s.opts.Local.Drain(true)
 	s.media.componentMoves.force()
 	s.mu.Lock()
@@ -144,7 +159,7 @@ func (s *Service) Evacuate(crashed bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverLimit)
 	defer cancel()
 	// Calls move first, and their clients reconnect while the idle rooms follow.
-	s.handOver(ctx, nil, func() {
+	ticket := s.handOver(ctx, nil, func() {
 		last := s.isLast()
 		// The other rooms close their websockets when they end, also those that another last node ends.
 		survives := func(id room.ID) bool { return s.replica.Knows(id, "") && (!last || s.replica.Persistent(id)) }
@@ -161,15 +176,15 @@ func (s *Service) Evacuate(crashed bool) {
 		}
 	})
 	for batch := range slices.Chunk(owned, handOverBatch) {
-		s.handOver(ctx, batch, func() {})
+		if ctx.Err() == nil {
+			ticket = s.handOver(ctx, batch, func() {})
+		}
 	}
+	return ticket
 }
 
 // handOver moves rooms to other nodes, and waits for all nodes to know it. before runs with s.mu held.
-func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
-	if ctx.Err() != nil {
-		return
-	}
+func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) replica.Ticket {
 	s.mu.Lock()
 	before()
 	for _, id := range ids {
@@ -182,6 +197,7 @@ func (s *Service) handOver(ctx context.Context, ids []room.ID, before func()) {
 		_, missing := s.replica.Streams.Responses(ticket)
 		return missing == 0
 	})
+	return ticket
 }
 
 // UnsharedRooms lists the persistent rooms, unless a node that stays has them in its state file.

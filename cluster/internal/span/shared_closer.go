@@ -15,6 +15,8 @@ type closer interface {
 	Precede(e room.Event, since time.Time)
 	// Stopped says that a node which stays has the rooms, or with last that all connections are closed.
 	Stopped(last bool)
+	// Interrupted replaces Stopped if this node could not make sure of either.
+	Interrupted()
 }
 
 type noCloser struct{}
@@ -24,6 +26,8 @@ func (noCloser) Expired([]room.ID) {}
 func (noCloser) Precede(room.Event, time.Time) {}
 
 func (noCloser) Stopped(bool) {}
+
+func (noCloser) Interrupted() {}
 
 func (s *shared) closer() closer {
 	if c, ok := s.opts.Webhooks.(closer); ok {

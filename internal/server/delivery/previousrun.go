@@ -18,8 +18,9 @@ import (
 // The notes that a spanning node leaves in its log when it stops. They are stored. A node's log may lack
 // the last events of other nodes, so without a note it would close again what those have closed.
 const (
-	stopHandedOver = "handed over" // a node that stayed has the rooms
-	stopLast       = "last"        // no node stayed, and every connection was closed
+	stopHandedOver  = "handed over" // a node that stayed has the rooms
+	stopLast        = "last"        // no node stayed, and every connection was closed
+	stopInterrupted = "interrupted" // a node did not respond, so rooms and connections may be open as after a crash
 )
 
 // previousRun is what the log shows as open from before this start. The backend gets the events that
@@ -87,7 +88,7 @@ func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *ca
 	for id := range open {
 		p.suspended[id] = true
 	}
-	if log.Crashed() || p.opts.Spans { // connections may be open too
+	if p.interrupted() || p.opts.Spans { // connections may be open too
 		p.load(p.suspended)
 		clear(p.suspended)
 	}
@@ -127,12 +128,17 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 func (p *previousRun) mayHaveLeftRooms() bool {
 	log := p.events.log
 	switch {
-	case log.Crashed():
+	case p.interrupted():
 		return true
 	case log.StopNote() == "": // also after a spanning node of release 24202af3, which closed no connection
 		return p.opts.Spans || len(p.origins) == 0
 	}
 	return log.StopNote() == stopLast && !p.opts.Spans
+}
+
+// interrupted reports whether the previous run has ended before it could close its rooms or hand them over.
+func (p *previousRun) interrupted() bool {
+	return p.events.log.Crashed() || p.events.log.StopNote() == stopInterrupted
 }
 
 // load reads what is open in some rooms, with their tracks and their webhooks in LiveKit's format.
@@ -148,7 +154,7 @@ func (p *previousRun) load(ids map[string]bool) {
 			translated.Add(r)
 		}
 	}
-	if !log.Crashed() && log.StopNote() != "" {
+	if !p.interrupted() && log.StopNote() != "" {
 		for _, open := range rooms {
 			open.KeepJoins(noJoin)
 		}
@@ -274,3 +280,6 @@ func (p *previousRun) Stopped(last bool) {
 	}
 	p.events.log.SetStopNote(note)
 }
+
+// Interrupted is called instead of Stopped if a spanning node could not make sure of either.
+func (p *previousRun) Interrupted() { p.events.log.SetStopNote(stopInterrupted) }

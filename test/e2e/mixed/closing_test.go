@@ -33,6 +33,7 @@ type closingLab struct {
 	*spanlab.Cluster
 	t     *testing.T
 	room  string
+	owner *spanlab.Node
 	peers []*spanlab.Peer
 
 	mu    sync.Mutex
@@ -56,11 +57,10 @@ func startClosingLab(t *testing.T, routing string, binaries []string, persistent
 		n.Binary = binary
 	}
 	l.start(l.Nodes...)
-	var owner *spanlab.Node
-	l.room, owner, _, _ = l.Room(fmt.Sprintf(`{"webhookUrl":%q,"persistent":%t}`, server.URL, persistent))
+	l.room, l.owner, _, _ = l.Room(fmt.Sprintf(`{"webhookUrl":%q,"persistent":%t}`, server.URL, persistent))
 	for i, n := range l.Nodes {
 		if routing != "spanning" {
-			n = owner
+			n = l.owner
 		}
 		l.peers = append(l.peers, l.Join(n, l.room, spanlab.Audio(fmt.Sprint("voice", i))))
 		l.expect(spanlab.Limit, l.peers[i].Peer.ID, opened)
@@ -193,6 +193,86 @@ func TestLastNodesCloseTheConnections(t *testing.T) {
 			l.rejoinFirst(l.Nodes[0], spanlab.Limit)
 		})
 	}
+}
+
+// The room's owner cannot reach another node, so neither knows whether the other stops too.
+func TestNodesThatStopInAPartitionCloseTheConnections(t *testing.T) {
+	cut, reset := (*testkit.Host).Cut, (*testkit.Host).Reset
+	for name, c := range map[string]struct {
+		fault      func(a, b *testkit.Host)
+		before     time.Duration
+		nodes      int
+		persistent bool
+		twoOwners  bool // each reports the end of the connections
+	}{
+		"after a reset":                  {fault: reset, nodes: 2, persistent: true},
+		"unconfirmed handover":           {fault: cut, nodes: 2, persistent: true},
+		"unconfirmed handover, no disk":  {fault: cut, nodes: 2},
+		"nobody takes the room":          {fault: cut, before: 8 * time.Second, nodes: 2, persistent: true},
+		"nobody takes the room, no disk": {fault: cut, before: 8 * time.Second, nodes: 2},
+		"a third node reaches both":      {fault: reset, before: 8 * time.Second, nodes: 3, persistent: true, twoOwners: true},
+	} {
+		simlab.Subtest(t, name, func(t *testing.T) {
+			l := startClosingLab(t, "spanning", make([]string, c.nodes), c.persistent)
+			c.fault(l.owner.Host, l.Others(l.owner)[0].Host)
+			time.Sleep(c.before)
+			l.stopTogether()
+			l.owner.Host.Mend()
+			l.start(l.Nodes...)
+			testkit.Within(t, 6*spanlab.Limit, "every connection has ended", func() bool { return len(l.stillConnected()) == 0 })
+			if c.twoOwners {
+				return
+			}
+			time.Sleep(3 * spanlab.Limit) // until each node has had its turn to report the same again
+			for _, p := range l.peers {
+				l.expect(spanlab.Limit, p.Peer.ID, opened, closed)
+			}
+			if !c.persistent {
+				l.expect(spanlab.Limit, "", sequence{"room_created room_crashed ", "room_started room_finished "})
+			}
+		})
+	}
+}
+
+// The owner restarts alone, and must not report the calls that continue beyond the partition.
+func TestRestartInAPartitionClosesNoRunningCall(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		l := startClosingLab(t, "spanning", make([]string, 3), true)
+		for _, n := range l.Others(l.owner) {
+			l.owner.Host.Cut(n.Host)
+		}
+		l.owner.Terminate()
+		l.owner.Start()
+		time.Sleep(2 * spanlab.Limit)
+		l.owner.Host.Mend()
+		l.WaitTrunks(3 * spanlab.Limit)
+		time.Sleep(5 * spanlab.Limit)
+		for i, n := range l.Nodes {
+			if n == l.owner {
+				l.expect(spanlab.Limit, l.peers[i].Peer.ID, opened, closed)
+			} else {
+				l.expect(spanlab.Limit, l.peers[i].Peer.ID, opened)
+			}
+		}
+	})
+}
+
+// stillConnected lists the peers that a backend takes for connected.
+func (l *closingLab) stillConnected() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var peers []string
+	for _, e := range l.hooks {
+		switch e.Type {
+		case "peer_connected":
+			peers = append(peers, e.Data.PeerID)
+		case "peer_disconnected", "peer_deleted":
+			peers = slices.DeleteFunc(peers, func(id string) bool { return id == e.Data.PeerID })
+		case "room_crashed":
+			peers = nil
+		}
+	}
+	return peers
 }
 
 func TestRestartedNodesCloseTheConnections(t *testing.T) {
