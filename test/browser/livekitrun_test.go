@@ -96,11 +96,19 @@ func (m *lkRun) kill(name string) {
 	m.lists(name, "!p")
 }
 
-// cut breaks a participant's websocket, and waits for the next one.
+// cut breaks a participant's websocket, and waits for the next one. If the server has ended the session
+// instead, as livekit-server does after 15 s without a ping, the facts of the step show that.
 func (m *lkRun) cut(p *lkPeer, meanwhile func()) {
 	p.link.cut()
 	meanwhile()
-	testkit.Within(m.t, mediaLimit, p.name+" connects again", func() bool { return p.link.count() > 0 })
+	testkit.Within(m.t, mediaLimit, p.name+" connects again or loses its session", paced(func() bool {
+		if p.link.count() > 0 {
+			return true
+		}
+		var v lkObservation
+		p.call("observe", nil, &v)
+		return strings.HasPrefix(v.State, "disconnected")
+	}))
 }
 
 // watch says whether a phone is to note interruptions of its peer connections.
