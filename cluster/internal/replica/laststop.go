@@ -43,13 +43,6 @@ func (r *Replica) Close(stop LastStop) (waits bool) {
 	return waits
 }
 
-// NeedsClosing reports whether the stop of all nodes would end a room or a connection.
-func (r *Replica) NeedsClosing() bool {
-	return slices.ContainsFunc(r.order, func(s *state) bool {
-		return s.Visible() && (!r.Persistent(s.ID) || len(s.MediaNodes()) > 0)
-	})
-}
-
 // closeConnections leaves those of a running media node to that node, which would refute their end.
 func (r *Replica) closeConnections(s *state, ours bool) {
 	if ours && s.Home.Value != r.self && len(s.MediaNodes()) > 0 {

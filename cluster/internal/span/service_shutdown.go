@@ -129,12 +129,24 @@ func (s *Service) noteStop(handedOver replica.Ticket) {
 	continued := !last && received > 0 && missing == 0 && len(s.replica.Owned()) == 0
 	// Such a node may have taken over the same rooms, and the events of two owners need not match the replica.
 	cutOff := s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Connected && !n.Ended() })
-	if continued || s.replica.Empty() || len(cutOff) == 0 && !s.replica.NeedsClosing() {
+	if continued || s.replica.Empty() || len(cutOff) == 0 && len(s.replica.Select(s.needsClosing)) == 0 {
 		s.closer().Stopped(last)
 		return
 	}
 	s.opts.Logger.Info("Stopping before the other nodes have confirmed that they continue or close the rooms. The next start reports what has ended")
 	s.closer().Interrupted()
+}
+
+// needsClosing reports whether the stop of all nodes would end a room or a connection in it. s.mu is held.
+func (s *Service) needsClosing(id room.ID, _ replica.Node) bool {
+	if !s.replica.Persistent(id) {
+		return true
+	}
+	if !s.replica.Duties(id).InUse { // saves a snapshot of each idle room
+		return false
+	}
+	r, _ := s.replica.Get(id) // it exists
+	return slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.Status == room.Connected })
 }
 
 // Evacuate is Leave for a node that stays up, draining.
