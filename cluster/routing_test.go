@@ -53,6 +53,13 @@ func inBothFormats(t *testing.T, how Routing, test func(t *testing.T, all []*lab
 // fjord:ask, so that a test fails if it sends a command.
 func withoutCommands(t *testing.T, all []*labNode) {
 	t.Helper()
+	for _, x := range all {
+		for _, name := range x.Nodes() {
+			wait.For(t, "the subscription to notifications, which uses fjord:ask", func() bool {
+				return x.router.members.get(name).Identified && !x.resending.receiver(name).Behind()
+			})
+		}
+	}
 	for i, x := range all {
 		other := all[(i+1)%len(all)]
 		info, err := other.erl.Call(t.Context(), x.name, "fjord", "info")
