@@ -197,8 +197,9 @@ fi
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
+bucket
 [ "$scope" = test ] || { npm_packages backends; npm_packages livekit; livekit_programs; generator; }
-[ "$scope" = test ] || { bucket; unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; encoder; player; }
+[ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; encoder; player; }
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
