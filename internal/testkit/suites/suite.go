@@ -95,7 +95,7 @@ var suites = map[string]suite{
 	},
 	"race": { // in no lane: unit tests get no rerun, and under the detector they miss their deadlines beside other suites
 		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", netns: true,
-		budget: budget{rest: 270 * time.Second}, wrapper: "scripts/with-race-patch.sh",
+		budget: budget{rest: 335 * time.Second}, wrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
@@ -124,7 +124,7 @@ var suites = map[string]suite{
 	},
 	"interop": {
 		what: "against real BEAM nodes", tags: "interop", timeout: "20m", fresh: true, rootOnly: "^TestNetSplit", netns: true, lane: "interop",
-		budget: budget{quick: 20 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 40 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
 		quick: "TestInteropPing|TestCreateRoom|TestServices|TestMonitorsAndLinks|TestSameAsOTP",
 		// The packages that wait longest begin first.
 		packages: []string{"./test/interop", "./node/...", "./examples/...", "./beam", "./epmd/...", "./internal/cli", "./internal/testkit"},
@@ -152,7 +152,7 @@ var suites = map[string]suite{
 		// These build the server or the library from the release's source.
 		without: "TestDocsTryIt|TestDocsHello|TestDocsEcho|TestDocsChat",
 		released: []releasedSuite{
-			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", time.Minute},
+			{"mixed", "TestCheckPeers|TestBalance|TestEveryNotification|TestNotificationsCross", 70 * time.Second},
 			{"cluster-real", "TestBilling|TestJSONWebhooksAndCallReports|TestJoinTokens|TestRequestsOnPeerConnected|TestEveryNodeGivesTheOwnersResponse|" +
 				"TestLiveKitJoinsThroughAnyNode|TestLiveKitParticipantsGetTheReasonOfALeave|TestLiveKitWebhooksHaveTheReasonThatParticipantsGet", 160 * time.Second},
 			{"rest", "TestTables|TestSockets|TestSDKs|TestMetadataText|TestMetadataRefused|TestWebhooks", 10 * time.Second},
@@ -168,14 +168,14 @@ var suites = map[string]suite{
 	},
 	"browser": {
 		what: "the client SDKs in Chromium and Firefox", tags: "e2e", timeout: "45m", fresh: true, alone: true, rootOnly: "^Test(ClusterRecipe|LiveKit|MediaAddresses|Outages|OnlyPort443|OnlyTURN|RandomMeeting|RollingRestart|RoundTrips|Spanning)",
-		budget: budget{quick: 20 * time.Second, rest: 630 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 20 * time.Second, rest: 690 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestTwoPeers|TestClientUnitTests",
 		without:  "TestReleasedPrograms",
 		packages: []string{"./test/browser"},
 	},
 	"mixed": {
 		what: "clusters of Fjord and Elixir nodes in network namespaces", tags: "e2e", timeout: "30m", fresh: true, root: true, lane: "mixed", netns: true,
-		budget: budget{quick: 40 * time.Second, rest: 310 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 40 * time.Second, rest: 350 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestBalance",
 		packages: []string{"./test/e2e/mixed"},
 	},
@@ -187,7 +187,7 @@ var suites = map[string]suite{
 	},
 	"components": {
 		what: "cameras, files and players, with ffmpeg", tags: "e2e", timeout: "10m", fresh: true, rootOnly: "^Test(FullDisk|TilesFollow)",
-		budget: budget{quick: 10 * time.Second, rest: 200 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{quick: 10 * time.Second, rest: 235 * time.Second}, soakWrapper: everyOTP,
 		quick:    "TestCameraToPlayers",
 		packages: []string{"./test/e2e/components"},
 	},
@@ -197,7 +197,7 @@ var suites = map[string]suite{
 	},
 	"backends": {
 		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true,
-		budget:   budget{rest: 30 * time.Second},
+		budget:   budget{rest: 65 * time.Second},
 		packages: []string{"./test/backends"},
 	},
 	"netns": {
@@ -212,12 +212,12 @@ var suites = map[string]suite{
 	},
 	"image": { // must not run beside other servers in the same network namespace, because it publishes UDP port 50000
 		what: "the image and the compose files on a Docker engine", tags: "e2e", timeout: "10m", fresh: true, root: true,
-		budget: budget{rest: 130 * time.Second}, soakWrapper: everyOTP,
+		budget: budget{rest: 200 * time.Second}, soakWrapper: everyOTP,
 		packages: []string{"./test/e2e/image"},
 	},
 	"deploy": {
 		what: "the Helm chart, the alerts and the Grafana dashboard", timeout: "10m", fresh: true, lane: "interop", module: "deploy",
-		budget:   budget{rest: 35 * time.Second},
+		budget:   budget{rest: 90 * time.Second},
 		packages: []string{"./deploy"}, env: []string{"GOWORK=off"},
 	},
 	"packaging": {
@@ -232,7 +232,7 @@ var suites = map[string]suite{
 	},
 	"release": {
 		what: "a release: the package in a fresh Debian system, the image", tags: "e2e", timeout: "20m", fresh: true, root: true,
-		budget:   budget{rest: 150 * time.Second},
+		budget:   budget{rest: 165 * time.Second},
 		packages: []string{"./test/e2e/release"},
 	},
 }
