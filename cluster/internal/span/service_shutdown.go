@@ -127,7 +127,7 @@ func (s *Service) noteStop(handedOver replica.Ticket) {
 	last := s.isLast()
 	received, missing := s.replica.Streams.Responses(handedOver)
 	continued := !last && received > 0 && missing == 0 && len(s.replica.Owned()) == 0
-	// Such a node may have taken over the same rooms, and the events of two owners need not match the replica.
+	// A disconnected node may own the same rooms. The log can then show connections that the replica has closed.
 	cutOff := s.opts.Members.Select(func(n *membership.Node) bool { return n.Spans && !n.Connected && !n.Ended() })
 	if continued || s.replica.Empty() || len(cutOff) == 0 && len(s.replica.Select(s.needsClosing)) == 0 {
 		s.closer().Stopped(last)
@@ -142,7 +142,7 @@ func (s *Service) needsClosing(id room.ID, _ replica.Node) bool {
 	if !s.replica.Persistent(id) {
 		return true
 	}
-	if !s.replica.Duties(id).InUse { // saves a snapshot of each idle room
+	if !s.replica.Duties(id).InUse { // an idle room needs no snapshot
 		return false
 	}
 	r, _ := s.replica.Get(id) // it exists

@@ -15,7 +15,7 @@ type closer interface {
 	Precede(e room.Event, since time.Time)
 	// Stopped says that a node which stays has the rooms, or with last that all connections are closed.
 	Stopped(last bool)
-	// Interrupted replaces Stopped if this node could not make sure of either.
+	// Interrupted is called instead of Stopped if rooms or connections may lack their closing events.
 	Interrupted()
 }
 

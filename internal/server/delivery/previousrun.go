@@ -281,5 +281,5 @@ func (p *previousRun) Stopped(last bool) {
 	p.events.log.SetStopNote(note)
 }
 
-// Interrupted is called instead of Stopped if a spanning node could not make sure of either.
+// Interrupted is called instead of Stopped, and makes the next start send the missing closing events.
 func (p *previousRun) Interrupted() { p.events.log.SetStopNote(stopInterrupted) }
