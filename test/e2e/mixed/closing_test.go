@@ -234,6 +234,38 @@ func TestNodesThatStopInAPartitionCloseTheConnections(t *testing.T) {
 	}
 }
 
+// An operator who gives up spanning rooms after such a stop gets the missing events too.
+func TestStopInAPartitionIsClosedInAnotherMode(t *testing.T) {
+	for name, c := range map[string]struct {
+		routing string
+		alone   bool
+	}{
+		"transparent":          {routing: "transparent"},
+		"off":                  {routing: "off"},
+		"without distribution": {routing: "off", alone: true},
+	} {
+		simlab.Subtest(t, name, func(t *testing.T) {
+			l := startClosingLab(t, "spanning", make([]string, 2), false)
+			l.owner.Host.Cut(l.Others(l.owner)[0].Host)
+			l.stopTogether()
+			l.owner.Host.Mend()
+			for _, n := range l.Nodes {
+				n.Env["FJ_ROOM_ROUTING"], n.Env["FJ_DIST_ENABLED"] = c.routing, fmt.Sprint(!c.alone)
+				delete(n.Env, "FJ_PEER_HOST")
+			}
+			if c.alone {
+				l.start(l.owner)
+			} else {
+				l.start(l.Nodes...)
+			}
+			for _, p := range l.peers {
+				l.expect(6*spanlab.Limit, p.Peer.ID, opened, closed)
+			}
+			l.expect(spanlab.Limit, "", sequence{"room_created room_crashed ", "room_started room_finished "})
+		})
+	}
+}
+
 // The owner restarts alone, and must not report the calls that continue beyond the partition.
 func TestRestartInAPartitionClosesNoRunningCall(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
