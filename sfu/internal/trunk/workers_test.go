@@ -5,7 +5,6 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -143,13 +142,21 @@ func BenchmarkLanes(b *testing.B) {
 	gcm, err := cipher.NewGCM(block)
 	must(b, err)
 	var buffers [lanes][1200]byte
-	var inFlight sync.WaitGroup
-	ws := newWorkers(testHost{b.Context()}, new(atomic.Int64), func(s Stream, run []*rtp.Packet) {
+	var dropped atomic.Int64
+	inFlight := make(chan struct{}, videoQueue/2) // a full lane drops packets, so the sender must wait
+	reserve := func(packets int) {
+		for range packets {
+			inFlight <- struct{}{}
+		}
+	}
+	ws := newWorkers(testHost{b.Context()}, &dropped, func(s Stream, run []*rtp.Packet) {
 		buffer := buffers[s.Label][:]
 		for range 20 * len(run) {
 			gcm.Seal(buffer[:0], buffer[1188:], buffer[:1100], nil)
 		}
-		inFlight.Add(-len(run))
+		for range run {
+			<-inFlight
+		}
 	}, func(err error) { b.Error(err) })
 	var pool rtp.Pool
 	labels := make([]uint32, 4*lanes)
@@ -157,9 +164,11 @@ func BenchmarkLanes(b *testing.B) {
 		labels[i] = uint32(i % lanes)
 	}
 	for b.Loop() {
-		inFlight.Add(len(labels))
-		dispatchBatch(ws, &pool, 0, labels...)
+		reserve(len(labels))
+		if dispatchBatch(ws, &pool, 0, labels...); dropped.Load() > 0 {
+			b.Fatal("a lane has dropped packets")
+		}
 	}
-	inFlight.Wait()
+	reserve(cap(inFlight)) // all packets are delivered
 	b.ReportMetric(float64(b.N*len(labels))/b.Elapsed().Seconds(), "packets/s")
 }
