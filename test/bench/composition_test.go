@@ -28,8 +28,18 @@ func TestBenchComposition(t *testing.T) {
 	source := camera.Start(t, camera.Options{Sound: "libopus", GOP: 48, Encoding: strings.Fields("-r 24 -vf fps=24,scale=1280:720,scroll=h=0.002 -b:v 1500k")}).URL()
 	var file, stream []time.Duration
 	for range rounds {
-		stream = append(stream, composingCost(t, old, source, `{"type":"hls","options":{}}`))
-		file = append(file, composingCost(t, "", source, `{"type":"recording","options":{"meetingFile":true}}`))
+		cost, problem := composingCost(t, old, source, `{"type":"hls","options":{}}`)
+		stream = append(stream, cost)
+		if strings.Contains(problem, "CPU is too slow") { // a reduced stream is cheaper, which only makes the comparison stricter
+			t.Logf("the stream would take more than %.2f cores: %.120s", cost.Seconds(), problem)
+		} else if problem != "" {
+			t.Errorf("the stream has a problem, so its %.2f cores are not comparable: %.120s", cost.Seconds(), problem)
+		}
+		cost, problem = composingCost(t, "", source, `{"type":"recording","options":{"meetingFile":true}}`)
+		file = append(file, cost)
+		if problem != "" {
+			t.Errorf("the meeting file has a problem, so its %.2f cores are not comparable: %.120s", cost.Seconds(), problem)
+		}
 	}
 	cores := func(all []time.Duration) string {
 		return fmt.Sprintf("%.2f (%.2f to %.2f)", quantile(all, 0.5).Seconds(), quantile(all, 0).Seconds(), quantile(all, 1).Seconds())
@@ -42,7 +52,8 @@ func TestBenchComposition(t *testing.T) {
 }
 
 // composingCost is the CPU time per second of a new node and its ffmpeg processes.
-func composingCost(t *testing.T, binary, source, output string) time.Duration {
+// problem is the room's JSON from the first problem of a component on, or empty.
+func composingCost(t *testing.T, binary, source, output string) (cost time.Duration, problem string) {
 	t.Helper()
 	const cameras, warmUp, length = 4, 5 * time.Second, 10 * time.Second
 	f := testkit.StartFjord(t, testkit.FjordOptions{Binary: binary, Env: map[string]string{
@@ -70,12 +81,10 @@ func composingCost(t *testing.T, binary, source, output string) time.Duration {
 	start := time.Now()
 	time.Sleep(length)
 	after, _ := treeTime(f.Pid)
-	cost := time.Duration(float64(after-before) / time.Since(start).Seconds())
-	if _, problem, found := strings.Cut(request(http.MethodGet, "", ""), `"problem":`); found {
-		t.Errorf("%s has a problem, so its %.2f cores are not comparable: %.120s", output, cost.Seconds(), problem)
-	}
+	cost = time.Duration(float64(after-before) / time.Since(start).Seconds())
+	_, problem, _ = strings.Cut(request(http.MethodGet, "", ""), `"problem":`)
 	request(http.MethodDelete, "", "")
-	return cost
+	return cost, problem
 }
 
 // treeTime is the CPU time of a process and its children, including those that have exited: a
