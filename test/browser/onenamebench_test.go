@@ -49,8 +49,7 @@ func TestBenchOneName(t *testing.T) {
 				c.ana.do("evaluate", map[string]any{"code": "(connections.length = 0, globalThis.marks = {})"}, nil)
 				for decoded := false; !decoded; time.Sleep(100 * time.Millisecond) {
 					if time.Since(began) > 4*time.Minute {
-						t.Log("the call has not recovered in 4 minutes")
-						return
+						t.Fatal("the call has not recovered in 4 minutes")
 					}
 					c.ana.do("evaluate", map[string]any{"code": decodedSince}, &decoded)
 				}
