@@ -184,20 +184,26 @@ func (g *Gossip) open(ctx context.Context) (net.PacketConn, error) {
 	if g.opts.Broadcast {
 		return conn, nil
 	}
-	if err := g.join(ipv4.NewPacketConn(conn)); err != nil {
+	if err := g.join(conn); err != nil {
 		return nil, errors.Join(fmt.Errorf("join %s: %w", g.opts.Multicast, err), conn.Close())
 	}
 	return conn, nil
 }
 
-func (g *Gossip) join(p *ipv4.PacketConn) error {
+func (g *Gossip) join(conn net.PacketConn) error {
+	p := ipv4.NewPacketConn(conn)
 	var via *net.Interface
 	if g.opts.Interface.IsValid() {
 		var err error
 		if via, err = interfaceOf(g.opts.Interface); err != nil {
 			return err
 		}
-		if err := p.SetMulticastInterface(via); err != nil {
+		if g.opts.Interface.IsLoopback() {
+			err = sendFrom(conn, g.opts.Interface)
+		} else {
+			err = p.SetMulticastInterface(via)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -205,6 +211,24 @@ func (g *Gossip) join(p *ipv4.PacketConn) error {
 		return err
 	}
 	return errors.Join(p.SetMulticastTTL(g.opts.TTL), p.SetMulticastLoopback(true))
+}
+
+// sendFrom chooses the interface of multicast packets by an IPv4 address, which also becomes their source.
+// Given only the loopback interface, Linux takes the address of another one, or else 0.0.0.0, which receivers refuse.
+func sendFrom(conn net.PacketConn, addr netip.Addr) error {
+	socket, ok := conn.(syscall.Conn)
+	if !ok || !addr.Is4() {
+		return fmt.Errorf("cannot send from %s", addr)
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	err = raw.Control(func(fd uintptr) {
+		failed = unix.SetsockoptInet4Addr(int(fd), unix.IPPROTO_IP, unix.IP_MULTICAST_IF, addr.As4())
+	})
+	return errors.Join(err, failed)
 }
 
 // interfaceOf finds the interface that has an address.

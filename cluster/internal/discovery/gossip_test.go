@@ -71,6 +71,12 @@ func TestGossipWithElixir(t *testing.T) {
 			port := ports[i]
 			a, b := startGossip(t, "f1@h", secret, port), startGossip(t, "f2@h", secret, port)
 			heard := startElixir(t, "testdata/gossip.exs", strconv.Itoa(port), secret)
+			defer func() {
+				if t.Failed() {
+					t.Logf("f1 hears f2: %t, Elixir: %t; f2 hears f1: %t, Elixir: %t; Elixir has printed:\n%.2000s",
+						a.knows("f2@h"), a.knows("elixir@h"), b.knows("f1@h"), b.knows("elixir@h"), heard())
+				}
+			}()
 			wait.For(t, "all hear all", func() bool {
 				return a.knows("f2@h") && b.knows("f1@h") && a.knows("elixir@h") && b.knows("elixir@h") &&
 					strings.Contains(heard(), "heard %{node: :f1@h}") && strings.Contains(heard(), "heard %{node: :f2@h}")
@@ -82,6 +88,21 @@ func TestGossipWithElixir(t *testing.T) {
 				t.Error(heard())
 			}
 		})
+	}
+}
+
+// Receivers check a packet's source, and a machine may have no other address.
+func TestGossipOnLoopbackHasALoopbackSource(t *testing.T) {
+	local, port := netip.MustParseAddr("127.0.0.1"), testkit.FreePorts(t, 1)[0]
+	conn, err := NewGossip(GossipOptions{Port: port, Interface: local}).open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	startGossip(t, "f1@h", "", port)
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
+	if _, from, err := conn.ReadFrom(make([]byte, heartbeat.MaxSize)); err != nil || addressOf(from) != local {
+		t.Errorf("a packet from %v: %v", from, err)
 	}
 }
 
