@@ -40,6 +40,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -50,15 +51,19 @@ func main() {
 	quick := flag.Bool("quick", false, "run the short pass of each suite")
 	rest := flag.Bool("rest", false, "run what the short passes leave out")
 	resume := flag.Bool("resume", false, "run the long forms that have not passed on this commit, and keep their results")
-	limit := flag.Duration("limit", 0, "with -resume, stop after this time, such as 2h or 90m")
+	limitText := flag.String("limit", "0", "with -resume, stop after this time, such as 2h or 90m")
 	flag.Parse()
+	limit, err := parseLimit(*limitText)
 	p := whole
 	switch {
 	case *quick && *rest, *resume && (*quick || *rest):
 		fmt.Fprintln(os.Stderr, "suites: -quick, -rest and -resume exclude each other")
 		os.Exit(2)
-	case *limit < 0, *limit > 0 && !*resume:
-		fmt.Fprintln(os.Stderr, "suites: -limit needs -resume and a positive time")
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "suites:", err)
+		os.Exit(2)
+	case limit > 0 && !*resume:
+		fmt.Fprintln(os.Stderr, "suites: -limit needs -resume")
 		os.Exit(2)
 	case *quick:
 		p = quickPass
@@ -82,9 +87,18 @@ func main() {
 		previous: previous{commit: cmp.Or(chosen, testkit.Releases()[0]), chosen: chosen != "", tests: os.Getenv("FJORD_COMPAT_TESTS"), cache: cache},
 	}
 	if *resume {
-		os.Exit(resumeSoak(r, filepath.Join(cache, "soak", "results.jsonl"), *limit, flag.Args()))
+		os.Exit(resumeSoak(r, filepath.Join(cache, "soak", "results.jsonl"), limit, flag.Args()))
 	}
 	os.Exit(r.run(flag.Args()))
+}
+
+// parseLimit returns 0 for no limit.
+func parseLimit(text string) (time.Duration, error) {
+	limit, err := time.ParseDuration(strings.ReplaceAll(text, " ", ""))
+	if err != nil || limit < 0 {
+		return 0, fmt.Errorf("the limit %q is not a positive time with a unit, such as 2h or 90m", text)
+	}
+	return limit, nil
 }
 
 func resumeSoak(r runner, file string, limit time.Duration, names []string) int {

@@ -262,6 +262,8 @@ func (r *report) addTo(file string) error {
 	return errors.Join(err, f.Close())
 }
 
+const skipAdvice = "skipped: each such test gives its reason above; if it needs a program, make deps installs that or prints the command"
+
 // sum prints the end of the report and returns the exit code. strict makes
 // failures of skipped tests and of suites that were left out.
 func (r *report) sum(strict bool) int {
@@ -271,6 +273,9 @@ func (r *report) sum(strict bool) int {
 	}
 	for _, suite := range r.leftOut {
 		fmt.Fprintf(r.out, "not run: %s\n", suite)
+	}
+	if r.skipped > 0 {
+		fmt.Fprintln(r.out, skipAdvice)
 	}
 	if len(r.times) > 0 {
 		fmt.Fprintf(r.out, "time: %s\n", strings.Join(r.times, ", "))

@@ -58,11 +58,11 @@ func TestReport(t *testing.T) {
 		},
 		"skipped": {
 			events: `{"Action":"skip","Package":"p","Test":"TestA"}`,
-			want:   "\n0 passed, 0 failed, 1 skipped\n",
+			want:   "\n" + skipAdvice + "\n0 passed, 0 failed, 1 skipped\n",
 		},
 		"skipped in CI": {
 			events: `{"Action":"skip","Package":"p","Test":"TestA"}`, strict: true,
-			want: "\nCI: nothing may be skipped or left out\n0 passed, 0 failed, 1 skipped\n", code: 1,
+			want: "\n" + skipAdvice + "\nCI: nothing may be skipped or left out\n0 passed, 0 failed, 1 skipped\n", code: 1,
 		},
 		"left out": {
 			leftOut: []string{"netns (needs root)"},

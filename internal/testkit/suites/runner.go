@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -97,7 +99,7 @@ func (n runner) plan(names []string, scratch string, r *report) ([]*job, error) 
 	for _, name := range names {
 		s, ok := n.suites[name]
 		if !ok {
-			return nil, fmt.Errorf("there is no suite %q", name)
+			return nil, fmt.Errorf("there is no suite %q; choose from these, separated by spaces: %s", name, strings.Join(slices.Sorted(maps.Keys(n.suites)), " "))
 		}
 		if s.released != nil {
 			old, err := n.planPrevious(name, s, scratch, r)

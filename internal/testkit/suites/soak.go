@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -27,6 +29,7 @@ func (s soak) resume(ctx context.Context, names []string) int {
 		return 2
 	}
 	if ctx.Err() != nil {
+		fmt.Fprintln(s.out, "The run was interrupted. The results of finished tests are kept.")
 		return 1
 	}
 	return code
@@ -69,7 +72,8 @@ func (s soak) withJournal(ctx context.Context, names []string) (code int, err er
 	}
 	total.times = append(total.times, "all "+time.Since(began).Round(time.Second).String())
 	code = total.sum(s.strict)
-	s.printStatus(newQueue(jobs, journal, s.commit), len(total.leftOut) > 0)
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.suites)), func(name string) bool { return slices.Contains(names, name) })
+	s.printStatus(newQueue(jobs, journal, s.commit), len(total.leftOut) > 0, others)
 	return code, nil
 }
 
@@ -105,9 +109,10 @@ func (s soak) runBatch(batch queue, journal *journal) *report {
 // namedTests is the number of tests that the status names for each outcome.
 const namedTests = 30
 
-// printStatus says what a complete pass still needs. leftOut says that the list lacks some suites.
-func (s soak) printStatus(all queue, leftOut bool) {
-	fmt.Fprintf(s.out, "\nsoak on %s, with the results in %s:\n", s.commit, s.file)
+// printStatus says what a complete pass still needs. leftOut says that the list lacks some of the
+// chosen suites, and others are those that were not chosen.
+func (s soak) printStatus(all queue, leftOut bool, others []string) {
+	fmt.Fprintf(s.out, "\nsoak on %s, not counting subtests, with the results in %s:\n", s.commit, s.file)
 	left := all.left()
 	for rest := all; len(rest) > 0; {
 		j, total := rest[0].job, len(rest[0].job.selected())
@@ -130,6 +135,8 @@ func (s soak) printStatus(all queue, leftOut bool) {
 		fmt.Fprintf(s.out, "%d of %s left%s. Run make soak again to continue.\n", len(left), count(len(all)), left.estimate())
 	case leftOut:
 		fmt.Fprintf(s.out, "%s passed, but the pass is incomplete without those listed as not run.\n", count(len(all)))
+	case len(others) > 0:
+		fmt.Fprintf(s.out, "%s of the chosen suites passed. A complete pass also needs: %s\n", count(len(all)), strings.Join(others, " "))
 	default:
 		fmt.Fprintf(s.out, "The pass is complete: %s of %d suites.\n", count(len(all)), countJobs(all))
 	}

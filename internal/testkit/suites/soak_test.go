@@ -38,6 +38,14 @@ func (p project) soak(commit string, limit time.Duration, code int, names ...str
 	return out.String()
 }
 
+func TestParseLimit(t *testing.T) {
+	for text, want := range map[string]time.Duration{"0": 0, "90m": 90 * time.Minute, "2 h": 2 * time.Hour, "2": -1, "-1m": -1, "2hours": -1} {
+		if got, err := parseLimit(text); (err != nil) != (want < 0) || got != max(want, 0) {
+			t.Errorf("%q: %v, %v", text, got, err)
+		}
+	}
+}
+
 // results returns the last entry of each test in the journal, by names such as a.TestA.
 func (p project) results() map[string]entry {
 	text, _ := os.ReadFile(filepath.Join(p.dir, journalFile))
@@ -75,10 +83,12 @@ func TestSoakResumes(t *testing.T) {
 	}
 
 	p.write("fixed", "")
-	contains(t, p.soak("one", 0, 0, "unit", "real"), "The pass is complete: 4 tests")
+	contains(t, p.soak("one", 0, 0, "unit", "real"), "4 tests of the chosen suites passed. A complete pass also needs: other\n")
 	p.ran("a.TestB")
-	contains(t, p.soak("one", 0, 0, "unit", "real"), "The pass is complete")
-	p.ran()
+	p.add("other", "e2e", `func TestA(t *testing.T) { first(t) }`)
+	contains(t, p.soak("one", 0, 0, "unit", "real", "other"), "The pass is complete: 5 tests")
+	p.ran("other.TestA")
+	contains(t, p.soak("one", 0, 2, "unit,real"), "separated by spaces: other real unit")
 
 	contains(t, p.soak("two", time.Nanosecond, 0, "unit", "real"), "4 of 4 tests left (about ")
 	p.ran()
@@ -165,7 +175,7 @@ func TestSoakAfterASignal(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			contains(t, string(out), "The pass is complete")
+			contains(t, string(out), "of the chosen suites passed")
 			p.ran("a.TestA", "a.TestB", "a.TestB")
 		})
 	}
