@@ -165,7 +165,8 @@ func BenchmarkLanes(b *testing.B) {
 	}
 	for b.Loop() {
 		reserve(len(labels))
-		if dispatchBatch(ws, &pool, 0, labels...); dropped.Load() > 0 {
+		dispatchBatch(ws, &pool, 0, labels...)
+		if dropped.Load() > 0 {
 			b.Fatal("a lane has dropped packets")
 		}
 	}
