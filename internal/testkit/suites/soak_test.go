@@ -88,6 +88,8 @@ func TestSoakResumes(t *testing.T) {
 	p.add("other", "e2e", `func TestA(t *testing.T) { first(t) }`)
 	contains(t, p.soak("one", 0, 0, "unit", "real", "other"), "The pass is complete: 5 tests")
 	p.ran("other.TestA")
+	contains(t, p.soak("one", 0, 0, "unit", "real", "other"), "The pass is complete")
+	p.ran()
 	contains(t, p.soak("one", 0, 2, "unit,real"), "separated by spaces: other real unit")
 
 	contains(t, p.soak("two", time.Nanosecond, 0, "unit", "real"), "4 of 4 tests left (about ")
