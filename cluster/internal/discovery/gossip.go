@@ -214,7 +214,8 @@ func (g *Gossip) join(conn net.PacketConn) error {
 }
 
 // sendFrom chooses the interface of multicast packets by an IPv4 address, which also becomes their source.
-// Given only the loopback interface, Linux takes the address of another one, or else 0.0.0.0, which receivers refuse.
+// If loopback is chosen by its index, Linux uses another interface's address as the source. A machine
+// without one then sends from 0.0.0.0, and receivers without a secret refuse the packets.
 func sendFrom(conn net.PacketConn, addr netip.Addr) error {
 	socket, ok := conn.(syscall.Conn)
 	if !ok || !addr.Is4() {
