@@ -14,10 +14,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/coder/websocket"
 
+	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
@@ -49,40 +51,54 @@ func (c countedConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// compressingPeer is a client behind a reverse proxy that offers compression.
+// compressingPeer is a client that offers compression.
 type compressingPeer struct {
 	*websocket.Conn
 	t          *testing.T
-	sockets    *Sockets
 	token      string
 	extensions string
 	wire       atomic.Int64
 }
 
-func dialCompressing(t *testing.T, userAgent string) *compressingPeer {
+// echoPeers lets every peer of a signer join an echoSession.
+func echoPeers(t *testing.T) func(*Sockets) {
 	t.Helper()
 	signer, err := token.New("secret")
 	if err != nil {
 		t.Fatal(err)
 	}
-	sockets, address := startSockets(t, func(s *Sockets) {
+	return func(s *Sockets) {
 		s.Tokens = signer
 		s.Join = func(_ context.Context, _ room.ID, _ string, sink room.PeerSink) (room.PeerSession, error) {
 			return echoSession{sink}, nil
 		}
-	})
+	}
+}
+
+// dialCompressing connects through a reverse proxy.
+func dialCompressing(t *testing.T, userAgent string) *compressingPeer {
+	t.Helper()
+	sockets, address := startSockets(t, echoPeers(t))
 	target, err := url.Parse(address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: target.Host}))
 	t.Cleanup(proxy.Close)
-	p := &compressingPeer{t: t, sockets: sockets, token: signer.Sign(token.Claims{Room: "r", Peer: "p"}, time.Now())}
-	ws, response, err := websocket.Dial(t.Context(), proxy.URL+"/socket/peer/websocket", &websocket.DialOptions{
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", proxy.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return upgradeCompressing(t, sockets, conn, userAgent)
+}
+
+func upgradeCompressing(t *testing.T, sockets *Sockets, conn net.Conn, userAgent string) *compressingPeer {
+	t.Helper()
+	p := &compressingPeer{t: t, token: sockets.Tokens.Sign(token.Claims{Room: "r", Peer: "p"}, time.Now())}
+	ws, response, err := websocket.Dial(t.Context(), "ws://127.0.0.1/socket/peer/websocket", &websocket.DialOptions{
 		CompressionMode: websocket.CompressionContextTakeover, CompressionThreshold: 1, HTTPHeader: http.Header{"User-Agent": {userAgent}},
-		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := new(net.Dialer).DialContext(ctx, network, address)
-			return countedConn{c, &p.wire}, err
+		HTTPClient: &http.Client{Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+			return countedConn{conn, &p.wire}, nil
 		}}},
 	})
 	if err != nil {
@@ -175,15 +191,44 @@ func TestEndlessCompressedMessage(t *testing.T) {
 	t.Error("the server goes on reading")
 }
 
-func TestInflatedBytesCountTowardsTheBudget(t *testing.T) {
-	p := dialCompressing(t, "")
-	p.authenticate()
-	message := payloadOf(mediaEventFrame(make([]byte, maxPeerMessage-100)))
-	for counts := map[string]int64{}; counts["bytes"] == 0; unexported.Of[*budget.Ledger](p.sockets).AddCounts(counts) {
-		if p.exchange(message); p.wire.Load() > maxPeerMessage {
-			t.Fatal("the client is not slowed")
-		}
+// oneConn accepts one connection.
+type oneConn struct {
+	net.Listener
+	conn net.Conn
+}
+
+func (l *oneConn) Close() error { return nil }
+
+func (l *oneConn) Accept() (conn net.Conn, err error) {
+	if conn, l.conn = l.conn, nil; conn == nil {
+		err = net.ErrClosed
 	}
+	return conn, err
+}
+
+// On simulated time, because a slow machine inflates less than the budget allows.
+func TestInflatedBytesCountTowardsTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(t.Context(), Options{Token: "t", Origins: access.Origins{Any: true}})
+		echoPeers(t)(s)
+		client, server := net.Pipe()
+		_ = http.Serve(&oneConn{conn: server}, s.Handler("/socket/peer/websocket")) // it returns after that connection's start
+		p := upgradeCompressing(t, s, client, "")
+		p.authenticate()
+		message, began := payloadOf(mediaEventFrame(make([]byte, maxPeerMessage-100))), time.Now()
+		for range 11 { // the burst is 8 MiB, and the rate 2 MiB a second
+			p.exchange(message)
+		}
+		counts := map[string]int64{}
+		unexported.Of[*budget.Ledger](s).AddCounts(counts)
+		if took := time.Since(began); took < time.Second/2 || counts["bytes"] == 0 || p.wire.Load() > maxPeerMessage {
+			t.Errorf("11 MiB took %v and %d bytes on the wire; excesses: %v", took, p.wire.Load(), counts)
+		}
+		_ = p.CloseNow()
+		if err := s.Close(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func FuzzCompress(f *testing.F) {
