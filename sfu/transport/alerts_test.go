@@ -53,14 +53,14 @@ func TestCloseNotifyGetsAResponse(t *testing.T) {
 		must(err)
 		var layer dtlsrecord.Layer
 		must(layer.Start(keys))
-		damaged := layer.Seal(protocol.ContentTypeAlert, closeNotifyAlert)
+		damaged := layer.Seal(nil, protocol.ContentTypeAlert, closeNotifyAlert)
 		damaged[len(damaged)-1]++
 		_, err = conn.WriteTo(damaged, node)
 		must(err)
 		if nominate(t, conn, node, local); len(tap.alerts) > 0 || closed.Load() {
 			t.Error("a damaged alert has closed DTLS")
 		}
-		_, err = conn.WriteTo(layer.Seal(protocol.ContentTypeAlert, closeNotifyAlert), node)
+		_, err = conn.WriteTo(layer.Seal(nil, protocol.ContentTypeAlert, closeNotifyAlert), node)
 		must(err)
 		if payload, _ := layer.Open(wait.Receive(t, "the response", tap.alerts)); string(payload) != string(closeNotifyAlert) {
 			t.Errorf("the response is %x", payload)

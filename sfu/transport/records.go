@@ -117,9 +117,13 @@ func (r *Records) deliver() {
 // Send sends a record, if this node has the keys and a route.
 func (r *Records) Send(payload []byte) { r.send(protocol.ContentTypeApplicationData, payload) }
 
+var recordBuffers = sync.Pool{New: func() any { return new([1500]byte) }}
+
 func (r *Records) send(kind protocol.ContentType, payload []byte) {
 	if route := r.session.current(); route != nil && route.consented() && !r.ended.Load() {
-		if record := r.layer.Seal(kind, payload); record != nil {
+		buffer, _ := recordBuffers.Get().(*[1500]byte)
+		defer recordBuffers.Put(buffer)
+		if record := r.layer.Seal(buffer[:0], kind, payload); record != nil {
 			route.sendControl(record)
 		}
 	}

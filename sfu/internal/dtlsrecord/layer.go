@@ -1,5 +1,5 @@
 // Package dtlsrecord protects the DTLS 1.2 records that follow a handshake, with AES-128-GCM
-// (RFC 6347 §4.1, RFC 5288). It does no I/O.
+// (RFC 6347 §4.1, RFC 5288). It does no I/O, and unlike Pion's cipher suite, allocates nothing for a record.
 //
 // Invariant: a key never protects two records with the same sequence number. A Layer starts once,
 // and gives out its State once, when it has stopped for good.
@@ -7,6 +7,8 @@ package dtlsrecord
 
 import (
 	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/gob"
@@ -15,7 +17,6 @@ import (
 	"sync"
 
 	"github.com/pion/dtls/v3"
-	"github.com/pion/dtls/v3/pkg/crypto/ciphersuite"
 	"github.com/pion/dtls/v3/pkg/crypto/prf"
 	"github.com/pion/dtls/v3/pkg/protocol"
 	"github.com/pion/dtls/v3/pkg/protocol/recordlayer"
@@ -24,6 +25,14 @@ import (
 // firstSequence is far above the numbers that Pion uses under the same key, one for each
 // transmission of its Finished message.
 const firstSequence = 1 << 32
+
+// A record has a header, an explicit nonce, the encrypted payload and a tag.
+const (
+	epoch             = 1 // there is no renegotiation
+	explicitNonceSize = 8
+	payloadAt         = recordlayer.FixedHeaderSize + explicitNonceSize
+	tagSize           = 16
+)
 
 // The offsets in a State.
 const (
@@ -77,12 +86,16 @@ func Derive(handshake *dtls.State) (s State, err error) {
 
 // Layer is one end of a connection, for any goroutine. The zero value waits for Start.
 type Layer struct {
-	mu            sync.Mutex
-	started       bool
-	state         State
-	gcm           *ciphersuite.GCM // nil before Start and after Stop
-	next, highest uint64
-	seen          uint64 // bit n: highest-n has arrived
+	mu             sync.Mutex
+	started        bool
+	state          State
+	sealer, opener cipher.AEAD // nil before Start and after Stop
+	next, highest  uint64
+	seen           uint64 // bit n: highest-n has arrived
+
+	// These would escape to the heap as local variables.
+	nonce      [12]byte
+	additional [13]byte
 }
 
 // Start takes the result of Derive or of Stop. All records up to the highest received count as replays.
@@ -94,16 +107,26 @@ func (l *Layer) Start(s State) (err error) {
 	}
 	l.started, l.state, l.seen = true, s, ^uint64(0)
 	l.next, l.highest = binary.BigEndian.Uint64(s[nextAt:]), binary.BigEndian.Uint64(s[highestAt:])
-	l.gcm, err = ciphersuite.NewGCM(s[ourKey:ourIV], s[ourIV:theirKey], s[theirKey:theirIV], s[theirIV:nextAt])
+	if l.opener, err = newGCM(s[theirKey:theirIV]); err == nil {
+		l.sealer, err = newGCM(s[ourKey:ourIV])
+	}
 	return err
+}
+
+func newGCM(key []byte) (cipher.AEAD, error) {
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCM(block)
 }
 
 // Stop ends the layer for good.
 func (l *Layer) Stop() (State, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s, running := l.state, l.gcm != nil
-	l.started, l.state, l.gcm = true, State{}, nil
+	s, running := l.state, l.sealer != nil
+	l.started, l.state, l.sealer, l.opener = true, State{}, nil, nil
 	if !running {
 		return State{}, errors.New("DTLS is not running")
 	}
@@ -119,27 +142,31 @@ func (l *Layer) IsClient() bool {
 	return l.state[clientAt] == 1
 }
 
-// plaintexts are for Pion's Encrypt, which copies its result.
-var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
-
-// Seal returns a record, or nil unless the layer runs.
-func (l *Layer) Seal(kind protocol.ContentType, payload []byte) []byte {
+// Seal appends a record to a buffer. It returns nil unless the layer runs.
+func (l *Layer) Seal(buffer []byte, kind protocol.ContentType, payload []byte) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h := recordlayer.Header{ContentType: kind, Version: protocol.Version1_2, Epoch: 1, SequenceNumber: l.next, ContentLen: uint16(len(payload))}
-	header, err := h.Marshal() // fails when the sequence numbers are used up
-	if l.gcm == nil || err != nil {
+	if l.sealer == nil || l.next > recordlayer.MaxSequenceNumber {
 		return nil
 	}
+	number := epoch<<48 | l.next
 	l.next++
-	plain, _ := plaintexts.Get().(*[]byte)
-	defer plaintexts.Put(plain)
-	*plain = append(append((*plain)[:0], header...), payload...)
-	record, err := l.gcm.Encrypt(&recordlayer.RecordLayer{Header: h}, *plain)
-	if err != nil {
-		return nil
-	}
-	return record
+	start := len(buffer)
+	buffer = append(buffer, byte(kind), protocol.Version1_2.Major, protocol.Version1_2.Minor)
+	buffer = binary.BigEndian.AppendUint64(buffer, number)
+	buffer = binary.BigEndian.AppendUint16(buffer, uint16(explicitNonceSize+len(payload)+tagSize))
+	buffer = binary.BigEndian.AppendUint64(buffer, number) // the explicit nonce (RFC 9325 §7.2.1)
+	nonce, additional := l.parameters(l.state[ourIV:theirKey], buffer[start:], len(payload))
+	return l.sealer.Seal(buffer, nonce, payload, additional)
+}
+
+// parameters returns the nonce and the additional data of a record (RFC 5288 §3, RFC 5246 §6.2.3.3).
+// They are valid while l.mu is held.
+func (l *Layer) parameters(iv, record []byte, payloadSize int) (nonce, additional []byte) {
+	nonce = append(append(l.nonce[:0], iv...), record[recordlayer.FixedHeaderSize:payloadAt]...)
+	typeAndVersion, number := record[:3], record[3:11]
+	additional = append(append(l.additional[:0], number...), typeAndVersion...)
+	return nonce, binary.BigEndian.AppendUint16(additional, uint16(payloadSize))
 }
 
 // Open returns the payload of a record that is authentic and new, and has application data or an alert.
@@ -148,7 +175,7 @@ func (l *Layer) Open(record []byte) ([]byte, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var h recordlayer.Header
-	if l.gcm == nil || h.Unmarshal(record) != nil || h.Epoch != 1 ||
+	if l.sealer == nil || len(record) < payloadAt+tagSize || h.Unmarshal(record) != nil || h.Epoch != epoch ||
 		h.ContentType != protocol.ContentTypeApplicationData && h.ContentType != protocol.ContentTypeAlert {
 		return nil, false
 	}
@@ -156,7 +183,9 @@ func (l *Layer) Open(record []byte) ([]byte, bool) {
 	if n <= l.highest && (l.highest-n >= 64 || l.seen>>(l.highest-n)&1 == 1) {
 		return nil, false
 	}
-	plain, err := l.gcm.Decrypt(h, record)
+	sealed := record[payloadAt:]
+	nonce, additional := l.parameters(l.state[theirIV:nextAt], record, len(sealed)-tagSize)
+	payload, err := l.opener.Open(sealed[:0], nonce, sealed, additional)
 	if err != nil {
 		return nil, false
 	}
@@ -164,5 +193,5 @@ func (l *Layer) Open(record []byte) ([]byte, bool) {
 		l.seen, l.highest = l.seen<<(n-l.highest), n
 	}
 	l.seen |= 1 << (l.highest - n)
-	return plain[recordlayer.FixedHeaderSize:], true
+	return payload, true
 }

@@ -100,7 +100,7 @@ func (w *world) step() {
 		}
 		// Timers may fire in any session: one that has moved, one that was abandoned, or one taken for dead.
 		for _, l := range w.layers {
-			if record := l.Seal(protocol.ContentTypeApplicationData, nil); record != nil {
+			if record := l.Seal(nil, protocol.ContentTypeApplicationData, nil); record != nil {
 				number := string(record[3:11])
 				w.reused, w.records[number] = w.reused || w.records[number], true
 			}
