@@ -105,8 +105,10 @@ func innerRules() []rule {
 		{"sfu/internal/dialect/...", dialectImports()},
 		{"sfu/internal/testpeer", append(dialectImports(), "sfu/tally")}, // for tests
 		{"sfu/internal/connection", []string{
-			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/random", "sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn",
+			"sfu/internal/datachannel", "sfu/internal/subscription", "sfu/internal/forward", "sfu/internal/lowpriority", "sfu/internal/random",
+			"sfu/jsep", "sfu/rtp", "sfu/transport", "sfu/turn",
 		}},
+		{"sfu/internal/datachannel", append(mediaImports(), "sfu/internal/lowpriority")},
 		{"sfu/internal/subscription", []string{"sfu/internal/forward", "sfu/internal/random", "sfu/jsep"}},
 		{"sfu/internal/forward", append(mediaImports(), "sfu/internal/random")},
 		{"sfu/...", append(mediaImports(), "sfu/internal/channeldata", "sfu/internal/dtlsrecord")},

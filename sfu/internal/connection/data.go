@@ -25,7 +25,7 @@ func (DataFailed) connectionEvent() {}
 
 func (c *Connection) newChannels(h *handler, opens []datachannel.Spec) {
 	h.channels = datachannel.New(datachannel.Config{
-		Log: c.config.Log, Budget: &c.node.DataBudget, Tasks: c.node.Tasks, Opens: opens,
+		Log: c.config.Log, Budget: &c.node.DataBudget, Senders: &c.node.DataSenders, Tasks: c.node.Tasks, Opens: opens,
 		Receive: c.config.Data.Receive, Failed: func(err error) { h.emit(DataFailed{Err: err}) },
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/datachannel"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/lowpriority"
 	"github.com/fjord-media/fjord/sfu/internal/random"
 	"github.com/fjord-media/fjord/sfu/transport"
 	"github.com/fjord-media/fjord/sfu/turn"
@@ -25,9 +26,10 @@ type Node struct {
 	TLSAdvertise, TLSFallback bool
 	// SharedTLSPort serves TURN over TLS if the socket has no such port of its own; 0: none.
 	SharedTLSPort uint16
-	// Tasks and DataBudget serve the data channels.
-	Tasks      *run.Group
-	DataBudget datachannel.Budget
+	// Tasks, DataBudget and DataSenders serve the data channels.
+	Tasks       *run.Group
+	DataBudget  datachannel.Budget
+	DataSenders lowpriority.Queue
 	// AfterFunc is run.AfterFunc, except in tests.
 	AfterFunc func(time.Duration, func()) (stop func())
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/sfu/internal/lowpriority"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -49,8 +50,10 @@ type Spec struct {
 type Config struct {
 	Log    *slog.Logger
 	Budget *Budget
-	Tasks  *run.Group
-	Opens  []Spec // the channels that the server opens
+	// Senders is shared by a node's connections, so that transfers do not delay its media and requests.
+	Senders *lowpriority.Queue
+	Tasks   *run.Group
+	Opens   []Spec // the channels that the server opens
 	// Receive runs on a goroutine per label, and owns the message. By blocking it slows the client.
 	Receive func(label string, message []byte)
 	// Failed runs at most once, on a goroutine of its own. The channels are closed by then.
@@ -96,6 +99,7 @@ type Channels struct {
 func New(config Config) *Channels {
 	c := &Channels{config: config, state: newAssociation(), readers: map[string]bool{}}
 	c.config.Log = cmp.Or(config.Log, slog.Default())
+	c.config.Senders = cmp.Or(config.Senders, &lowpriority.Queue{})
 	c.backlog = backlog{budget: cmp.Or(config.Budget, &Budget{}), fail: c.abort}
 	return c
 }

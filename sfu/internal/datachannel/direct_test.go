@@ -1,6 +1,7 @@
 package datachannel
 
 import (
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -127,5 +128,26 @@ func TestABusyClientNeedsNoSender(t *testing.T) {
 			}
 		}
 		ages.check(t, 'r', 200, 200*time.Millisecond, 235*time.Millisecond)
+	})
+}
+
+func TestOnlyTransfersWaitForOtherTransfers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, 0, 1<<20)
+		c, ages := w.connectStamped()
+		until(t, "the sender ends", c.idle)
+		for range runtime.GOMAXPROCS(0) {
+			go c.config.Senders.Do(func() { time.Sleep(300 * time.Millisecond) })
+		}
+		synctest.Wait()
+		check(t, c.Send(reliably("reliable", stamped('s', 200))))
+		time.Sleep(100 * time.Millisecond)
+		check(t, c.Send(reliably("reliable", stamped('f', 5000))))
+		time.Sleep(time.Second)
+		ages.check(t, 's', 1, 35*time.Millisecond, 35*time.Millisecond)
+		ages.check(t, 'f', 1, 250*time.Millisecond, 250*time.Millisecond)
+		if got := ages.byKind['f']; len(got) == 1 && got[0] < 200*time.Millisecond {
+			t.Errorf("the large message took %v, so it has not waited for the others", got[0])
+		}
 	})
 }

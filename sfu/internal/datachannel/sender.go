@@ -77,13 +77,13 @@ func (s *sender) write() error {
 	return nil
 }
 
-// translate returns the chunks of Pion's packet with the streams and sequence numbers that the client knows.
-func (s *sender) translate(p []byte, now time.Time) (chunks []byte) {
+// translate appends the chunks of Pion's packet with the streams and sequence numbers that the client knows.
+func (s *sender) translate(out, p []byte, now time.Time) []byte {
 	for c := range elements(p[packetHeader:]) {
 		// Pion would skip the lossy messages in flight after every SACK, and each such chunk causes another SACK.
 		if c[0] == chunkForwardTSN && now.Sub(s.completeAt) >= sackResponse {
 			// It lists no streams, because lossy messages are unordered.
-			chunks = append(chunks, chunk(chunkForwardTSN, c[4:8])...)
+			out = append(out, chunk(chunkForwardTSN, c[4:8])...)
 		}
 		if c[0] != chunkData {
 			continue
@@ -115,9 +115,9 @@ func (s *sender) translate(p []byte, now time.Time) (chunks []byte) {
 		}
 		binary.BigEndian.PutUint16(c[8:], m.Stream)
 		binary.BigEndian.PutUint16(c[10:], m.Sequence)
-		chunks = pad(append(chunks, c...))
+		out = pad(append(out, c...))
 	}
-	return chunks
+	return out
 }
 
 // acknowledge takes the body of a SACK. After a move it may cover TSNs that only the old node has

@@ -135,22 +135,27 @@ func (c *Channels) drop(lossy bool, reason string) {
 // output takes a packet of Pion.
 func (c *Channels) output(s *sender, p []byte) {
 	defer c.recoverPanic()
-	// A burst must not hold the lock while it is sent: the media goroutine needs it for each SACK.
-	if p = c.translate(s, p); p != nil {
-		c.link.Send(p)
-	}
+	c.config.Senders.Do(func() {
+		buffer, _ := packetBuffers.Get().(*[packetSize]byte)
+		defer packetBuffers.Put(buffer)
+		// A burst must not hold the lock while it is sent: the media goroutine needs it for each SACK.
+		if out := c.translate(buffer[:0], s, p); out != nil {
+			c.link.Send(out)
+		}
+	})
 }
 
-func (c *Channels) translate(s *sender, p []byte) []byte {
+// translate builds the packet for the client in a buffer. It returns nil if nothing is left to send.
+func (c *Channels) translate(buffer []byte, s *sender, p []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s != c.sender {
 		return nil
 	}
 	defer c.transmit()
-	chunks := s.translate(p, time.Now())
-	if c.dropped, s.withheld = c.dropped+s.withheld, 0; chunks != nil {
-		return c.state.packet(chunks)
+	out := s.translate(appendHeader(buffer, c.state.Ports, c.state.PeerTag), p, time.Now())
+	if c.dropped, s.withheld = c.dropped+s.withheld, 0; len(out) > packetHeader {
+		return sealPacket(out)
 	}
 	return nil
 }
