@@ -16,6 +16,8 @@ type Data struct {
 	Opens []datachannel.Spec
 	// Receive runs on the goroutine of a channel. While it blocks, the client cannot send on that.
 	Receive func(label string, message []byte)
+	// IsLossyPacket tells, without parsing, whether a message may be dropped before Receive. It is optional.
+	IsLossyPacket func(label string, message []byte) bool
 }
 
 // DataFailed says that the data channels have ended, so that messages may be lost.

@@ -102,9 +102,16 @@ func (p *Port) Limit(data *connection.Data) *connection.Data {
 	}
 	return &connection.Data{Opens: data.Opens, Receive: func(label string, message []byte) {
 		p.budget.Spend(budget.Packets, 1, p.life.Done())
+		// Send would drop it too, but parsing the excess of a flood can take a quarter of a core.
+		if data.IsLossyPacket != nil && data.IsLossyPacket(label, message) && p.budget.Delay(budget.Deliveries) > lossyDebt {
+			p.countDrop()
+			return
+		}
 		data.Receive(label, message)
 	}}
 }
+
+func (p *Port) countDrop() { p.hub.With(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ }) }
 
 func (p *Port) deliveries(packet packetbus.Packet) int {
 	return min(cmp.Or(len(packet.To), p.session.RoomSize()-1), maxReceivers) * (1 + len(packet.Payload)/datagramSize)
@@ -261,7 +268,7 @@ func (p *Port) Send(packet packetbus.Packet) error {
 		return p.sendLast(packet)
 	case !packet.Reliable:
 		if !p.lossy.AllowN(time.Now(), packet.Cost()) || !p.try(packet, p.debt(packet) > lossyDebt) {
-			p.hub.With(func(b *packetbus.Bus, _ time.Time) { b.Dropped++ })
+			p.countDrop()
 		}
 		return nil
 	case p.reliable.WaitN(p.life, packet.Cost()) != nil:

@@ -1,6 +1,7 @@
 package livekit
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,7 +38,15 @@ type data struct {
 }
 
 func (d *data) channels() *connection.Data {
-	return &connection.Data{Receive: d.receive, Opens: []datachannel.Spec{{Label: reliableLabel, Reliable: true}, {Label: lossyLabel}}}
+	return &connection.Data{
+		Receive: d.receive, IsLossyPacket: isLossyPacket,
+		Opens: []datachannel.Spec{{Label: reliableLabel, Reliable: true}, {Label: lossyLabel}},
+	}
+}
+
+// isLossyPacket leaves out what may be one of Fjord's JSON messages, which have limits of their own.
+func isLossyPacket(label string, message []byte) bool {
+	return label == lossyLabel && !bytes.Contains(message, []byte(messageTopic))
 }
 
 func (d *data) setSender(info *lkpb.ParticipantInfo) { d.sender.Store(info) }
