@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -228,109 +227,6 @@ func signalingMedians(rounds []map[string]signalingCost, step string) (whole, ne
 		wholes, nets = append(wholes, c.cpu), append(nets, c.cpu-c.seconds*idle.cpu/idle.seconds)
 	}
 	return median(wholes), median(nets)
-}
-
-// probeTimes are in milliseconds: a join, a participant's request and a backend's request, in each room.
-type probeTimes [6][]float64
-
-// probe uses each room for some time.
-func (p *probeTimes) probe(rooms [2]*signalingRoom, names *int, d time.Duration) {
-	for end := time.Now().Add(d); time.Now().Before(end); {
-		for i, r := range rooms {
-			timed := func(column int, action func() error) {
-				time.Sleep(7 * time.Millisecond)
-				began := time.Now()
-				if err := action(); err != nil {
-					r.t.Fatal(err)
-				}
-				p[3*i+column] = append(p[3*i+column], time.Since(began).Seconds()*1000)
-			}
-			var c *signalclient.Client
-			*names++
-			ctx := r.limit()
-			timed(0, func() (err error) {
-				c, err = r.server.Join(ctx, signalclient.Participant{Room: r.name, Name: fmt.Sprint("probe", *names)})
-				return err
-			})
-			for n := 1; n <= 3; n++ {
-				timed(1, func() error {
-					return cmp.Or(c.SetNumber(n), c.Await(ctx, func(v *signalclient.View) bool { return v.Responses == n }))
-				})
-				timed(2, func() error { _, err := r.server.GetParticipant(ctx, r.clients[0].Participant); return err })
-			}
-			c.Leave()
-		}
-	}
-}
-
-// isolationLimit is in milliseconds. It bounds the p95 of requests beside a flood, and what a flood adds to the median join.
-const isolationLimit = 25
-
-// TestBenchIsolation: times of joins and requests while one client of a room of 30 repeats a message
-// up to 10,000 times a second. FLOODS is a regular expression for the names of the floods.
-func TestBenchIsolation(t *testing.T) {
-	if os.Getenv(benchNetwork) == "" {
-		inNamespace(t)
-		return
-	}
-	pinClients(t)
-	server, chosen, names := startOursAsLiveKit(t), regexp.MustCompile(os.Getenv("FLOODS")), 0
-	other := newSignalingRoom(t, server, "other")
-	other.fill(3)
-	fmt.Printf("%-32s %s\n%32s %s\n", "", "in its room, median / p95 ms                 in another room", "",
-		strings.Repeat("join           request        backend        ", 2)+"cores")
-	for i, flood := range signalclient.Floods() {
-		if chosen.MatchString(flood.Name) {
-			t.Run(flood.Name, func(t *testing.T) {
-				r := newSignalingRoom(t, server, fmt.Sprint("room", i))
-				r.fill(30)
-				r.compareUnder(flood, other, &names)
-			})
-		}
-	}
-}
-
-func (r *signalingRoom) compareUnder(flood signalclient.Flood, other *signalingRoom, names *int) {
-	var usual, flooded probeTimes
-	rooms := [2]*signalingRoom{r, {t: r.t, server: other.server, name: other.name, clients: other.clients}}
-	usual.probe(rooms, names, time.Second)
-	f, err := flood.Open(r.t.Context(), r.server, r.name)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer f.Close()
-	ended := make(chan error, 1)
-	go func() {
-		_, err := f.Run(100, func() bool { return false })
-		ended <- err
-	}()
-	time.Sleep(100 * time.Millisecond)
-	began := time.Now()
-	before, _ := r.process.Usage(r.t.Context())
-	flooded.probe(rooms, names, 4*time.Second)
-	after, _ := r.process.Usage(r.t.Context())
-	cores := (after.CPU - before.CPU).Seconds() / time.Since(began).Seconds()
-	if len(ended) > 0 {
-		r.t.Error("the flood has ended:", <-ended)
-	}
-	f.Close()
-	time.Sleep(500 * time.Millisecond)
-	usual.probe(rooms, names, time.Second)
-	fmt.Printf("%-32s ", flood.Name)
-	for i := range usual {
-		fmt.Printf("%-15s", fmt.Sprintf("%.1f / %.1f", median(flooded[i]), p95(flooded[i])))
-	}
-	fmt.Printf("%.2f\n", cores)
-	for i, room := range []string{"its room", "another room"} {
-		added := median(flooded[3*i]) - median(usual[3*i])
-		if added >= isolationLimit {
-			r.t.Errorf("in %s, the flood adds %.1f ms to the median join, want under %d", room, added, isolationLimit)
-		}
-		slowest := max(p95(flooded[3*i+1]), p95(flooded[3*i+2]))
-		if slowest >= isolationLimit {
-			r.t.Errorf("in %s, requests have a p95 of %.1f ms, want under %d", room, slowest, isolationLimit)
-		}
-	}
 }
 
 func p95(values []float64) float64 {

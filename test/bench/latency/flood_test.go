@@ -34,7 +34,12 @@ func flood(t *trial) {
 	load := t.meter()
 	t.put(floodDelay, "beside a client's loop at 1 kHz: request and response, p95 ms", r.roundTrips(30, 1).p95())
 	changes := r.changes("state")
-	sent := repeat(10, 1, func(int) { r.set(0, "state") })
+	sent := repeat(10, 1, func(int) {
+		// LiveKit may disconnect the other clients too. Their changes then count as not arrived.
+		if err := r.clients[0].SetAttribute("state", stamp(0)); t.column.name == thisBuild {
+			t.check(err)
+		}
+	})
 	d := changes.await(9*sent, 5*time.Second)
 	t.put(floodDelay, "beside that loop: an attribute, p95 ms", d.p95())
 	t.put(arrived, "beside that loop: an attribute, % that arrive", d.percentArrived())
