@@ -31,9 +31,7 @@ func TestAReaderDoesNotWaitForAllBulkWork(t *testing.T) {
 		workers.Go(func() {
 			for !stop.Load() {
 				q.Do(func() {
-					for began := time.Now(); time.Since(began) < timeSlice/4; {
-						continue
-					}
+					spin(timeSlice / 4)
 					if n := finished.Add(1); request.Swap(false) {
 						sentAt.Store(n)
 						_, _ = w.Write([]byte{1})
@@ -79,4 +77,27 @@ func TestEachCPURunsOneFunction(t *testing.T) {
 			t.Errorf("%d of %d functions have run", started.Load(), 3*cpus)
 		}
 	})
+}
+
+func TestBulkWorkContinuesWithoutIdleTime(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	var q Queue
+	var finished atomic.Int64
+	go func() {
+		for range 20 {
+			q.Do(func() { spin(timeSlice) })
+			finished.Add(1)
+		}
+	}()
+	for end := time.Now().Add(time.Minute); finished.Load() < 20; {
+		if time.Now().After(end) {
+			t.Fatalf("%d of 20 functions have run beside a goroutine that never waits", finished.Load())
+		}
+	}
+}
+
+func spin(d time.Duration) {
+	for began := time.Now(); time.Since(began) < d; {
+		continue
+	}
 }
