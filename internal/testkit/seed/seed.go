@@ -33,10 +33,11 @@ func Rand(t testing.TB) *rand.Rand {
 
 // List returns the seeds of a test that runs once for each: those in FJORD_SEED, such as "7 20-29". Without
 // that variable, they are 1 to short, or with FJORD_SOAK=1 long consecutive ones from a random start.
+// If long is 0, the test has no long form.
 func List(t testing.TB, short, long int) (seeds []uint64) {
 	t.Helper()
 	text := cmp.Or(os.Getenv("FJORD_SEED"), fmt.Sprint("1-", short))
-	if os.Getenv("FJORD_SEED") == "" && os.Getenv("FJORD_SOAK") == "1" {
+	if os.Getenv("FJORD_SEED") == "" && os.Getenv("FJORD_SOAK") == "1" && long > 0 {
 		first := rand.IntN(1e9)
 		text = fmt.Sprint(first, "-", first+long-1)
 	}

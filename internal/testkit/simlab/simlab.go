@@ -53,7 +53,7 @@ func SimulateFrom(t *testing.T, begin time.Time, test func(*testing.T)) {
 func Seeds(t *testing.T, short, long int) []uint64 {
 	t.Helper()
 	if os.Getenv("FJORD_LAB") == "real" {
-		long = short
+		long = 0
 	}
 	return seed.List(t, short, long)
 }
