@@ -49,7 +49,8 @@ func TestAReaderDoesNotWaitForAllBulkWork(t *testing.T) {
 		waits = append(waits, finished.Load()-sentAt.Load())
 	}
 	// Two time slices have 8 functions, and the 10 ms between the runtime's own polls have 40.
-	if slices.Sort(waits); waits[len(waits)/2] > 8 {
+	slices.Sort(waits)
+	if waits[len(waits)/2] > 8 {
 		t.Errorf("the reader waited for %v functions", waits)
 	}
 }
@@ -69,11 +70,13 @@ func TestEachCPURunsOneFunction(t *testing.T) {
 				})
 			}()
 		}
-		if synctest.Wait(); started.Load() != cpus {
+		synctest.Wait()
+		if started.Load() != cpus {
 			t.Errorf("%d functions run on %d CPUs", started.Load(), cpus)
 		}
 		close(end)
-		if synctest.Wait(); started.Load() != 3*cpus {
+		synctest.Wait()
+		if started.Load() != 3*cpus {
 			t.Errorf("%d of %d functions have run", started.Load(), 3*cpus)
 		}
 	})
