@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -161,4 +162,8 @@ func (r *signalingRoom) compareUnder(flood signalclient.Flood, other string) {
 			r.t.Errorf("in %s, requests have a p95 of %.1f ms, want under %d", room, slowest, isolationLimit)
 		}
 	}
+}
+
+func p95(values []float64) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)*95/100]
 }

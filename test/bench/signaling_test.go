@@ -228,7 +228,3 @@ func signalingMedians(rounds []map[string]signalingCost, step string) (whole, ne
 	}
 	return median(wholes), median(nets)
 }
-
-func p95(values []float64) float64 {
-	return slices.Sorted(slices.Values(values))[len(values)*95/100]
-}

@@ -102,7 +102,7 @@ func (p *Port) Limit(data *connection.Data) *connection.Data {
 	}
 	return &connection.Data{Opens: data.Opens, Receive: func(label string, message []byte) {
 		p.budget.Spend(budget.Packets, 1, p.life.Done())
-		// Send would drop it too, but parsing the excess of a flood can take a quarter of a core.
+		// Send would drop it too, but parsing it first would take a fifth of the CPU time in a flood.
 		if data.IsLossyPacket != nil && data.IsLossyPacket(label, message) && p.budget.Delay(budget.Deliveries) > lossyDebt {
 			p.countDrop()
 			return

@@ -44,7 +44,7 @@ func (d *data) channels() *connection.Data {
 	}
 }
 
-// isLossyPacket leaves out what may be one of Fjord's JSON messages, which have limits of their own.
+// isLossyPacket is false for a possible JSON message of Fjord, because those have limits of their own.
 func isLossyPacket(label string, message []byte) bool {
 	return label == lossyLabel && !bytes.Contains(message, []byte(messageTopic))
 }
