@@ -1,6 +1,11 @@
 package room
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+)
 
 // mediaRoom is the room's media, begun when it is first wanted: a room nobody
 // joins costs none.
@@ -16,12 +21,8 @@ func (e *entry) mediaRoom() (MediaRoom, error) {
 	if e.hasEnded() {
 		return nil, ErrNotFound
 	}
-	codec := ""
-	if snap := e.snap.Load(); snap != nil && snap.header.Config.VideoCodec != nil {
-		codec = *snap.header.Config.VideoCodec
-	}
 	media, err := e.local.media.NewRoom(MediaRoomOptions{
-		ID: e.id, VideoCodec: codec, Events: e.mediaEvent, Forwarded: e.addTracks, Crashed: e.mediaCrashed,
+		ID: e.id, VideoCodec: e.videoCodec(), Events: e.mediaEvent, Forwarded: e.addTracks, Crashed: e.mediaCrashed,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start media of room %s: %w", e.id, err)
@@ -35,6 +36,29 @@ func (e *entry) startedMedia() MediaRoom {
 	e.mediaMu.Lock()
 	defer e.mediaMu.Unlock()
 	return e.media
+}
+
+// videoCodec is empty if the room accepts any.
+func (e *entry) videoCodec() string {
+	if snap := e.snap.Load(); snap != nil && snap.header.Config.VideoCodec != nil {
+		return *snap.header.Config.VideoCodec
+	}
+	return ""
+}
+
+// editOptions runs a rule that may replace the room's options. The media remain after the last peer
+// has left, so they need the new video codec.
+func (r *roomActor) editOptions(self *actor.Self, run rule) error {
+	err := r.edit(self, func(e *roomrecord.Edit) error {
+		media := r.entry.startedMedia()
+		_, changeable := media.(codecRoom)
+		e.FixedCodec = media != nil && !changeable
+		return run(e)
+	})
+	if media, ok := r.entry.startedMedia().(codecRoom); ok {
+		media.SetVideoCodec(r.entry.videoCodec())
+	}
+	return err
 }
 
 // closeMedia comes after the room has ended: no media begins later.

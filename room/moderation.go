@@ -35,6 +35,7 @@ type (
 	sourcedRoom interface {
 		MutedSource(endpoint, track string) string
 	}
+	codecRoom     interface{ SetVideoCodec(codec string) }
 	moderatedPeer interface{ SetRules(sfu.Rules) }
 )
 

@@ -39,10 +39,7 @@ func (l *Local) change(ctx context.Context, id ID, msg any) (any, error) {
 
 // recreate also has the room's components yield to those that the backend adds again.
 func (r *roomActor) recreate(self *actor.Self, a Recreate) error {
-	err := r.edit(self, func(e *roomrecord.Edit) error {
-		e.MediaStarted = r.entry.startedMedia() != nil
-		return e.Do(a)
-	})
+	err := r.editOptions(self, func(e *roomrecord.Edit) error { return e.Do(a) })
 	if err != nil {
 		return err
 	}

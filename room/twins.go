@@ -49,11 +49,10 @@ func (r *roomActor) absorb(self *actor.Self, a roomtype.Absorb) error {
 		return err
 	}
 	a.Records = records
-	err = r.edit(self, func(e *roomrecord.Edit) error {
+	err = r.editOptions(self, func(e *roomrecord.Edit) error {
 		if earlier, found := l.disk().Ended(r.entry.id); found { // the older room may be a copy of that one
 			e.Follow(earlier)
 		}
-		e.MediaStarted = r.entry.startedMedia() != nil
 		return e.Do(a)
 	})
 	l.webhookChanged(r.entry.id, r.record.Config().Webhook())

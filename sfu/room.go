@@ -39,7 +39,7 @@ type RoomOptions struct {
 // Room is a set of endpoints that see each other's tracks.
 type Room struct {
 	id        string
-	codec     string
+	codec     atomic.Pointer[string]
 	engine    *Engine
 	log       *slog.Logger
 	events    func(Event)
@@ -67,11 +67,12 @@ type Room struct {
 
 func newRoom(e *Engine, o RoomOptions) *Room {
 	r := &Room{
-		id: o.ID, codec: o.VideoCodec, engine: e, log: o.Logger,
+		id: o.ID, engine: e, log: o.Logger,
 		events: o.Events, forwarded: o.Forwarded, crashed: o.Crashed, peers: map[string]*Peer{}, absent: map[string]*absence{}, arrivals: map[string]*arrival{},
 	}
 	r.budget = unexported.Of[*budget.Ledger](e).Room(o.ID)
 	r.viewers = map[string]*Member{}
+	r.SetVideoCodec(o.VideoCodec)
 	r.runner.Tasks, r.runner.Name = e.tasks, "peers of room "+o.ID
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
@@ -90,6 +91,9 @@ func newRoom(e *Engine, o RoomOptions) *Room {
 
 // ID is the room's name.
 func (r *Room) ID() string { return r.id }
+
+// SetVideoCodec replaces RoomOptions.VideoCodec for the clients that join from now on.
+func (r *Room) SetVideoCodec(codec string) { r.codec.Store(&codec) }
 
 // Forwarded is the number of pairs of track and subscriber.
 func (r *Room) Forwarded() int { return int(r.pairs.Load()) }

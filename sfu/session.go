@@ -51,7 +51,7 @@ func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session 
 	j.Profile.Data = s.packets.Limit(j.Profile.Data)
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
-		Profile: j.Profile, Peer: p.id, VideoCodec: p.room.codec, Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
+		Profile: j.Profile, Peer: p.id, VideoCodec: *p.room.codec.Load(), Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
 	})
 	s.client = j.Client(sessionCommands{s})
 	s.subscriptions = subscription.New(j.Policy, s.subscriptionConfig())

@@ -22,8 +22,8 @@ type Caller struct {
 	NoHostTools bool
 	// NoMerges says that a node of the room would revoke the tokens of a restricted peer that merges into another.
 	NoMerges bool
-	// MediaStarted says that the room has media with its codec, even if it is not InUse.
-	MediaStarted bool
+	// FixedCodec says that the room's media cannot change their video codec, even if the room is not InUse.
+	FixedCodec bool
 	// Part says that the record only follows a spanning room for its media on one node; see Put.
 	Part bool
 }

@@ -2,6 +2,7 @@ package roomrecord
 
 import (
 	"cmp"
+	"log/slog"
 	"math"
 	"time"
 
@@ -88,16 +89,30 @@ func (e *Edit) recreate(a room.Recreate) error {
 		return room.ErrExists
 	}
 	cfg.RoomID = e.ID
-	if e.InUse() || e.MediaStarted { // its media have started with the codec
-		cfg.VideoCodec = e.Config().VideoCodec
-	}
 	h := e.Header
-	h.Recreated = write(e, cfg)
+	h.Recreated = write(e, e.withUsableCodec(cfg))
 	if cfg.Persistent {
 		h.retain(forever)
 	}
 	e.commit(h)
 	return nil
+}
+
+// withUsableCodec keeps the video codec of a room in use, because its peers and components have negotiated it.
+func (e *Edit) withUsableCodec(cfg room.Config) room.Config {
+	current := e.Config().VideoCodec
+	if (e.InUse() || e.FixedCodec) && codecName(cfg.VideoCodec) != codecName(current) {
+		e.log(slog.LevelWarn, "", "The room keeps its videoCodec (%s) instead of the requested one (%s), because it is in use", codecName(current), codecName(cfg.VideoCodec))
+		cfg.VideoCodec = current
+	}
+	return cfg
+}
+
+func codecName(codec *string) string {
+	if codec == nil {
+		return "any"
+	}
+	return *codec
 }
 
 // leftOver reports whether a peer has not connected since its room was recreated. Options with the

@@ -97,10 +97,7 @@ func (e *Edit) KeepOlderOptions(a, b Update) {
 	if !e.Implicit() || older.Life.At == e.Life.At || !older.Visible() || e.Over(older.Life.At) {
 		return
 	}
-	h, cfg := e.Header, older.Config()
-	if e.InUse() || e.MediaStarted { // its media have started with the codec
-		cfg.VideoCodec = e.Config().VideoCodec
-	}
+	h, cfg := e.Header, e.withUsableCodec(older.Config())
 	// The stamp is the next after the life, so every request of the backend is later.
 	h.Recreated = Register[room.Config]{Stamp{h.Life.At.Time, h.Life.At.Node + "+"}, cfg}
 	changes := map[string]string{}

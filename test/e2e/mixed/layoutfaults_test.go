@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
@@ -26,7 +27,17 @@ type layoutRoom struct {
 
 func inEachLayout(t *testing.T, options string, test func(*testing.T, layoutRoom)) {
 	t.Helper()
-	for _, l := range layouts() {
+	inLayouts(t, layouts(), options, test)
+}
+
+// layoutsWithChosenIDs leaves out request routing, which ignores a backend's room ids.
+func layoutsWithChosenIDs() []layout {
+	return slices.DeleteFunc(layouts(), func(l layout) bool { return l.routing == "by id" })
+}
+
+func inLayouts(t *testing.T, chosen []layout, options string, test func(*testing.T, layoutRoom)) {
+	t.Helper()
+	for _, l := range chosen {
 		t.Run(l.name, func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
 				lab := startLayout(t, l, 1)
@@ -184,5 +195,61 @@ func TestBackendMetadataReturnsWithARestart(t *testing.T) {
 		r.restartAll(syscall.SIGTERM, 8*time.Second)
 		time.Sleep(5 * time.Second)
 		r.showsMetadata(backendMetadata)
+	})
+}
+
+// restoreWithInvitation makes the room one that a backend can create again.
+func (r layoutRoom) restoreWithInvitation() {
+	r.t.Helper()
+	r.nodeFor(r.id).Request(http.MethodPost, r.path+"/invitation", "", nil)
+	r.restartAll(syscall.SIGTERM, 8*time.Second)
+	time.Sleep(5 * time.Second)
+}
+
+// createAgain asks for H.264, and checks the codec in the response and that of a video between two new peers.
+func (r layoutRoom) createAgain(want string) {
+	r.t.Helper()
+	var created struct {
+		Room struct{ Config struct{ VideoCodec string } }
+	}
+	r.nodeFor(r.id).Request(http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}), &created)
+	if got := created.Room.Config.VideoCodec; got != want {
+		r.t.Fatalf("the room has the codec %q, want %q", got, want)
+	}
+	camera := spanlab.Video("camera")
+	camera.Codec = strings.ToUpper(want)
+	r.join(camera)
+	r.join().Sees(camera.ID)
+}
+
+func (r layoutRoom) join(sources ...*sfupeer.Source) *spanlab.Peer {
+	r.t.Helper()
+	account := r.add(`{"type":"webrtc"}`)
+	peer, err := r.Connect(r.entryFor(account), account, nil, sources...)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return peer
+}
+
+func TestRestoredRoomTakesANewCodec(t *testing.T) {
+	inLayouts(t, layoutsWithChosenIDs(), `{"videoCodec":"vp8"}`, func(_ *testing.T, r layoutRoom) {
+		r.restoreWithInvitation()
+		r.enter(r.add(`{"type":"webrtc"}`), nil).leave()
+		time.Sleep(time.Second)
+		r.createAgain("h264")
+	})
+}
+
+func TestRestoredRoomInUseKeepsItsCodec(t *testing.T) {
+	inLayouts(t, layoutsWithChosenIDs(), `{"videoCodec":"vp8"}`, func(t *testing.T, r layoutRoom) {
+		r.restoreWithInvitation()
+		r.enter(r.add(`{"type":"webrtc"}`), nil)
+		time.Sleep(time.Second)
+		r.createAgain("vp8")
+		const warning = "keeps its videoCodec (vp8) instead of the requested one (h264)"
+		if !slices.ContainsFunc(r.Nodes, func(n *spanlab.Node) bool { return strings.Contains(n.Log(), warning) }) {
+			t.Errorf("no node has logged %q", warning)
+		}
 	})
 }
