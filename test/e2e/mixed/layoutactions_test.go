@@ -271,6 +271,9 @@ func (s *layoutScript) enter(v layoutVisit) bool {
 			earlier.leave()
 		}
 	}
+	if s.room.waitingRoom {
+		time.Sleep(retryOffset)
+	}
 	c := s.connect(v)
 	s.room.clients = append(s.room.clients, c)
 	s.transcript.add(c.name, fmt.Sprintf("connects as %q with the client id %q", v.Peer.ID, v.clientID))

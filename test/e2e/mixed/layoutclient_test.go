@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -40,7 +41,8 @@ type layoutClient struct {
 
 	mu             sync.Mutex
 	joined, closed bool
-	notes          []string // what it has received since takeNotes
+	handshake      chan error // the result of leave; nil before it
+	notes          []string   // what it has received since takeNotes
 }
 
 func (l *layoutLab) connect(v layoutVisit) *layoutClient {
@@ -103,6 +105,9 @@ func (c *layoutClient) read() {
 		case errors.As(err, &closed):
 			c.note(&c.closed, fmt.Sprintf("closed with %d %q", closed.Code, closed.Reason))
 			return
+		case errors.Is(err, net.ErrClosed) && c.leftCleanly():
+			c.note(&c.closed, `closed with 1000 ""`)
+			return
 		case err != nil:
 			c.note(&c.closed, "closed without a code")
 			return
@@ -163,6 +168,12 @@ func (c *layoutClient) takeNotes() []string {
 	return notes
 }
 
+func (c *layoutClient) hasJoined() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.joined
+}
+
 func (c *layoutClient) inCall() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,4 +187,19 @@ func (c *layoutClient) waitsAs(v layoutVisit) bool {
 	return !c.joined && !c.closed && cmp.Or(c.identity, c.Peer.ID) == cmp.Or(v.identity, v.Peer.ID)
 }
 
-func (c *layoutClient) leave() { _ = c.conn.Close(websocket.StatusNormalClosure, "") }
+func (c *layoutClient) leave() {
+	result := make(chan error, 1)
+	c.mu.Lock()
+	c.handshake = result
+	c.mu.Unlock()
+	result <- c.conn.Close(websocket.StatusNormalClosure, "")
+}
+
+// leftCleanly reports whether leave has completed the close handshake. If a message of the server crosses
+// the client's close frame, Close reads the server's close frame itself, and the reader never gets it.
+func (c *layoutClient) leftCleanly() bool {
+	c.mu.Lock()
+	result := c.handshake
+	c.mu.Unlock()
+	return result != nil && <-result == nil
+}

@@ -22,7 +22,8 @@ const (
 	afterAction     = 1700 * time.Millisecond
 	afterTimers     = 3800 * time.Millisecond
 	stepsPerScript  = 72
-	restartDuration = 4 * stepTime // a cluster sends the closing events of a crash 10 s after its start
+	retryOffset     = 150 * time.Millisecond // a waiting client retries each second, which must not coincide with a timeout
+	restartDuration = 4 * stepTime           // a cluster sends the closing events of a crash 10 s after its start
 
 	actionRestart, actionKill = "restart all nodes", "kill all nodes"
 )
@@ -169,6 +170,11 @@ func (s *layoutScript) observeAt(offset time.Duration, concurrent bool) {
 	s.addEvents("webhook", s.hook.takeEvents(), concurrent)
 	s.addEvents("socket", s.socket.takeEvents(), concurrent)
 	for _, c := range s.clients {
+		// A spanning node waits 1 s for the record of a peer that it does not know, so it may refuse a
+		// waiting client only in the step after a timeout.
+		if concurrent && !s.transcript.inRestart() && !c.hasJoined() {
+			continue
+		}
 		for _, note := range c.takeNotes() {
 			s.transcript.add(c.name, canonicalJSON(note))
 		}
