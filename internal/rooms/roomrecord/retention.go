@@ -90,7 +90,7 @@ func (e *Edit) recreate(a room.Recreate) error {
 	}
 	cfg.RoomID = e.ID
 	h := e.Header
-	h.Recreated = write(e, e.withUsableCodec(cfg))
+	h.Recreated = write(e, withUsableCodec(e, cfg))
 	if cfg.Persistent {
 		h.retain(forever)
 	}
@@ -99,7 +99,7 @@ func (e *Edit) recreate(a room.Recreate) error {
 }
 
 // withUsableCodec keeps the video codec of a room in use, because its peers and components have negotiated it.
-func (e *Edit) withUsableCodec(cfg room.Config) room.Config {
+func withUsableCodec(e *Edit, cfg room.Config) room.Config {
 	current := e.Config().VideoCodec
 	if (e.InUse() || e.FixedCodec) && codecName(cfg.VideoCodec) != codecName(current) {
 		e.log(slog.LevelWarn, "", "The room keeps its videoCodec (%s) instead of the requested one (%s), because it is in use", codecName(current), codecName(cfg.VideoCodec))

@@ -97,7 +97,7 @@ func (e *Edit) KeepOlderOptions(a, b Update) {
 	if !e.Implicit() || older.Life.At == e.Life.At || !older.Visible() || e.Over(older.Life.At) {
 		return
 	}
-	h, cfg := e.Header, e.withUsableCodec(older.Config())
+	h, cfg := e.Header, withUsableCodec(e, older.Config())
 	// The stamp is the next after the life, so every request of the backend is later.
 	h.Recreated = Register[room.Config]{Stamp{h.Life.At.Time, h.Life.At.Node + "+"}, cfg}
 	changes := map[string]string{}
