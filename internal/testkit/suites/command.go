@@ -15,11 +15,14 @@ const soakTimeout = "150m"
 // inCI says whether this is a run of .ci/run, in which no result may come from go test's cache.
 func inCI() bool { return os.Getenv("CI") == "true" }
 
+// uncached says whether the suite's tests run even if go test has their results.
+func (s suite) uncached(m mode) bool { return s.fresh || m.soak || inCI() }
+
 // command is a call of go test in the repository at the absolute path dir.
 func (s suite) command(dir string, c call, m mode) *exec.Cmd {
 	// make lint has go vet check all code, once.
 	args := []string{"test", "-json", "-vet=off", "-tags", s.buildTags(), "-timeout", s.timeoutIn(m)}
-	if s.fresh || m.soak || inCI() {
+	if s.uncached(m) {
 		args = append(args, "-count=1")
 	}
 	if s.fresh {
@@ -49,9 +52,9 @@ func (s suite) command(dir string, c call, m mode) *exec.Cmd {
 	return cmd
 }
 
-// compile fills the build cache with all that a call of go test compiles, and links nothing.
-func (s suite) compile(dir string, c call, m mode) *exec.Cmd {
-	return s.goCommand(dir, m, []string{"list", "-e", "-export", "-test", "-tags", s.buildTags()}, c.packages)
+// compile fills the build cache with all that go test compiles for the packages, and links nothing.
+func (s suite) compile(dir string, folders []string, m mode) *exec.Cmd {
+	return s.goCommand(dir, m, []string{"list", "-e", "-export", "-test", "-tags", s.buildTags()}, folders)
 }
 
 func (s suite) timeoutIn(m mode) string {
@@ -64,9 +67,7 @@ func (s suite) timeoutIn(m mode) string {
 func (s suite) buildTags() string { return strings.Trim("nomsgpack,"+s.tags, ",") }
 
 func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
-	// Fewer collections save a fifth of the compiler's and the linker's CPU time. The tests must not
-	// inherit the setting, because some measure memory.
-	args = append(args, "-toolexec", "env GOGC=400 GOMEMLIMIT=1536MiB")
+	args = append(args, "-toolexec", s.toolWrapper(dir, m))
 	for _, folder := range folders {
 		args = append(args, filepath.Join(dir, folder))
 	}
@@ -74,6 +75,21 @@ func (s suite) goCommand(dir string, m mode, args, folders []string) *exec.Cmd {
 	cmd.Dir, cmd.Stderr = filepath.Join(dir, s.module), os.Stderr
 	cmd.Env = s.environment(cmd, m)
 	return cmd
+}
+
+// toolWrapper is the command that runs the compiler and the linker.
+func (s suite) toolWrapper(dir string, m mode) string {
+	// Fewer collections save a fifth of their CPU time. The tests must not inherit the setting,
+	// because some measure memory.
+	const lessGC = "env GOGC=400 GOMEMLIMIT=1536MiB"
+	if m.linkCache == "" || !s.uncached(m) { // go test links no program whose results it has
+		return lessGC
+	}
+	build := s.buildTags() // the cache keeps one program of a package in each folder
+	if slices.Contains(s.flags, "-race") {
+		build += ",race"
+	}
+	return lessGC + " '" + filepath.Join(dir, "scripts/link-cache.sh") + "' '" + filepath.Join(m.linkCache, build) + "'"
 }
 
 func (s suite) environment(cmd *exec.Cmd, m mode) []string {

@@ -83,7 +83,7 @@ func main() {
 	chosen := os.Getenv("FJORD_COMPAT_OLD")
 	r := runner{
 		dir: dir, suites: suites, out: os.Stdout, total: os.Getenv("FJORD_TOTAL"), strict: inCI(),
-		mode:     mode{part: p, soak: *resume || os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0},
+		mode:     mode{part: p, soak: *resume || os.Getenv("FJORD_SOAK") == "1", root: os.Geteuid() == 0, linkCache: filepath.Join(cache, "linked")},
 		previous: previous{commit: cmp.Or(chosen, testkit.Releases()[0]), chosen: chosen != "", tests: os.Getenv("FJORD_COMPAT_TESTS"), cache: cache},
 	}
 	if *resume {

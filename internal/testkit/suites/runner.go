@@ -135,29 +135,31 @@ func (n runner) mayRun(name string, s suite, r *report) bool {
 
 // compile runs before the first suite, so that no compiler takes the CPU from a real-time test.
 func (n runner) compile(jobs []*job, r *report) error {
-	began, compiled := time.Now(), false
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
+		return !j.realTime() && !j.suite.lowPriority(n.mode) // only its tests yield, not its compiler
+	})
+	if len(jobs) == 0 {
+		return nil
+	}
+	began := time.Now()
+	fmt.Fprintln(n.out, "== compiling the real-time suites")
+	// The go command needs seconds to find that nothing has changed, so equal builds share one call.
+	suiteOf, packages := map[string]suite{}, map[string][]string{}
 	for _, j := range jobs {
-		if !j.realTime() && !j.suite.lowPriority(n.mode) { // only its tests yield, not its compiler
-			continue
-		}
-		if !compiled {
-			fmt.Fprintln(n.out, "== compiling the real-time suites")
-			compiled = true
-		}
 		for _, c := range j.calls {
-			if j.release != nil {
-				if err := j.release.compile(j.suite, c.packages[0], n.execute); err != nil {
-					return err
-				}
-				continue
+			if j.release == nil {
+				build := fmt.Sprint(j.suite.buildTags(), " ", j.suite.module, j.suite.env)
+				suiteOf[build], packages[build] = j.suite, append(packages[build], c.packages...)
+			} else if err := j.release.compile(j.suite, c.packages[0], n.execute); err != nil {
+				return err
 			}
-			cmd := j.suite.compile(n.dir, c, n.mode)
-			cmd.Stderr = nil
-			_ = n.execute(cmd) // go test reports the same errors, as a failure of their package
 		}
 	}
-	if compiled {
-		r.times = append(r.times, "compiling "+time.Since(began).Round(time.Second).String())
+	for build, s := range suiteOf {
+		cmd := s.compile(n.dir, packages[build], n.mode)
+		cmd.Stderr = nil
+		_ = n.execute(cmd) // go test reports the same errors, as a failure of their package
 	}
+	r.times = append(r.times, "compiling "+time.Since(began).Round(time.Second).String())
 	return nil
 }

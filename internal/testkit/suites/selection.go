@@ -21,6 +21,8 @@ type mode struct {
 	part part
 	soak bool // the long forms, and the tests with soakDirective
 	root bool // the user is root
+
+	linkCache string // folder of scripts/link-cache.sh; "": every run links its test programs
 }
 
 // call is what one call of go test runs. Its -run or -skip applies to all of its packages, so no
