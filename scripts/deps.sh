@@ -146,6 +146,12 @@ release_modules() {
   done
 }
 
+# OTP's test suite of EPMD runs inside a network namespace too, so it cannot download its own source.
+epmd_suite() {
+  [ "$debian" = yes ] && has ct_run || return 0
+  test/epmdsuite/run.sh --fetch || echo "TestEPMDSuite will fail until make deps has downloaded its source." >&2
+}
+
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 
 # select_missing fills missing, and says what each group is for.
@@ -204,4 +210,4 @@ bucket
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
 go mod download
-[ "$scope" = test ] || release_modules
+[ "$scope" = test ] || { release_modules; epmd_suite; }

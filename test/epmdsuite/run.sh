@@ -2,6 +2,7 @@
 # Runs OTP's own test suite of the port mapper, epmd_SUITE, against a program.
 #
 #   run.sh EXECUTABLE [CASE...]
+#   run.sh --fetch                 only downloads the suite
 #
 # EXECUTABLE must be named epmd, or be a program that is an epmd when it is
 # called by that name. The last line is "epmd_SUITE: N ok, N failed, N skipped";
@@ -60,6 +61,10 @@ clean() {
 }
 
 [ $# -ge 1 ] || fail "usage: run.sh EXECUTABLE [CASE...]"
+if [ "$1" = --fetch ]; then
+    fetch
+    exit
+fi
 [ -x "$1" ] || fail "$1 is not an executable"
 program=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 shift
