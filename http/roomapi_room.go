@@ -40,6 +40,7 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
+	advise(c.Writer, keptCodecAdvice(cfg.VideoCodec, created.Room.Config.VideoCodec))
 	if cfg.Persistent && !a.hasStateFile {
 		a.errors.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
 	}

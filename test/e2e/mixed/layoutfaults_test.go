@@ -206,15 +206,18 @@ func (r layoutRoom) restoreWithInvitation() {
 	time.Sleep(5 * time.Second)
 }
 
-// createAgain asks for H.264, and checks the codec in the response and that of a video between two new peers.
+// createAgain asks for H.264, and checks the response, and the codec of a video between two new peers.
 func (r layoutRoom) createAgain(want string) {
 	r.t.Helper()
 	var created struct {
 		Room struct{ Config struct{ VideoCodec string } }
 	}
-	r.nodeFor(r.id).Request(http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}), &created)
-	if got := created.Room.Config.VideoCodec; got != want {
-		r.t.Fatalf("the room has the codec %q, want %q", got, want)
+	response := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}))
+	if !response.into(&created) || created.Room.Config.VideoCodec != want {
+		r.t.Fatalf("the response is %d %s, want the codec %s", response.status, response.body, want)
+	}
+	if strings.Contains(response.warning, "keeps its videoCodec") == (want == "h264") {
+		r.t.Errorf("the response with the codec %s has the warning %q", want, response.warning)
 	}
 	camera := spanlab.Video("camera")
 	camera.Codec = strings.ToUpper(want)
