@@ -7,15 +7,21 @@ import (
 	"time"
 )
 
-func TestOnlyChangedProgramsAreLinkedAgain(t *testing.T) {
-	p := newProject(t)
-	script, err := filepath.Abs("../../../scripts")
+// addScripts gives the project those of the repository, which the runner needs for its cache of linked programs.
+func (p project) addScripts() {
+	p.t.Helper()
+	scripts, err := filepath.Abs("../../../scripts")
 	if err == nil {
-		err = os.Symlink(script, filepath.Join(p.dir, "scripts"))
+		err = os.Symlink(scripts, filepath.Join(p.dir, "scripts"))
 	}
 	if err != nil {
-		t.Fatal(err)
+		p.t.Fatal(err)
 	}
+}
+
+func TestOnlyChangedProgramsAreLinkedAgain(t *testing.T) {
+	p := newProject(t)
+	p.addScripts()
 	m := mode{linkCache: filepath.Join(t.TempDir(), "with space")}
 	// linked runs the suite, and reports whether that has replaced the one kept program.
 	linked := func() bool {

@@ -143,6 +143,7 @@ func TestSoakAfterASignal(t *testing.T) {
 			// TestB holds the named pipe open for as long as its process lives.
 			p.add("a", "", `var pipe *os.File; func TestA(t *testing.T) { first(t) }; `+
 				`func TestB(t *testing.T) { if first(t) { pipe, _ = os.OpenFile("../pipe", os.O_WRONLY, 0); time.Sleep(time.Hour) } }`)
+			p.addScripts()
 			p.commit()
 			if err := syscall.Mkfifo(filepath.Join(p.dir, "pipe"), 0o600); err != nil {
 				t.Fatal(err)
