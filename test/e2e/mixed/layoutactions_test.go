@@ -272,7 +272,7 @@ func (s *layoutScript) enter(v layoutVisit) bool {
 		}
 	}
 	if s.room.waitingRoom {
-		time.Sleep(retryOffset)
+		time.Sleep(retryOffset + time.Duration(s.step)*time.Millisecond) // waiting clients retry in the order of their arrival
 	}
 	c := s.connect(v)
 	s.room.clients = append(s.room.clients, c)

@@ -22,7 +22,7 @@ const (
 	afterAction     = 1700 * time.Millisecond
 	afterTimers     = 3800 * time.Millisecond
 	stepsPerScript  = 72
-	retryOffset     = 150 * time.Millisecond // a waiting client retries each second, which must not coincide with a timeout
+	retryOffset     = 100 * time.Millisecond // a waiting client retries each second, which must not coincide with a timeout
 	restartDuration = 4 * stepTime           // a cluster sends the closing events of a crash 10 s after its start
 
 	actionRestart, actionKill = "restart all nodes", "kill all nodes"
