@@ -94,8 +94,10 @@ var suites = map[string]suite{
 		packages: []string{"./cluster/internal/replica"},
 	},
 	"race": { // in no lane: unit tests get no rerun, and under the detector they miss their deadlines beside other suites
-		what: "unit tests under the race detector", packages: []string{"./sfu", "./..."}, timeout: "15m", netns: true,
-		budget: budget{rest: 335 * time.Second}, wrapper: "scripts/with-race-patch.sh",
+		what: "unit tests under the race detector", timeout: "15m", netns: true,
+		// These two begin first, because the suite would otherwise end with idle cores while their tests wait.
+		packages: []string{"./sfu", "./sfu/transport", "./..."},
+		budget:   budget{rest: 335 * time.Second}, wrapper: "scripts/with-race-patch.sh",
 		soakOnly: []string{
 			// The detector finds nothing in tests that run in one goroutine, or that run the server as a program.
 			".", "./cmd/...", "./config", "./examples/...", "./proto", "./test/...", "./internal/testkit/...", "./node/etf",
