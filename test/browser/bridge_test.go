@@ -100,6 +100,8 @@ func startBridgeUnder(t *testing.T, browser, script string, host *testkit.Host, 
 	line := slices.Concat(under, []string{"node", filepath.Join(testkit.Root(t), "test", "browser", script)})
 	b.cmd = exec.Command(line[0], line[1:]...)
 	b.cmd.Env = append(os.Environ(), "FJORD_BROWSER_MODULES="+folder, "FJORD_BROWSER="+browser, "FJORD_BROWSER_PROGRAM="+program)
+	// Node parses these certificates at every start, and the drivers connect only to the tests' own servers.
+	b.cmd.Env = slices.DeleteFunc(b.cmd.Env, func(v string) bool { return strings.HasPrefix(v, "NODE_EXTRA_CA_CERTS=") })
 	if under != nil {
 		b.cmd.Env = append(b.cmd.Env, "FJORD_BROWSER_RESOLVES=1")
 	}

@@ -29,12 +29,19 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
+// foundWHIPFFmpeg keeps the result of whipFFmpeg, because each search starts two programs.
+var foundWHIPFFmpeg atomic.Pointer[string]
+
 // whipFFmpeg is an ffmpeg with the WHIP muxer.
 func whipFFmpeg(t *testing.T) string {
 	t.Helper()
+	if program := foundWHIPFFmpeg.Load(); program != nil {
+		return *program
+	}
 	system, _ := exec.LookPath("ffmpeg")
 	for _, program := range []string{system, filepath.Join(testkit.Cache(t), "tools", "ffmpeg", "bin", "ffmpeg")} {
 		if out, _ := exec.CommandContext(t.Context(), program, "-hide_banner", "-h", "muxer=whip").CombinedOutput(); bytes.Contains(out, []byte("Muxer whip")) {
+			foundWHIPFFmpeg.Store(&program)
 			return program
 		}
 	}
