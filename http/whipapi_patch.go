@@ -3,15 +3,15 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/lazyregexp"
 	"github.com/fjord-media/fjord/room"
 )
 
 // ICE credentials (RFC 8839 §5.4), with the further characters that clients use.
-var iceCredential = regexp.MustCompile(`^[\w+/=#-]{1,256}$`)
+var iceCredential = lazyregexp.New(`^[\w+/=#-]{1,256}$`)
 
 // patchOffer takes trickled candidates, which an ICE lite server does not need, or an ICE restart
 // (RFC 9725 §4.3). If-Match is optional, because earlier releases sent no ETag.
@@ -37,7 +37,7 @@ func (a *whipAPI) patchOffer(ctx context.Context, w http.ResponseWriter, r *http
 		writeError(w, http.StatusPreconditionFailed, "If-Match is not the session's ETag")
 	case ufrag == "" || slices.Contains(attributes(session.offer.sdp, "ice-ufrag"), ufrag):
 		w.WriteHeader(http.StatusNoContent)
-	case !iceCredential.MatchString(ufrag) || !iceCredential.MatchString(attribute(fragment, "ice-pwd")):
+	case !iceCredential().MatchString(ufrag) || !iceCredential().MatchString(attribute(fragment, "ice-pwd")):
 		writeError(w, http.StatusBadRequest, "An ICE restart needs a valid ice-ufrag and ice-pwd")
 	case !current:
 		writeError(w, http.StatusUnprocessableEntity, "This session has not connected yet: send a new offer")

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/fjord-media/fjord/internal/base/lazyregexp"
 )
 
 // MaxPrefix leaves room for a room ID and a file name within S3's 1,024 bytes per key.
@@ -22,9 +24,9 @@ const MaxPrefix = 512
 const MaxCredential = 16 << 10
 
 var (
-	bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:-]{1,61}[A-Za-z0-9]$`)
-	regionName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
-	hostName   = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_.-]{0,251}[A-Za-z0-9.])?$`)
+	bucketName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._:-]{1,61}[A-Za-z0-9]$`)
+	regionName = lazyregexp.New(`^[A-Za-z0-9_.-]{1,64}$`)
+	hostName   = lazyregexp.New(`^[A-Za-z0-9]([A-Za-z0-9_.-]{0,251}[A-Za-z0-9.])?$`)
 	basePath   = regexp.MustCompile(`^(/[A-Za-z0-9_~-][A-Za-z0-9._~-]*)*$`)
 )
 
@@ -64,11 +66,11 @@ func Endpoint(text, bucket string) (Address, error) {
 		return Address{}, errors.New("must have no query")
 	case base != "" && path.Base(base) == bucket:
 		return Address{}, errors.New("must have no path that ends with the bucket's name; the bucket is a setting of its own")
-	case bucketName.MatchString(strings.TrimPrefix(u.Path, "/")): // the store would put the files into that other bucket
+	case bucketName().MatchString(strings.TrimPrefix(u.Path, "/")): // the store would put the files into that other bucket
 		return Address{}, errors.New("has a path that may be a bucket's name; remove it, or end it with a slash if the store serves its API there")
 	case !basePath.MatchString(base):
 		return Address{}, errors.New("has a path with other characters than letters, digits and -._~, or with an empty or relative segment")
-	case notIP != nil && !hostName.MatchString(u.Hostname()):
+	case notIP != nil && !hostName().MatchString(u.Hostname()):
 		return Address{}, errors.New("has no valid host name")
 	case u.Port() != "" && (notNumber != nil || port < 1 || port > 65535):
 		return Address{}, errors.New("has a port outside 1 to 65535")
@@ -84,7 +86,7 @@ func CheckBucket(name string) error {
 		return errors.New("is empty")
 	case strings.Contains(name, "/"):
 		return errors.New("must be the name alone, without s3:// or a path")
-	case !bucketName.MatchString(name) || notIP == nil || strings.Contains(name, "..") || strings.Contains(name, ".-") || strings.Contains(name, "-."):
+	case !bucketName().MatchString(name) || notIP == nil || strings.Contains(name, "..") || strings.Contains(name, ".-") || strings.Contains(name, "-."):
 		return errors.New("is not a bucket name: 3 to 63 letters, digits, dots and hyphens")
 	}
 	return nil
@@ -92,7 +94,7 @@ func CheckBucket(name string) error {
 
 // CheckRegion checks a region. Only a store with an endpoint can do without one.
 func CheckRegion(region string, hasEndpoint bool) error {
-	if region == "" && hasEndpoint || regionName.MatchString(region) {
+	if region == "" && hasEndpoint || regionName().MatchString(region) {
 		return nil
 	}
 	return errors.New("is not a region such as us-east-1")

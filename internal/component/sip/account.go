@@ -11,6 +11,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"github.com/fjord-media/fjord/internal/base/lazyregexp"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -18,7 +19,7 @@ import (
 const maxCredential = 256
 
 var (
-	hostName = regexp.MustCompile(`^[\w.-]{1,254}$`)
+	hostName = lazyregexp.New(`^[\w.-]{1,254}$`)
 	// notUser matches an escape, or a character that RFC 3261 §25.1 forbids in the user of a URI.
 	notUser = regexp.MustCompile(`%[0-9A-Fa-f]{2}|[^\w.!~*'()&=+$,;?/-]`)
 )
@@ -97,7 +98,7 @@ func read(o component.Options) (account, error) {
 		}
 		a.host, a.port = host, int(n)
 	}
-	if !hostName.MatchString(a.host) {
+	if !hostName().MatchString(a.host) {
 		return a, component.ErrRegistrar
 	}
 	// The username also goes into the Authorization header, which has no escape for a line break.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"github.com/fjord-media/fjord/internal/base/lazyregexp"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 )
@@ -24,7 +25,7 @@ const (
 )
 
 var (
-	userName   = regexp.MustCompile(`^\+?[\w.*-]{1,64}$`)
+	userName   = lazyregexp.New(`^\+?[\w.*-]{1,64}$`)
 	headerName = regexp.MustCompile(`^[A-Za-z][\w.-]+$`) // a single letter is the short form of a reserved one
 	reserved   = regexp.MustCompile(`(?i)^(via|from|to|call-id|cseq|contact|max-forwards|(record-)?route|content-.*|(proxy-)?authorization|refer-to|session-expires|min-se)$`)
 )
@@ -107,7 +108,7 @@ func (o Outgoing) Check() error {
 // User reads a phone number with any punctuation, or a SIP user name. component.ErrPhoneNumber.
 func User(text string) (string, error) {
 	number, err := component.PhoneNumber(text)
-	if err != nil && userName.MatchString(text) {
+	if err != nil && userName().MatchString(text) {
 		return text, nil
 	}
 	return number, err

@@ -3,7 +3,6 @@ package sip
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,12 +10,13 @@ import (
 
 	"github.com/emiago/sipgo/sip"
 
+	"github.com/fjord-media/fjord/internal/base/lazyregexp"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
 var (
-	referTarget = regexp.MustCompile(`^(tel|sips?):[\w.!~*'()&=+$,;?/:@%#\[\]-]{1,256}$`)
-	statusFrag  = regexp.MustCompile(`^\s*SIP/2\.0 +([2-6]\d\d) *([^\r\n]{0,100})`)
+	referTarget = lazyregexp.New(`^(tel|sips?):[\w.!~*'()&=+$,;?/:@%#\[\]-]{1,256}$`)
+	statusFrag  = lazyregexp.New(`^\s*SIP/2\.0 +([2-6]\d\d) *([^\r\n]{0,100})`)
 )
 
 // TransferResult is the outcome of a transfer. SIPStatus is 0 if no response has caused its failure.
@@ -56,7 +56,7 @@ func targetOf(text string) (string, error) {
 	if number, err := component.PhoneNumber(strings.TrimPrefix(text, "tel:")); err == nil {
 		return "tel:" + number, nil
 	}
-	if !referTarget.MatchString(text) {
+	if !referTarget().MatchString(text) {
 		return "", fmt.Errorf("the target must be a phone number, or a tel: or sip: URI, got %.64q", text)
 	}
 	return text, nil
@@ -105,7 +105,7 @@ func refusesTarget(status int) bool {
 func (c *call) farDomain() account {
 	domain := c.account
 	if in := c.incoming; in != nil && !in.registered {
-		if from := in.invite.From().Address; hostName.MatchString(from.Host) && !strings.EqualFold(from.Host, "anonymous.invalid") {
+		if from := in.invite.From().Address; hostName().MatchString(from.Host) && !strings.EqualFold(from.Host, "anonymous.invalid") {
 			domain.host, domain.port = from.Host, from.Port
 		}
 	}
@@ -114,7 +114,7 @@ func (c *call) farDomain() account {
 
 // onNotify takes the status of the new call. The BYE follows the response to the NOTIFY.
 func (c *call) onNotify(m *sip.Request) {
-	found, event := statusFrag.FindSubmatch(m.Body()), values(m, "Event", "o")
+	found, event := statusFrag().FindSubmatch(m.Body()), values(m, "Event", "o")
 	if c.transfer == nil && !c.overdue || found == nil || len(event) == 0 || !strings.HasPrefix(event[0], "refer") {
 		return
 	}
