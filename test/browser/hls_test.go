@@ -4,7 +4,6 @@ package browser
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -24,10 +23,8 @@ func TestDashboardComponents(t *testing.T) {
 	if err := os.MkdirAll(sources, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("ffmpeg", "-v", "error", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=15:duration=60", "-c:v", "libx264",
-		"-preset", "ultrafast", "-tune", "zerolatency", "-g", "15", "-pix_fmt", "yuv420p", filepath.Join(sources, "bars.h264")).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=15:duration=60", "-c:v", "libx264",
+		"-preset", "ultrafast", "-tune", "zerolatency", "-g", "15", "-pix_fmt", "yuv420p", filepath.Join(sources, "bars.h264"))
 	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "hls,file,rtsp", "FJ_RESOURCES_BASE_PATH": resources, "FJ_REQUIRE_SIGNED_URLS": "true"})
 	node.MustPostRoom(t, `{"roomId":"stage","videoCodec":"h264"}`)
 	d := openDashboard(t, node.API+"/dashboard")

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -73,9 +72,7 @@ func TestStreamsPlayToTheirEnd(t *testing.T) {
 		"blue.mp4": "color=blue:size=704x396:rate=5:duration=2 -profile:v baseline" + h264,
 		"tone.ogg": "sine=duration=2 -c:a libopus",
 	} {
-		if out, err := exec.Command("ffmpeg", append(strings.Fields("-v error -f lavfi -i "+args), filepath.Join(sources, name))...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		testkit.EncodeClip(t, append(strings.Fields("-f lavfi -i "+args), filepath.Join(sources, name))...)
 	}
 	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "hls file", "FJ_RESOURCES_BASE_PATH": resources})
 	proxy, client := hlscheck.Proxy(t, node.API), &http.Client{Transport: &hlscheck.Transport{T: t}}

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -68,9 +67,7 @@ func (l *lkLab) dialIn(t *testing.T) *handset {
 		}
 	}
 	tone := fmt.Sprintf("sine=frequency=%d:sample_rate=8000:duration=600", handsetPitch)
-	if out, err := exec.CommandContext(t.Context(), "ffmpeg", "-f", "lavfi", "-i", tone, "-bitexact", filepath.Join(h.folder, "tone.wav")).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", tone, "-bitexact", filepath.Join(h.folder, "tone.wav"))
 	h.Process = testkit.Start(t, testkit.Command{Name: "baresip", Path: "baresip", Dir: h.folder, Host: l.Clients, Args: []string{"-f", h.folder, "-v"}})
 	h.WaitLog(t, spanlab.Limit, "baresip is ready")
 	var err error

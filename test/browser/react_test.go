@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // fjordRoom: the components preview, join, change rooms and leave, in strict mode.
@@ -54,10 +55,8 @@ func (p *project) componentTracks(t *testing.T) {
 	if err := os.MkdirAll(sources, 0o750); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("ffmpeg", "-v", "error", "-f", "lavfi", "-i", "sine=duration=3", "-c:a", "libopus", "-page_duration", "20000",
-		filepath.Join(sources, "tone.ogg")).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", "sine=duration=3", "-c:a", "libopus", "-page_duration", "20000",
+		filepath.Join(sources, "tone.ogg"))
 	node := startNode(t, map[string]string{"FJ_COMPONENTS_USED": "file", "FJ_RESOURCES_BASE_PATH": resources})
 	m := &meeting{t: t, node: node, room: node.MustPostRoom(t, "").ID}
 	post(t, node, "/room/"+m.room+"/component", `{"type":"file","options":{"filePath":"tone.ogg","loop":true}}`, new(any))

@@ -2,10 +2,12 @@ package rtsp
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/pion/rtp"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	mock "github.com/fjord-media/fjord/internal/testkit/camera"
 )
 
@@ -37,7 +39,7 @@ func TestAudioThatFFmpegEncodesButCannotSend(t *testing.T) {
 		},
 	} {
 		run(name, func(t *testing.T) {
-			payloads := c.split(runFFmpeg(t, nil, "-f lavfi -i sine=700:d=4.8 "+c.encoding+" -"))
+			payloads := c.split(testkit.EncodeClip(t, strings.Fields("-f lavfi -i sine=700:d=4.8 "+c.encoding+" -")...))
 			l := watch(t, withFFmpeg(1), modelWithAudio(t, c.rtpmap, c.ticks, payloads).Serve(t), nil)
 			l.hears()
 			l.healthy(c.transcoded)

@@ -55,7 +55,7 @@ func runFFmpeg(t *testing.T, input []byte, args string) []byte {
 // encode makes 40 frames with a keyframe every 10, unless options say otherwise.
 func encode(t *testing.T, options string) (frames [][][]byte) {
 	t.Helper()
-	stream := runFFmpeg(t, nil, "-f lavfi -i testsrc2=320x240:r=25 -frames:v 40 -c:v libx264 -preset veryfast -pix_fmt yuv420p -bf 0 -g 10 -sc_threshold 0 -threads 1 "+options+" -f h264 -")
+	stream := testkit.EncodeClip(t, strings.Fields("-f lavfi -i testsrc2=320x240:r=25 -frames:v 40 -c:v libx264 -preset veryfast -pix_fmt yuv420p -bf 0 -g 10 -sc_threshold 0 -threads 1 "+options+" -f h264 -")...)
 	for units := component.NewAnnexB(bytes.NewReader(stream)); ; {
 		unit, err := units.Next()
 		if err != nil {

@@ -70,7 +70,7 @@ func TestTranscodedVideo(t *testing.T) {
 // TestJPEGRestartMarkers: the frame decodes to the same pixels as the one that was sent.
 func TestJPEGRestartMarkers(t *testing.T) {
 	t.Parallel()
-	sent := runFFmpeg(t, nil, "-f lavfi -i testsrc2=320x240 -frames:v 1 -pix_fmt yuvj420p -huffman default -force_duplicated_matrix 1 -threads 2 -slices 2 -f mjpeg -")
+	sent := testkit.EncodeClip(t, strings.Fields("-f lavfi -i testsrc2=320x240 -frames:v 1 -pix_fmt yuvj420p -huffman default -force_duplicated_matrix 1 -threads 2 -slices 2 -f mjpeg -")...)
 	encoder, err := new(format.MJPEG).CreateEncoder()
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func TestAudio(t *testing.T) {
 	}
 	run("mono AAC that is declared stereo", func(t *testing.T) {
 		m := modelWithAudio(t, "mpeg4-generic/24000/2\r\na=fmtp:97 mode=AAC-hbr;config=1310;sizelength=13;indexlength=3;indexdeltalength=3", 1024,
-			aacPayloads(runFFmpeg(t, nil, "-f lavfi -i sine=700:r=24000:d=4 -c:a aac -f adts -")))
+			aacPayloads(testkit.EncodeClip(t, strings.Fields("-f lavfi -i sine=700:r=24000:d=4 -c:a aac -f adts -")...)))
 		l := watch(t, withFFmpeg(1), m.Serve(t), nil)
 		l.hears()
 		l.healthy(false)

@@ -37,8 +37,8 @@ type Clip [][]byte
 // Encode makes a clip of a filter graph, as a browser's encoder would. bitrate is in kbit/s.
 func Encode(t testing.TB, graph string, frames, bitrate int) (c Clip) {
 	t.Helper()
-	data := FFmpeg(t, "-f lavfi -i %s -frames:v %d -pix_fmt yuv420p -c:v libvpx -deadline realtime -cpu-used -6 -threads 1 -g 9999 -keyint_min 9999 "+
-		"-b:v %[3]dk -minrate %[3]dk -maxrate %[3]dk -qmin 2 -qmax 56 -f ivf -", graph, frames, bitrate)
+	data := testkit.EncodeClip(t, strings.Fields(fmt.Sprintf("-f lavfi -i %s -frames:v %d -pix_fmt yuv420p -c:v libvpx -deadline realtime -cpu-used -6 -threads 1 -g 9999 -keyint_min 9999 "+
+		"-b:v %[3]dk -minrate %[3]dk -maxrate %[3]dk -qmin 2 -qmax 56 -f ivf -", graph, frames, bitrate))...)
 	const fileHeader, frameHeader = 32, 12
 	for data = data[fileHeader:]; len(data) > 0; {
 		end := frameHeader + binary.LittleEndian.Uint32(data)
@@ -70,7 +70,7 @@ func Camera(id string, frameRate int, layers ...Clip) *mediaclient.Source {
 func Tone(t testing.TB) [][]byte {
 	t.Helper()
 	const packetSize = 80 // at a constant 32 kbit/s
-	data := FFmpeg(t, "-f lavfi -i sine=400:r=48000:d=3 -map 0:a -c:a libopus -vbr off -b:a 32k -f data -")
+	data := testkit.EncodeClip(t, strings.Fields("-f lavfi -i sine=400:r=48000:d=3 -map 0:a -c:a libopus -vbr off -b:a 32k -f data -")...)
 	return slices.Collect(slices.Chunk(data, packetSize))[50:100]
 }
 

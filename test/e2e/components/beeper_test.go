@@ -17,6 +17,7 @@ import (
 
 	"github.com/pion/webrtc/v4/pkg/media/ivfreader"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
@@ -32,9 +33,9 @@ func startBeeper(t *testing.T, n *node, room string) *beeper {
 	t.Helper()
 	const opusBytes = 160 // in 20 ms at a constant 64 kbit/s
 	audioFile, videoFile := filepath.Join(t.TempDir(), "opus"), filepath.Join(t.TempDir(), "vp8.ivf")
-	tool(t, "ffmpeg", strings.Fields(`-f lavfi -i aevalsrc=lt(mod(t\,1)\,0.2)*sin(2*PI*(300+50*floor(t))*t)/2:s=8000:d=60 -map 0 `+
+	testkit.EncodeClip(t, strings.Fields(`-f lavfi -i aevalsrc=lt(mod(t\,1)\,0.2)*sin(2*PI*(300+50*floor(t))*t)/2:s=8000:d=60 -map 0 `+
 		"-c:a libopus -compression_level 0 -b:a 64k -vbr off -f data "+audioFile)...)
-	tool(t, "ffmpeg", strings.Fields(`-f lavfi -i color=black:size=160x90:rate=25:d=4,drawbox=c=white:t=fill:enable=lt(mod(t\,1)\,0.2) -f lavfi -i color=red:size=8x8 `+
+	testkit.EncodeClip(t, strings.Fields(`-f lavfi -i color=black:size=160x90:rate=25:d=4,drawbox=c=white:t=fill:enable=lt(mod(t\,1)\,0.2) -f lavfi -i color=red:size=8x8 `+
 		"-filter_complex overlay=x=38*t:y=40:shortest=1 -c:v libvpx -deadline realtime -g 1 -qmin 30 "+videoFile)...)
 	voice := slices.Collect(slices.Chunk(must(os.ReadFile(audioFile)), opusBytes))
 	var frames [][]byte

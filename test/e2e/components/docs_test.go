@@ -37,7 +37,7 @@ func TestDocsCamera(t *testing.T) {
 func TestDocsFiles(t *testing.T) {
 	terminal := testkit.Terminal{Dir: t.TempDir()}
 	original := filepath.Join(terminal.Dir, "talk.mp4")
-	tool(t, "ffmpeg", "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25:duration=2", "-f", "lavfi", "-i", "sine=duration=2",
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", "testsrc2=size=320x180:rate=25:duration=2", "-f", "lavfi", "-i", "sine=duration=2",
 		"-c:v", "libx264", "-pix_fmt", "yuv420p", "-c:a", "aac", original)
 	terminal.Run(t, strings.Join(testkit.Doc(t, "docs/guides/file.md", "Prepare the file", 2), "\n"))
 	if err := os.Remove(original); err != nil {

@@ -43,7 +43,7 @@ func TestTranscodedEncoderChangesItsSize(t *testing.T) {
 	folder, list := t.TempDir(), ""
 	for _, clip := range []string{"s=64x36:d=2", "s=36x64:d=90"} {
 		name := clip[2:7] + ".ts"
-		tool(t, "ffmpeg", append(strings.Fields("-f lavfi -i testsrc=r=10:"+clip+" -pix_fmt yuv420p -c:v libx264 -preset veryfast -g 10"), filepath.Join(folder, name))...)
+		testkit.EncodeClip(t, append(strings.Fields("-f lavfi -i testsrc=r=10:"+clip+" -pix_fmt yuv420p -c:v libx264 -preset veryfast -g 10"), filepath.Join(folder, name))...)
 		list += "file " + name + "\n"
 	}
 	if err := os.WriteFile(filepath.Join(folder, "list"), []byte(list), 0o600); err != nil {

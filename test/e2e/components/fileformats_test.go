@@ -65,7 +65,7 @@ func (c fileCase) write(t *testing.T, name string) (folder string) {
 	t.Helper()
 	folder = t.TempDir()
 	path := filepath.Join(folder, name)
-	tool(t, "ffmpeg", append(strings.Fields(c.args), path)...)
+	testkit.EncodeClip(t, append(strings.Fields(c.args), path)...)
 	if c.remux != "" {
 		first := filepath.Join(folder, "first")
 		if err := os.Rename(path, first); err != nil {

@@ -120,7 +120,7 @@ func TestSoftphone(t *testing.T) {
 				"accounts": "<sip:123@" + address + ">;auth_user=123;auth_pass=secret;answermode=auto;regint=600;audio_codecs=PCMA\n",
 				"contacts": "",
 			})
-			tool(t, "ffmpeg", "-f", "lavfi", "-i", "sine=frequency=600:sample_rate=8000:duration=600", "-bitexact", filepath.Join(folder, "speech.wav"))
+			testkit.EncodeClip(t, "-f", "lavfi", "-i", "sine=frequency=600:sample_rate=8000:duration=600", "-bitexact", filepath.Join(folder, "speech.wav"))
 			handset := testkit.Start(t, testkit.Command{Name: "phone", Path: "baresip", Dir: folder, Args: []string{"-f", folder, "-v", "-s"}})
 			handset.WaitLog(t, limit, "1 binding")
 			keys, err := net.Dial("udp", console)

@@ -164,7 +164,7 @@ func (n *node) source(name string, args ...string) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		n.t.Fatal(err)
 	}
-	tool(n.t, "ffmpeg", append(args, "-y", filepath.Join(folder, name))...)
+	testkit.EncodeClip(n.t, append(args, filepath.Join(folder, name))...)
 }
 
 // viewer is a client that counts the frames of each kind of track.

@@ -54,7 +54,7 @@ func startPBX(t *testing.T, transport string) *pbxLab {
 		"config": config, "contacts": "",
 		"accounts": fmt.Sprintf("<sip:123@%s;transport=%s>;outbound=\"sip:%[1]s;transport=%[2]s\";auth_pass=secret;answermode=auto;regint=600;audio_codecs=PCMA%s\n", l.pbx, transport, account),
 	})
-	tool(t, "ffmpeg", "-f", "lavfi", "-i", "sine=frequency=600:sample_rate=8000:duration=600", "-bitexact", filepath.Join(l.folder, "speech.wav"))
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", "sine=frequency=600:sample_rate=8000:duration=600", "-bitexact", filepath.Join(l.folder, "speech.wav"))
 	l.handset = testkit.Start(t, testkit.Command{Name: "phone", Path: "baresip", Dir: l.folder, Args: []string{"-f", l.folder, "-v", "-s"}})
 
 	l.node = startDialIn(t, env)

@@ -121,7 +121,7 @@ func TestGStreamerPublishesAndPlaysWithLoss(t *testing.T) {
 	n, path := startBehindPath(t)
 	room, folder := n.room("stage"), t.TempDir()
 	source, file := filepath.Join(folder, "source.yuv"), filepath.Join(folder, "stage.y4m")
-	tool(t, "ffmpeg", "-f", "lavfi", "-i", noisyVideo, "-frames:v", fmt.Sprint(noisyCycle), source)
+	testkit.EncodeClip(t, "-f", "lavfi", "-i", noisyVideo, "-frames:v", fmt.Sprint(noisyCycle), source)
 	launch := func(protocol, pipeline string) {
 		testkit.Start(t, testkit.Command{
 			Name: protocol, Path: filepath.Join(testkit.Root(t), "examples", "gstreamer", "whip.py"),

@@ -71,8 +71,7 @@ func clip(t *testing.T, codec string, width int) (frames []component.Frame) {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg", "ffprobe")
 	source := fmt.Sprintf("color=0x202020:size=%dx90:rate=25:duration=4,drawbox=color=white:t=fill:enable='between(mod(n,50),25,29)'", width)
-	data, err := exec.CommandContext(t.Context(), "ffmpeg", slices.Concat([]string{"-v", "error", "-f", "lavfi", "-i", source, "-threads", "1", "-c:v"}, strings.Fields(encoders[codec]), []string{"-"})...).Output()
-	check(t, err)
+	data := testkit.EncodeClip(t, slices.Concat([]string{"-f", "lavfi", "-i", source, "-threads", "1", "-c:v"}, strings.Fields(encoders[codec]), []string{"-"})...)
 	if codec[0] != 'H' {
 		for data = data[32:]; len(data) > 0; {
 			end := 12 + int(binary.LittleEndian.Uint32(data))

@@ -36,14 +36,11 @@ func part(t testing.TB, first int, size, audio string) []byte {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg", "ffprobe")
 	name := filepath.Join(t.TempDir(), "part.mp4")
-	args := fmt.Sprintf(`-v error -f lavfi -i color=black:s=%s:r=20:d=3,drawbox=c=white:t=fill:enable=between(mod(t\,1)\,0.5\,0.7)
+	args := fmt.Sprintf(`-f lavfi -i color=black:s=%s:r=20:d=3,drawbox=c=white:t=fill:enable=between(mod(t\,1)\,0.5\,0.7)
 		-f lavfi -i aevalsrc=between(mod(t\,1)\,0.5\,0.7)*sin(2*PI*(300+50*(%d+floor(t)))*t)/2:s=48000:d=3:c=stereo
 		-c:v libx264 -profile:v baseline -g 10 -x264-params repeat-headers=1 -video_track_timescale 90000 -c:a %s
 		-movflags frag_keyframe+empty_moov+default_base_moof+skip_trailer -f mp4 %s`, size, first, audio, name)
-	if out, err := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields(args)...).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	data, _ := os.ReadFile(name)
+	data := testkit.EncodeClip(t, strings.Fields(args)...)
 	// Fragments are written again by the library that recordings use, which states each sample's fields.
 	at := bytes.Index(data, []byte("moof")) - 4
 	var parts fmp4.Parts

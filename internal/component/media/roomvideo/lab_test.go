@@ -47,13 +47,13 @@ func runFFmpeg(t *testing.T, input []byte, args string) []byte {
 func clip(t *testing.T, codec, graph string, count int) (frames [][]byte) {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg")
-	data := runFFmpeg(t, nil, fmt.Sprintf("-f lavfi -i color=r=5:s=96x54:c=%s -frames:v %d -pix_fmt yuv420p -threads 1 -g 9999 -c:v %s -", graph, count, map[string]string{
+	data := testkit.EncodeClip(t, strings.Fields(fmt.Sprintf("-f lavfi -i color=r=5:s=96x54:c=%s -frames:v %d -pix_fmt yuv420p -threads 1 -g 9999 -c:v %s -", graph, count, map[string]string{
 		"H264": "libx264 -tune zerolatency -sc_threshold 0 -x264-params aud=1 -f h264",
 		"H265": "libx265 -preset ultrafast -tune zerolatency -x265-params aud=1:scenecut=0:log-level=none -f hevc",
 		"VP8":  "libvpx -deadline realtime -keyint_min 9999 -f ivf",
 		"VP9":  "libvpx-vp9 -deadline realtime -cpu-used 8 -lag-in-frames 0 -keyint_min 9999 -f ivf",
 		"AV1":  "libaom-av1 -usage realtime -cpu-used 8 -lag-in-frames 0 -keyint_min 9999 -f ivf",
-	}[codec]))
+	}[codec]))...)
 	if delimiter := map[string]string{"H264": "\x00\x00\x00\x01\x09", "H265": "\x00\x00\x00\x01\x46"}[codec]; delimiter != "" {
 		for _, frame := range bytes.Split(data, []byte(delimiter))[1:] {
 			frames = append(frames, frame[bytes.Index(frame, []byte{0, 0, 1}):])
