@@ -70,7 +70,7 @@ func (c *Compose) Type(t testing.TB, command string) string {
 // Log returns the log of one service.
 func (c *Compose) Log(t testing.TB, service string) string {
 	t.Helper()
-	return c.run(t, "logs", "--no-color", service)
+	return c.docker.Run("logs", c.container(t, service))
 }
 
 // Crash kills the service's first process from outside, as a crash would, so
@@ -96,8 +96,19 @@ func (c *Compose) Pid(t testing.TB, service string) int {
 // Inspect prints a docker-inspect template for the service's container.
 func (c *Compose) Inspect(t testing.TB, service, template string) string {
 	t.Helper()
-	id := strings.TrimSpace(c.run(t, "ps", "--quiet", service))
-	return strings.TrimSpace(c.docker.Run("inspect", "--format", template, id))
+	return strings.TrimSpace(c.docker.Run("inspect", "--format", template, c.container(t, service)))
+}
+
+// container returns the ID of the service's container. It asks the engine, because tests poll
+// containers, and each start of docker-compose takes a second of CPU time.
+func (c *Compose) container(t testing.TB, service string) string {
+	t.Helper()
+	ids := strings.Fields(c.docker.Run("ps", "--all", "--quiet",
+		"--filter", "label=com.docker.compose.project="+c.project, "--filter", "label=com.docker.compose.service="+service))
+	if len(ids) != 1 {
+		t.Fatalf("%s has the containers %q, want one", service, ids)
+	}
+	return ids[0]
 }
 
 // Stop stops and Start starts a service.
