@@ -61,9 +61,11 @@ func (r *relayed) readMail(t testing.TB, from string) {
 			if r.lacksBackups.Load() {
 				m = bytes.ReplaceAll(m, []byte(`"Backup`), []byte(`"Unknown`))
 			}
-			var head struct{ Trunk string }
-			_ = json.Unmarshal(m, &head)
-			r.trunk.Store(head.Trunk)
+			if len(m) < 8<<10 { // offers and answers are small, and decoding large packets twice is slow under the race detector
+				var head struct{ Trunk string }
+				_ = json.Unmarshal(m, &head)
+				r.trunk.Store(head.Trunk)
+			}
 			r.relay.Receive(from, m)
 		}
 	}

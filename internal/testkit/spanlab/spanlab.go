@@ -237,8 +237,11 @@ func (n *Node) Trunk(to *Node) overview.Trunk {
 func (n *Node) Metric(prefix string) (sum float64) {
 	_, text, _ := testkit.ReachFrom(n.Host, "http://127.0.0.1:9568", nil).Do(http.MethodGet, "/metrics", "")
 	for line := range strings.Lines(text) {
+		if !strings.HasPrefix(line, prefix) {
+			continue
+		}
 		var value float64
-		if _, err := fmt.Sscan(line[strings.LastIndexByte(line, ' ')+1:], &value); err == nil && strings.HasPrefix(line, prefix) {
+		if _, err := fmt.Sscan(line[strings.LastIndexByte(line, ' ')+1:], &value); err == nil {
 			sum += value
 		}
 	}

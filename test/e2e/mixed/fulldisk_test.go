@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 const newPeer = `{"type":"webrtc","options":{}}`
@@ -30,7 +31,11 @@ func freeDisk(t *testing.T, n *spanlab.Node) {
 
 func awaitUnwritable(t *testing.T, n *spanlab.Node, want float64) {
 	t.Helper()
-	testkit.Within(t, 15*time.Second, "the metric changes", func() bool { return n.Metric("fjord_state_unwritable") == want })
+	const limit, interval = 15 * time.Second, 200 * time.Millisecond // each scrape takes a millisecond of CPU time
+	_, ok := wait.PollFor(testkit.Tolerated(limit), interval, func() bool { return n.Metric("fjord_state_unwritable") == want })
+	if !ok {
+		t.Fatalf("fjord_state_unwritable of %s is not %v within %s", n.Name, want, limit)
+	}
 }
 
 func wantStatus(t *testing.T, n *spanlab.Node, want int, method, path, body string) {
