@@ -50,7 +50,7 @@ test: ## the unit tests, except those of transcoding, and short passes of the ot
 	@$(SUITES) -quick simulated e2e netns mixed interop media unit components browser
 
 verify: deps build ## what make test leaves out, make race and make compat, without the tests of make soak: about 30 minutes on two cores
-	@$(SUITES) -rest transcoding race interop deploy packaging mixed epmdsuite kubernetes netns e2e release image compat clients previous backends simulated components media browser
+	@$(SUITES) -rest transcoding race simulated interop deploy packaging mixed epmdsuite kubernetes netns e2e previous release image compat clients backends components media browser
 
 race: build ## unit tests under the race detector, with Ergo's cron race mended in a copy
 	scripts/race.sh

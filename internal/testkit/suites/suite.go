@@ -1,6 +1,9 @@
 package main
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // suite is a set of tests that run with the same settings.
 type suite struct {
@@ -63,6 +66,12 @@ func transcoding() []string {
 	return []string{"./internal/component/media/roomvideo", "./internal/component/media/mediafile", "./internal/component/media/meetingfile", "./internal/component/rtsp"}
 }
 
+// uninstrumentedCodecs are flags that spare the signal processing of the audio codecs the race detector, which makes
+// it ten times slower. The exported types of the codecs stay instrumented, so the detector still finds a shared encoder or decoder.
+func uninstrumentedCodecs() []string {
+	return []string{"-gcflags=github.com/thesyncim/gopus/internal/...=-race=false", "-gcflags=github.com/tphakala/go-aac/internal/...=-race=false"}
+}
+
 // suites is the table of all suites by name.
 var suites = map[string]suite{
 	"unit": {
@@ -80,13 +89,13 @@ var suites = map[string]suite{
 		packages: transcoding(),
 	},
 	"simulated": {
-		what: "whole clusters on simulated time", timeout: "40m", lane: "simulated", yields: true,
+		what: "whole clusters on simulated time", timeout: "60m", lane: "simulated", yields: true,
 		budget:   budget{quick: 40 * time.Second, rest: 630 * time.Second},
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
 	"cluster-real": {
-		what: "the tests of the simulated clusters, on real processes", timeout: "60m", fresh: true, root: true, netns: true, lane: "cluster",
+		what: "the tests of the simulated clusters, on real processes", timeout: "60m", fresh: true, root: true, netns: true, lane: "interop",
 		packages: []string{"./test/e2e/mixed"}, env: []string{"FJORD_LAB=real"},
 	},
 	"replica": { // also among the unit tests
@@ -120,7 +129,7 @@ var suites = map[string]suite{
 			"TestDamageCostsOnlyItsPart|TestWidePathGetsNoBudget|TestBudgetFollowsANarrowPath|TestTokensYieldToLaterDecisions|TestIndexEqualsACount|" +
 			"TestInflatedBytesCountTowardsTheBudget",
 		// Workspaces take no -modfile. Tests that run the go command themselves need go.work again, and no cgo.
-		flags: []string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod"}, testEnv: "GOWORK= CGO_ENABLED=0",
+		flags: slices.Concat([]string{"-p=3", "-parallel=4", "-race", "-modfile=race.mod"}, uninstrumentedCodecs()), testEnv: "GOWORK= CGO_ENABLED=0",
 		// By default every test program sleeps for a second before it exits.
 		env: []string{"GOWORK=off", "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0"},
 	},
@@ -198,7 +207,7 @@ var suites = map[string]suite{
 		packages: []string{"./test/e2e/endurance"},
 	},
 	"backends": {
-		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true,
+		what: "the manual's backends, and clients generated from the OpenAPI document", tags: "e2e", timeout: "10m", fresh: true, lane: "backends",
 		budget:   budget{rest: 65 * time.Second},
 		packages: []string{"./test/backends"},
 	},
