@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -226,5 +227,43 @@ func TestAnnouncedBeforeAnswered(t *testing.T) {
 		if len(peers) != len(all)-1 {
 			t.Fatalf("sent to %+v", peers)
 		}
+	}
+}
+
+// stillQueued numbers events, but sends them with a number that receivers ignore, as if they were still in a queue.
+type stillQueued struct{ fishjam.Numbering }
+
+func (q stillQueued) Add(encode func() []byte) (number int64, to []string) {
+	_, to = q.Numbering.Add(encode)
+	return -1, to
+}
+
+// The list of a node's rooms does not wait behind its notifications, so it can lack a room whose last events have not arrived.
+func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
+	t.Parallel()
+	all := newLab(t).fjords(t, 2)
+	hearEach(t, all)
+	from, to := all[0], all[1]
+	wait.For(t, "the subscription", func() bool {
+		return to.router.members.get(from.name).Identified && !to.resending.receiver(from.name).Behind()
+	})
+	if _, err := from.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "the creation", func() bool { return len(to.heard.events("r")) == 1 })
+	from.bus.mu.Lock()
+	from.pubsub.Numbering = stillQueued{from.pubsub.Numbering}
+	from.bus.mu.Unlock()
+	if _, err := from.rooms.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC}); err != nil {
+		t.Fatal(err)
+	}
+	if err := from.rooms.StopAll(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+
+	to.router.fetchRooms(t.Context(), fishjam.Remote{Node: from.name, Fjord: true})
+	want := []string{"RoomCreated " + from.name, "PeerAdded " + from.name, "PeerDeleted " + from.name, "RoomCrashed " + from.name}
+	if got := to.heard.events("r"); !slices.Equal(got, want) {
+		t.Errorf("%s hears %q, want %q", to.name, got, want)
 	}
 }

@@ -125,6 +125,10 @@ func (c *Cluster) tellWebhooksSent(byNode map[string][]room.ID) {
 func (r *Router) fetchRooms(ctx context.Context, from fishjam.Remote) {
 	asked := time.Now()
 	list, err := r.client.Webhooks(ctx, from)
+	if err == nil && from.Fjord && r.others.Lacks(from.Node, asked, list) {
+		// The list can overtake the last events of a room. Listeners would then get RoomDeleted in place of them.
+		err = r.resending.awaitSent(ctx, from.Node)
+	}
 	if err != nil {
 		r.log.Debug("rooms of a node are not known", "node", from.Node, "error", err)
 		r.members.Record(from.Node, func(p *membership.Probe) { p.Listed(errors.Is(err, node.ErrUndef) || errors.Is(err, fishjam.ErrTerm)) })

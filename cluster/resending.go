@@ -128,6 +128,17 @@ func (r *resending) probed(ctx context.Context, name string, fjord bool) {
 	}
 }
 
+// awaitSent delivers the notifications that a Fjord node has sent so far, if its release can resend them.
+func (r *resending) awaitSent(ctx context.Context, name string) error {
+	if r == nil || r.c.pubsub == nil {
+		return nil
+	}
+	if err := r.catchUp(ctx, name); !errors.Is(err, ErrUnknownQuestion) {
+		return err
+	}
+	return nil
+}
+
 func (r *resending) catchUp(ctx context.Context, name string) error {
 	receiver := r.receiver(name)
 	for range maxResendRounds {

@@ -131,10 +131,8 @@ func (r *Rooms) List(node string, asked time.Time, list map[room.ID]string, now 
 		return nil
 	}
 	var changes []Change
-	for id, x := range m.rooms {
-		if _, lives := list[id]; !lives && x.at.Before(asked) {
-			changes = append(changes, r.ends(node, m, id, now))
-		}
+	for _, id := range m.missingFrom(list, asked) {
+		changes = append(changes, r.ends(node, m, id, now))
 	}
 	for id, url := range list {
 		x := m.rooms[id]
@@ -155,6 +153,24 @@ func (r *Rooms) List(node string, asked time.Time, list map[room.ID]string, now 
 	}
 	m.listed = true
 	return sorted(changes)
+}
+
+// Lacks reports whether List would infer the end of a room from this list.
+func (r *Rooms) Lacks(node string, asked time.Time, list map[room.ID]string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	m := r.nodes[node]
+	return m != nil && m.node.Connected && len(m.missingFrom(list, asked)) > 0
+}
+
+// missingFrom returns the rooms that were known when a list was requested, and are not on it.
+func (m *member) missingFrom(list map[room.ID]string, asked time.Time) (ids []room.ID) {
+	for id, x := range m.rooms {
+		if _, lives := list[id]; !lives && x.at.Before(asked) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // ends tells the end of a room that its node has no longer. The node lives, so
