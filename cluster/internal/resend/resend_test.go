@@ -91,6 +91,40 @@ func TestLossIsReported(t *testing.T) {
 	}
 }
 
+// The source may have stopped after these messages, so they must arrive without another request.
+func TestLiveMessagesThatOvertakeAResponseAreKept(t *testing.T) {
+	for name, before := range map[string]func(*pair){
+		"new subscription": func(p *pair) { p.receiver.Restart() },
+		"reconnect":        func(p *pair) { p.add("lost") },
+	} {
+		p := subscribed()
+		before(p)
+		response := p.ask()
+		p.add("a")()
+		p.add("b")()
+		response()
+		if got := slices.DeleteFunc(p.got, func(m string) bool { return m == "lost" }); fmt.Sprint(got) != "[a b]" || p.receiver.Behind() {
+			t.Errorf("%s: got %q, behind: %v", name, got, p.receiver.Behind())
+		}
+	}
+}
+
+func TestEarlyMessagesBeyondTheLimitAreRequested(t *testing.T) {
+	p := subscribed()
+	p.receiver.Restart()
+	response := p.ask()
+	const count = 3 * maxEarly / 1000
+	for i := range count {
+		p.add(fmt.Sprintf("%1000d", i))()
+	}
+	if response(); len(p.got) == 0 || len(p.got) > maxEarly/1000 || !p.receiver.Behind() {
+		t.Errorf("%d messages were kept, behind: %v", len(p.got), p.receiver.Behind())
+	}
+	if p.catchUp(); len(p.got) != count || !slices.IsSorted(p.got) {
+		t.Errorf("%d of %d messages, in order: %v", len(p.got), count, slices.IsSorted(p.got))
+	}
+}
+
 func TestLateRequestKeepsTheNewSubscription(t *testing.T) {
 	p := subscribed()
 	late := p.receiver.Request("r")

@@ -1,7 +1,7 @@
 // Package resend delivers a node's live notifications to the other Fjord nodes once and in order,
 // across breaks of their connections.
 //
-// A Source numbers its messages and keeps the latest. A Receiver accepts only the next number, and
+// A Source numbers its messages and keeps the latest. A Receiver delivers only the next number, and
 // requests the rest after a gap or a reconnect. Its first request subscribes it. Nodes that never
 // subscribe get Fishjam's broadcast instead.
 package resend
