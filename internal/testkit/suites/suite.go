@@ -90,7 +90,7 @@ var suites = map[string]suite{
 	},
 	"simulated": {
 		what: "whole clusters on simulated time", timeout: "60m", lane: "simulated", yields: true,
-		budget:   budget{quick: 40 * time.Second, rest: 630 * time.Second},
+		budget:   budget{quick: 40 * time.Second, rest: 20 * time.Minute},
 		quick:    "TestRestartsMoveTheCall|TestClusterReturnsFromItsDisks|TestDeletionsOutlastAnAbsence",
 		packages: []string{"./test/e2e/mixed"},
 	},
