@@ -117,10 +117,12 @@ func TestEarlyMessagesBeyondTheLimitAreRequested(t *testing.T) {
 	for i := range count {
 		p.add(fmt.Sprintf("%1000d", i))()
 	}
-	if response(); len(p.got) == 0 || len(p.got) > maxEarly/1000 || !p.receiver.Behind() {
+	response()
+	if len(p.got) == 0 || len(p.got) > maxEarly/1000 || !p.receiver.Behind() {
 		t.Errorf("%d messages were kept, behind: %v", len(p.got), p.receiver.Behind())
 	}
-	if p.catchUp(); len(p.got) != count || !slices.IsSorted(p.got) {
+	p.catchUp()
+	if len(p.got) != count || !slices.IsSorted(p.got) {
 		t.Errorf("%d of %d messages, in order: %v", len(p.got), count, slices.IsSorted(p.got))
 	}
 }
