@@ -132,12 +132,23 @@ func (p *process) protect(fn func() error) (err error) {
 
 // ProcessTerminate is Ergo's callback, also after Kill.
 func (p *process) ProcessTerminate(reason error) {
-	if p.why == nil {
-		p.why = fromErgo(reason)
+	cleanUp(func() {
+		if p.why == nil {
+			p.why = fromErgo(reason)
+		}
+		p.logEnd()
+		p.code, p.start = nil, nil // a PID may outlive the actor for long
+		p.end(p.why)
+	})
+}
+
+// cleanUp runs the bookkeeping after the end of a process. A panic there ends the node, because a
+// supervisor would wait for that process for ever. Ergo's own recovery does not always report it.
+func cleanUp(fn func()) {
+	err := run.Try("actor system", func() error { fn(); return nil })
+	if err != nil {
+		run.EndNode(err)
 	}
-	p.logEnd()
-	p.code, p.start = nil, nil // a PID may outlive the actor for long
-	p.end(p.why)
 }
 
 func (p *process) logEnd() {

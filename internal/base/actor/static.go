@@ -156,7 +156,7 @@ func (t *static) ProcessRun() error {
 
 // ProcessTerminate is Ergo's callback, also after Kill.
 func (t *static) ProcessTerminate(reason error) {
-	t.end(fromErgo(reason))
+	cleanUp(func() { t.end(fromErgo(reason)) })
 }
 
 var errSupervisor = errors.New("a supervisor answers no calls")

@@ -31,7 +31,7 @@ type Group struct {
 }
 
 // NewGroup makes a group whose goroutines end at the latest when ctx is done.
-// Errors of goroutines are logged to log (nil: nowhere). The group belongs to the node, unless OwnedBy names another owner.
+// Errors of goroutines are logged to log (nil: only panics, see Log). The group belongs to the node, unless OwnedBy names another owner.
 func NewGroup(ctx context.Context, name string, log *slog.Logger) *Group {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)

@@ -60,7 +60,11 @@ func (d *disk) use(call func() error) error {
 		return *err
 	}
 	err := guard(func() (err error) {
-		defer recoverOwn(&err)
+		defer func() {
+			if v := recover(); v != nil {
+				err = ownPanic(v)
+			}
+		}()
 		return call()
 	})
 	if _, damage := errors.AsType[pageError](err); damage {

@@ -104,6 +104,9 @@ func (l *lab) serves(ctx context.Context, n *spanlab.Node) error {
 			return err
 		}
 	}
+	if n.Metric("fjord_state_unwritable") != 0 { // with spanning rooms, the other nodes' disks are enough for a response
+		return fmt.Errorf("%s cannot write its state file", n.Name)
+	}
 	return request(ctx, n, http.MethodGet, "/events?limit=1", "", nil)
 }
 
