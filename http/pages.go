@@ -10,11 +10,11 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/assets"
+	"github.com/fjord-media/fjord/internal/base/lazy"
 )
 
 // page is a file that is served to anybody: what it shows is asked for with
@@ -77,13 +77,13 @@ func callPolicy(frameOrigins []string) string {
 func (a *api) pageRoutes(r gin.IRoutes) {
 	r.GET("/", a.frontPage)
 	for _, p := range pages() {
-		packed := sync.OnceValues(func() ([]byte, error) { return assets.Read(p.file) })
+		packed := lazy.Values(func() ([]byte, error) { return assets.Read(p.file) })
 		plain := packed
 		if p.packed() {
-			plain = sync.OnceValues(func() ([]byte, error) { return unzip(packed) })
+			plain = lazy.Values(func() ([]byte, error) { return unzip(packed) })
 		}
 		if p.file == "openapi.json" {
-			plain = sync.OnceValues(func() ([]byte, error) { return openAPI(a.Release) })
+			plain = lazy.Values(func() ([]byte, error) { return openAPI(a.Release) })
 		}
 		policy := pagePolicy
 		if p.path == "/call" {

@@ -6,11 +6,11 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"sync"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/lazy"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/services/archive"
@@ -204,7 +204,7 @@ func (a *api) routes() *gin.Engine {
 	a.files.routes(r, auth)
 	a.operator.routes(r, auth)
 	a.pageRoutes(r)
-	known := sync.OnceValue(r.Routes)
+	known := lazy.Value(r.Routes)
 	r.NoRoute(func(c *gin.Context) {
 		advise(c.Writer, routeAdvice(known(), cmp.Or(c.Request.URL.RawPath, c.Request.URL.Path), a.LiveKit != nil))
 		notFound(c)

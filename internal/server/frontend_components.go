@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/base/lazy"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/file"
 	"github.com/fjord-media/fjord/internal/component/hls"
@@ -29,8 +29,8 @@ func (f *frontend) components() map[string]component.Kind {
 	kinds := map[string]component.Kind{}
 	disk := f.disk
 	hasSpace := func(string) bool { return !disk.Space().Below(diskspace.Low) }
-	program := sync.OnceValue(f.ffmpeg)
-	transcoders := sync.OnceValue(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
+	program := lazy.Value(f.ffmpeg)
+	transcoders := lazy.Value(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
 	f.encoders.transcoders = transcoders
 	needsFFmpeg := func(name string) bool { return name != room.ComponentSIP && name != room.ComponentFile }
 	if (cfg.RTMPPort != 0 || slices.ContainsFunc(cfg.ComponentsUsed, needsFFmpeg)) && program() != "" {

@@ -2,15 +2,15 @@ package server
 
 import (
 	"net/http"
-	"sync"
 
 	"github.com/fjord-media/fjord/http/assets"
+	"github.com/fjord-media/fjord/internal/base/lazy"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 )
 
 // readCatalog parses the OpenAPI document once, because a simulated cluster starts many nodes in one
 // process. Nothing changes a catalog after it is read.
-var readCatalog = sync.OnceValues(func() (*operations.Catalog, error) {
+var readCatalog = lazy.Values(func() (*operations.Catalog, error) {
 	document, err := assets.Read("openapi.json")
 	if err != nil {
 		return nil, err

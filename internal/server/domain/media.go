@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/lazy"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -60,7 +61,7 @@ func ResolveMedia(ctx context.Context, cfg config.Config, dns Lookup, log *slog.
 func resolveMedia(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr, log *slog.Logger) *Media {
 	m := &Media{
 		cfg: cfg, log: log, lookup: lookup, own: own, views: map[string]view{}, hosts: []string{cfg.Domain},
-		publicCertificate: sync.OnceValue(func() bool { return hasPublicCertificate(cfg) }),
+		publicCertificate: lazy.Value(func() bool { return hasPublicCertificate(cfg) }),
 	}
 	if !cfg.MediaFollowsDomain() {
 		m.hosts = strings.Split(cmp.Or(cfg.WebRTC.TurnHosts, cfg.WebRTC.TurnIP.String()), ",")
