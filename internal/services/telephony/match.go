@@ -11,7 +11,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
-	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 // Statuses of SIP.
@@ -65,38 +64,21 @@ func (s *Service) admits(t Trunk, i *sip.Invite) bool {
 	return allows(t.AllowedCallers, i.From) && (listed || t.Register && s.registrar.delivers(t, i) || !t.Register && len(t.AllowedAddresses) == 0)
 }
 
-// oldestFirst orders records by their last change, so that their random ids never decide about a call.
-func oldestFirst[V any](table sharedrecord.Table[V]) (values []V) {
-	rows := table.Local(sharedrecord.Selection{})
-	slices.SortStableFunc(rows, func(a, b sharedrecord.Row[V]) int { return cmp.Compare(a.At, b.At) })
-	for _, row := range rows {
-		if !row.Deleted {
-			values = append(values, row.Value)
-		}
-	}
-	return values
-}
-
-// calledNumber is that of the Request-URI, unless only that of the To header is in one of the records.
+// calledNumber is that of the Request-URI, unless only that of the To header is in one of the rules.
 // They differ in a forwarded call, whose To header has the number that was dialed first.
-func calledNumber[R any](i *sip.Invite, records []R, numbers func(R) []string) (called string, named bool) {
+func calledNumber(i *sip.Invite, rules []Rule) string {
 	for _, called := range i.To {
-		if slices.ContainsFunc(records, func(r R) bool { return sharesNumber(numbers(r), []string{called}) }) {
-			return called, true
+		if slices.ContainsFunc(rules, func(r Rule) bool { return sharesNumber(r.Numbers, []string{called}) }) {
+			return called
 		}
 	}
-	return i.To[0], false
+	return i.To[0]
 }
 
 // trunkOf returns the trunk of a call, or the status and the cause of its refusal. A trunk without
 // numbers takes only those that no other has, so that it cannot replace another one's password.
 func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
-	trunks := slices.DeleteFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.Direction != Inbound })
-	called, named := calledNumber(i, trunks, Trunk.calledAs)
-	trunks = slices.DeleteFunc(trunks, func(t Trunk) bool {
-		takes := sharesNumber(t.calledAs(), []string{called}) || !named && len(t.Numbers) == 0
-		return !takes || !s.admits(t, i)
-	})
+	trunks := slices.DeleteFunc(s.trunksFor(i), func(t Trunk) bool { return !s.admits(t, i) })
 	if len(trunks) == 0 {
 		return Trunk{}, statusNotFound, "no trunk matches its numbers and its address"
 	}
@@ -127,10 +109,10 @@ func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 
 // rulesOf lists the rules that a call matches, the most specific first.
 func (s *Service) rulesOf(trunk Trunk, i *sip.Invite) []Rule {
-	rules := slices.DeleteFunc(oldestFirst(s.rules), func(r Rule) bool {
+	rules := slices.DeleteFunc(s.rulesFor(trunk, i), func(r Rule) bool {
 		return len(r.TrunkIDs) > 0 && !slices.Contains(r.TrunkIDs, trunk.ID) || !allows(r.Callers, i.From)
 	})
-	called, _ := calledNumber(i, rules, func(r Rule) []string { return r.Numbers })
+	called := calledNumber(i, rules)
 	if called != i.To[0] && s.bypassesEncryption(trunk, called) {
 		called = i.To[0]
 	}
@@ -143,9 +125,8 @@ func (s *Service) rulesOf(trunk Trunk, i *sip.Invite) []Rule {
 // bypassesEncryption reports whether a call through a trunk would reach the rules of a number that only
 // another trunk has, which requires encryption.
 func (s *Service) bypassesEncryption(through Trunk, number string) bool {
-	has := func(t Trunk) bool { return t.Direction == Inbound && sharesNumber(t.calledAs(), []string{number}) }
-	return !has(through) && through.MediaEncryption != sip.RequireEncryption &&
-		slices.ContainsFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.MediaEncryption == sip.RequireEncryption && has(t) })
+	return through.MediaEncryption != sip.RequireEncryption && !sharesNumber(through.calledAs(), []string{number}) &&
+		slices.ContainsFunc(s.trunksCalledAs(number), func(t Trunk) bool { return t.MediaEncryption == sip.RequireEncryption })
 }
 
 // switchboard implements sip.Switchboard.

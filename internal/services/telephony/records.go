@@ -103,19 +103,6 @@ func checkNumbers(lists ...[]string) error {
 	return nil
 }
 
-// sameNumber ignores the spelling, and the + that many providers omit.
-func sameNumber(a, b string) bool {
-	a, _ = sip.User(a)
-	b, _ = sip.User(b)
-	return a != "" && strings.TrimPrefix(a, "+") == strings.TrimPrefix(b, "+")
-}
-
-func sharesNumber(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool {
-		return slices.ContainsFunc(b, func(y string) bool { return sameNumber(x, y) })
-	})
-}
-
 // HasNumber reports whether one of the numbers is the trunk's, in any spelling. A trunk without numbers has all.
 func (t Trunk) HasNumber(numbers []string) bool { return allows(t.Numbers, numbers...) }
 
@@ -219,48 +206,60 @@ func (t Trunk) conflicts(o Trunk) bool {
 	if t.Register || o.Register { // a registrar's calls go to its trunk first
 		return t.ID != o.ID && t.Direction == Inbound && o.Direction == Inbound && t.Register == o.Register && t.account() == o.account()
 	}
-	sharesAddress := slices.ContainsFunc(t.AllowedAddresses, func(a string) bool {
-		return slices.ContainsFunc(o.AllowedAddresses, func(b string) bool {
-			x, _ := prefixOf(a)
-			y, _ := prefixOf(b)
-			return x.Overlaps(y)
-		})
-	})
+	theirs := o.networks()
+	sharesAddress := slices.ContainsFunc(t.networks(), func(ours netip.Prefix) bool { return slices.ContainsFunc(theirs, ours.Overlaps) })
 	return t.ID != o.ID && t.Direction == Inbound && o.Direction == Inbound && t.Username == o.Username &&
 		(len(t.Numbers)+len(o.Numbers) == 0 || sharesNumber(t.Numbers, o.Numbers)) &&
 		(len(t.AllowedCallers) == 0 || allows(o.AllowedCallers, t.AllowedCallers...)) &&
 		(len(t.AllowedAddresses) == 0 || len(o.AllowedAddresses) == 0 || sharesAddress)
 }
 
-// PutTrunk creates a trunk, or replaces the one with its id. If two requests add conflicting trunks at
+// PutTrunk creates a trunk, or replaces the one with its id. If two nodes accept conflicting trunks at
 // the same time, calls follow the older one.
 func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if err := t.check(); err != nil {
 		return t, err
 	}
-	if t.ID == "" {
-		t.ID = newID("ST_")
-	} else if _, err := s.Trunk(ctx, t.ID, t.Direction); err != nil {
-		return t, err
+	if t.ID != "" {
+		return s.UpdateTrunk(ctx, t.ID, t.Direction, func(Trunk) Trunk { return t })
 	}
-	trunks := s.Trunks(ctx)
-	if at := slices.IndexFunc(trunks, t.conflicts); at >= 0 {
-		return t, invalid("the trunk %s takes the same calls", trunks[at].ID)
-	}
-	defer s.registrar.nudge()
-	return t, stored(s.trunks.Write(ctx, t.ID, store(t)))
+	s.trunks.Fetch(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	return s.writeTrunk(ctx, newID("ST_"), func() (Trunk, error) { return t, nil })
 }
 
-// UpdateTrunk is PutTrunk for the result of change.
+// UpdateTrunk is PutTrunk for the result of change, which sees all earlier updates at this node.
 func (s *Service) UpdateTrunk(ctx context.Context, id, direction string, change func(Trunk) Trunk) (Trunk, error) {
-	s.trunks.Fetch(ctx, sharedrecord.Selection{ID: id}) // this node may have missed the latest change
-	t, err := s.Trunk(ctx, id, direction)
-	if err != nil {
-		return t, err
-	}
-	t = change(t)
-	t.ID = id
-	return s.PutTrunk(ctx, t)
+	_, silent := s.trunks.Fetch(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	return s.writeTrunk(ctx, id, func() (Trunk, error) {
+		old, err := current(s.trunks, id, ErrNoTrunk, silent)
+		if err != nil {
+			return Trunk{}, err
+		}
+		if old.Direction != direction {
+			return Trunk{}, ErrNoTrunk
+		}
+		t := change(old.Trunk)
+		t.ID = id
+		return t, t.check()
+	})
+}
+
+// writeTrunk stores the result of decide, unless it conflicts with another trunk.
+func (s *Service) writeTrunk(ctx context.Context, id string, decide func() (Trunk, error)) (t Trunk, _ error) {
+	defer s.registrar.nudge()
+	err := s.trunks.Change(ctx, id, func() (_ storedTrunk, err error) {
+		t, err = decide()
+		if err != nil {
+			return storedTrunk{}, err
+		}
+		t.ID = id
+		rivals := opened(s.trunks.Having(t.callTerms()...))
+		if at := slices.IndexFunc(rivals, t.conflicts); at >= 0 {
+			return storedTrunk{}, invalid("the trunk %s takes the same calls", rivals[at].ID)
+		}
+		return store(t), nil
+	})
+	return t, stored(err)
 }
 
 func stored(err error) error {
@@ -274,6 +273,18 @@ func find[V any](ctx context.Context, table sharedrecord.Table[V], id string, mi
 	value, found, silent := table.Find(ctx, id)
 	if found {
 		return value, nil
+	}
+	return value, unlessSilent(missing, silent)
+}
+
+// current is find after a Fetch to which some nodes were silent. They matter only if this node has never had the record.
+func current[V any](table sharedrecord.Table[V], id string, missing error, silent []string) (V, error) {
+	value, found := table.Get(id)
+	switch {
+	case found:
+		return value, nil
+	case id == "" || len(table.Local(sharedrecord.Selection{ID: id})) > 0:
+		return value, missing
 	}
 	return value, unlessSilent(missing, silent)
 }
@@ -342,51 +353,45 @@ func (s *Service) CheckTrunks(ctx context.Context, r Rule) error {
 // rules at the same time, calls follow the older one.
 func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
 	r.ID, r.Salt = newID("SDR_"), rand.Text()
-	return s.putRule(ctx, r)
-}
-
-// UpdateRule is AddRule for the result of change. The rule keeps its id, and hidden numbers keep their identities.
-func (s *Service) UpdateRule(ctx context.Context, id string, change func(Rule) (Rule, error)) (Rule, error) {
-	s.rules.Fetch(ctx, sharedrecord.Selection{ID: id}) // this node may have missed the latest change
-	old, err := find(ctx, s.rules, id, ErrNoRule)
-	if err != nil {
-		return old, err
-	}
-	r, err := change(old)
-	if err != nil {
-		return r, err
-	}
-	r.ID, r.Salt = old.ID, old.Salt
-	return s.putRule(ctx, r)
-}
-
-func (s *Service) putRule(ctx context.Context, r Rule) (Rule, error) {
 	if err := s.checkRule(r); err != nil {
 		return r, err
 	}
-	s.rules.List(ctx)
-	err := s.reserveRule(r)
-	if err != nil {
-		return r, err
-	}
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.adding = slices.DeleteFunc(s.adding, func(o Rule) bool { return o.ID == r.ID })
-	}()
-	return r, stored(s.rules.Write(ctx, r.ID, r))
+	s.rules.Fetch(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	return s.writeRule(ctx, r.ID, func() (Rule, error) { return r, nil })
 }
 
-// reserveRule adds a rule to s.adding, unless it conflicts with one that exists or is being added.
-func (s *Service) reserveRule(r Rule) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rules := append(s.rules.Values(), s.adding...)
-	if at := slices.IndexFunc(rules, r.conflicts); at >= 0 {
-		return invalid("the rule %s has the same trunk, numbers and PIN", rules[at].ID)
-	}
-	s.adding = append(s.adding, r)
-	return nil
+// UpdateRule is AddRule for the result of change, which sees all earlier updates at this node. The rule
+// keeps its id, and hidden numbers keep their identities.
+func (s *Service) UpdateRule(ctx context.Context, id string, change func(Rule) (Rule, error)) (Rule, error) {
+	_, silent := s.rules.Fetch(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	return s.writeRule(ctx, id, func() (Rule, error) {
+		old, err := current(s.rules, id, ErrNoRule, silent)
+		if err != nil {
+			return old, err
+		}
+		r, err := change(old)
+		if err != nil {
+			return r, err
+		}
+		r.ID, r.Salt = old.ID, old.Salt
+		return r, s.checkRule(r)
+	})
+}
+
+// writeRule stores the result of decide, unless it conflicts with another rule.
+func (s *Service) writeRule(ctx context.Context, id string, decide func() (Rule, error)) (r Rule, _ error) {
+	err := s.rules.Change(ctx, id, func() (_ Rule, err error) {
+		r, err = decide()
+		if err != nil {
+			return r, err
+		}
+		rivals := s.rules.Having(r.Terms()...)
+		if at := slices.IndexFunc(rivals, r.conflicts); at >= 0 {
+			return r, invalid("the rule %s has the same trunk, numbers and PIN", rivals[at].ID)
+		}
+		return r, nil
+	})
+	return r, stored(err)
 }
 
 // Rules lists those of the cluster.

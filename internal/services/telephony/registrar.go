@@ -103,7 +103,7 @@ func (r *registrar) nudge() {
 // claims returns this node's, and the trunk of each account that it can register.
 func (r *registrar) claims() (claims, map[string]Trunk) {
 	o, trunks := r.service.options, map[string]Trunk{}
-	all := slices.DeleteFunc(opened(oldestFirst(r.service.trunks)), func(t Trunk) bool { return !t.Register })
+	all := opened(r.service.trunks.Having(termRegisters))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	own := claims{Run: o.Records.Nodes.Self(), Accounts: map[string]claim{}}

@@ -71,10 +71,9 @@ type Service struct {
 	results   *prometheus.CounterVec
 	registrar *registrar
 
-	mu     sync.Mutex
-	calls  map[string]*call
-	ended  []string // ids, oldest first
-	adding []Rule   // that have passed the check for conflicts
+	mu    sync.Mutex
+	calls map[string]*call
+	ended []string // ids, oldest first
 }
 
 // Open reads the stored records.
@@ -106,7 +105,7 @@ func (s *Service) DialsIn() bool { return s.options.DialIn }
 
 // HasInboundTrunks reads this node's copy. A nil Service has none.
 func (s *Service) HasInboundTrunks() bool {
-	return s != nil && slices.ContainsFunc(opened(oldestFirst(s.trunks)), func(t Trunk) bool { return t.Direction == Inbound })
+	return s != nil && slices.ContainsFunc(s.trunks.Values(), func(t storedTrunk) bool { return t.Direction == Inbound })
 }
 
 // takesCalls reports whether the node connects a phone to a room, which may be "" for a new one. A draining

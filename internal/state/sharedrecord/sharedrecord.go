@@ -49,8 +49,12 @@ type Set[T Record[T]] struct {
 	kind    string
 	options Options
 
+	// changing has a value from the read to the write of a Table.Change.
+	changing chan struct{}
+
 	mu      sync.Mutex
 	records map[string]entry[T]
+	index   index
 	unsent  map[string]bool
 	// unreadable are the stored records that no key opens. They stay on disk until a copy replaces them.
 	unreadable map[string]bool
@@ -59,6 +63,7 @@ type Set[T Record[T]] struct {
 type entry[T any] struct {
 	value T
 	sum   uint32 // of its JSON
+	terms []string
 }
 
 // Selection names records. Its zero value selects all.
@@ -76,7 +81,10 @@ type exchange[T any] struct {
 
 // Open reads the stored records of a kind, and seals them with the current key.
 func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
-	s := &Set[T]{kind: kind, options: o, records: map[string]entry[T]{}, unsent: map[string]bool{}, unreadable: map[string]bool{}}
+	s := &Set[T]{
+		kind: kind, options: o, changing: make(chan struct{}, 1),
+		records: map[string]entry[T]{}, index: index{}, unsent: map[string]bool{}, unreadable: map[string]bool{},
+	}
 	var stored []T
 	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
 		var value T
@@ -128,7 +136,12 @@ func (s *Set[T]) mergeInMemory(value T) (merged T, changed bool) {
 	if known && sum == old.sum {
 		return value, false
 	}
-	s.records[value.ID()] = entry[T]{value, sum}
+	terms := termsOf(value)
+	if !slices.Equal(terms, old.terms) {
+		s.index.remove(value.ID(), old.terms)
+		s.index.add(value.ID(), terms)
+	}
+	s.records[value.ID()] = entry[T]{value, sum, terms}
 	delete(s.unreadable, value.ID())
 	return value, true
 }
@@ -162,23 +175,27 @@ func (s *Set[T]) store(id string) {
 	s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
 }
 
-// commit merges and sends a change only after it is on disk, so that no node ever has one that is
-// refused with statestore.ErrNotStored.
+// commit merges a change only after it is on disk, and its caller sends it after that, so that no node
+// ever has one that is refused with statestore.ErrNotStored.
 func (s *Set[T]) commit(ctx context.Context, change T) error {
-	id := change.ID()
 	sealed, err := s.seal(change)
 	if err != nil {
 		return fmt.Errorf("%w: %w", statestore.ErrNotStored, err)
 	}
-	s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
+	s.queue(change, sealed)
 	err = s.options.Store.Await(ctx, statestore.Shared, s.kind)
-
 	s.settle(change, sealed, err == nil)
-
-	if err == nil {
-		s.send(ctx, []T{change})
-	}
 	return err
+}
+
+// queue does not write a change over a value that wins against it, such as an acknowledged deletion.
+func (s *Set[T]) queue(change T, sealed []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, known := s.records[change.ID()]
+	if !known || checksum(old.value.Merged(change)) != old.sum {
+		s.options.Store.Put(statestore.Shared, s.kind, change.ID(), sealed)
+	}
 }
 
 // settle merges a change that is on disk, and queues the value that the record has now.
@@ -214,6 +231,7 @@ func (s *Set[T]) Expire(now time.Time) {
 	for id, e := range s.records {
 		if e.value.Expired(now) {
 			delete(s.records, id)
+			s.index.remove(id, e.terms)
 			delete(s.unsent, id)
 			s.options.Store.Delete(statestore.Shared, s.kind, id)
 		}
@@ -288,7 +306,11 @@ func (s *Set[T]) selected(wanted Selection) (entries []entry[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ids, now := []string{wanted.ID}, time.Now()
-	if wanted.ID == "" {
+	switch {
+	case wanted.ID != "":
+	case wanted.Group != "":
+		ids = s.index.having(wanted.Group)
+	default:
 		ids = slices.Sorted(maps.Keys(s.records))
 	}
 	for _, id := range ids {

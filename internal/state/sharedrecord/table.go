@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -66,14 +67,48 @@ func OpenTable[V any](kind string, o Options) (Table[V], error) {
 
 // Write returns when a value is on this node's disk, and on the nodes that respond. After
 // statestore.ErrNotStored nothing has changed. ErrFull.
+//
+// Use Change for a value that depends on what the table has.
 func (t Table[V]) Write(ctx context.Context, key string, value V) error {
+	row, err := t.write(ctx, key, value)
+	if err == nil {
+		t.send(ctx, []Row[V]{row})
+	}
+	return err
+}
+
+// Change is Write for the result of decide, which sees all earlier changes of the table at this node.
+// Later ones wait for it, so decide must not ask other nodes. Between nodes, the latest change wins.
+func (t Table[V]) Change(ctx context.Context, key string, decide func() (V, error)) error {
+	row, err := t.writeInTurn(ctx, key, decide)
+	if err == nil {
+		t.send(ctx, []Row[V]{row})
+	}
+	return err
+}
+
+func (t Table[V]) writeInTurn(ctx context.Context, key string, decide func() (V, error)) (Row[V], error) {
+	select {
+	case t.changing <- struct{}{}:
+		defer func() { <-t.changing }()
+	case <-ctx.Done():
+		return Row[V]{}, fmt.Errorf("%w: earlier changes are still being written: %w", statestore.ErrNotStored, ctx.Err())
+	}
+	value, err := decide()
+	if err != nil {
+		return Row[V]{}, err
+	}
+	return t.write(ctx, key, value)
+}
+
+func (t Table[V]) write(ctx context.Context, key string, value V) (Row[V], error) {
 	row := Row[V]{Key: key, At: time.Now().UnixNano(), Value: value}
 	if old := t.Local(Selection{ID: key}); len(old) > 0 {
 		row.At = max(row.At, old[0].At+1)
 	} else if t.size() >= MaxRows && len(t.Values()) >= MaxRows {
-		return ErrFull
+		return row, ErrFull
 	}
-	return t.commit(ctx, row)
+	return row, t.commit(ctx, row)
 }
 
 // Delete replaces a row that this node has with a tombstone, which has none of the value's secrets. That is

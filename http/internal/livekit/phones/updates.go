@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -24,22 +23,35 @@ func set[T any](field, value *T) {
 	}
 }
 
-// updated does not change list, which a stored record may share.
-func updated(list []string, u *lkpb.ListUpdate) []string {
+// updated does not change list, which a stored record may share. Items with the same result of normal
+// are the same, unless that is "".
+func updated(list []string, u *lkpb.ListUpdate, normal func(string) string) []string {
 	switch {
 	case u.GetClear():
 		return nil
 	case len(u.GetSet()) > 0:
 		return u.Set
 	}
-	list = slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(u.GetRemove(), item) })
-	for _, item := range u.GetAdd() {
-		if !slices.Contains(list, item) {
-			list = append(list, item)
+	key := func(item string) string { return cmp.Or(normal(item), item) }
+	removed, present := map[string]bool{}, map[string]bool{}
+	for _, item := range u.GetRemove() {
+		removed[key(item)] = true
+	}
+	var result []string
+	for _, item := range list {
+		if k := key(item); !removed[k] {
+			result, present[k] = append(result, item), true
 		}
 	}
-	return list
+	for _, item := range u.GetAdd() {
+		if k := key(item); !present[k] {
+			result, present[k] = append(result, item), true
+		}
+	}
+	return result
 }
+
+func verbatim(item string) string { return item }
 
 // replaced keeps a trunk's registration, for which LiveKit's messages have no fields.
 func replaced(old, t telephony.Trunk) telephony.Trunk {
@@ -59,7 +71,9 @@ func (a API) updateInbound(ctx context.Context, r *lkpb.UpdateSIPInboundTrunkReq
 		if u == nil {
 			return replaced(t, inboundOf(r.GetReplace()))
 		}
-		t.Numbers, t.AllowedAddresses, t.AllowedCallers = updated(t.Numbers, u.Numbers), updated(t.AllowedAddresses, u.AllowedAddresses), updated(t.AllowedCallers, u.AllowedNumbers)
+		t.Numbers = updated(t.Numbers, u.Numbers, telephony.NormalNumber)
+		t.AllowedAddresses = updated(t.AllowedAddresses, u.AllowedAddresses, telephony.NormalAddress)
+		t.AllowedCallers = updated(t.AllowedCallers, u.AllowedNumbers, telephony.NormalNumber)
 		set(&t.Username, u.AuthUsername)
 		set(&t.Password, u.AuthPassword)
 		set(&t.Name, u.Name)
@@ -79,7 +93,7 @@ func (a API) updateOutbound(ctx context.Context, r *lkpb.UpdateSIPOutboundTrunkR
 		if u == nil {
 			return replaced(t, outboundOf(r.GetReplace()))
 		}
-		t.Numbers = updated(t.Numbers, u.Numbers)
+		t.Numbers = updated(t.Numbers, u.Numbers, telephony.NormalNumber)
 		if u.Transport != nil {
 			t.Transport = transportOf(*u.Transport)
 		}
@@ -104,7 +118,7 @@ func (a API) updateRule(ctx context.Context, r *lkpb.UpdateSIPDispatchRuleReques
 			return ruleOf(r.GetReplace(), old.CreateRoom)
 		}
 		info := describeRule(old)
-		info.TrunkIds, info.Rule, info.Attributes = updated(info.TrunkIds, u.TrunkIds), cmp.Or(u.Rule, info.Rule), map[string]string{}
+		info.TrunkIds, info.Rule, info.Attributes = updated(info.TrunkIds, u.TrunkIds, verbatim), cmp.Or(u.Rule, info.Rule), map[string]string{}
 		set(&info.Name, u.Name)
 		set(&info.Metadata, u.Metadata)
 		maps.Copy(info.Attributes, old.Attributes)
