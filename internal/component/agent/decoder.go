@@ -19,8 +19,6 @@ const (
 	reorderWait = 40 * time.Millisecond
 	// maxBacklog is how many packets wait for a decoder that has no CPU: five seconds.
 	maxBacklog = 250
-	// maxConcealed is how much of a gap is concealed. The rest is silence.
-	maxConcealed = 60 * time.Millisecond
 	// Speech recognizers need silence to detect the end of a turn, but DTX and mutes send no
 	// packets. So a pause is filled in real time, up to maxSilence. That begins later after a loud
 	// packet, because a delay in the network is more likely then.
@@ -108,12 +106,14 @@ func (s *stream) add(packet []byte, ssrc, timestamp uint32) error {
 	var gap time.Duration
 	if !s.arrived.IsZero() && ssrc == s.ssrc {
 		// Timestamps are the publisher's, so they must not yield more audio than time has passed.
-		gap = max(0, min(time.Duration(int32(timestamp-s.next))*time.Second/sound.Rate, time.Since(s.arrived)+maxConcealed, maxSilence))
+		gap = max(0, min(time.Duration(int32(timestamp-s.next))*time.Second/sound.Rate, time.Since(s.arrived)+sound.MaxConcealed, maxSilence))
 	}
 	s.surplus = min(maxSilence, s.surplus+max(0, s.paused-gap))
-	for done := s.paused; done+framePeriod <= gap; done += framePeriod {
-		s.emit(s.replacement(done))
+	rest := sound.Gap{Length: gap - s.paused, Quiet: s.paused > 0}
+	if sound.FollowsLoss(s.next, timestamp) {
+		rest.Next = packet
 	}
+	s.fill(rest)
 	duration := opusDuration(packet)
 	s.arrived, s.paused, s.ssrc, s.next = time.Now(), 0, ssrc, timestamp
 	pcm, err := s.decoder.Decode(packet)
@@ -129,14 +129,20 @@ func (s *stream) add(packet []byte, ssrc, timestamp uint32) error {
 	return nil
 }
 
-// replacement is a frame for a gap, of which some is filled already.
-func (s *stream) replacement(done time.Duration) []float32 {
-	if done < maxConcealed {
-		if pcm, err := s.decoder.Conceal(); err == nil {
-			return pcm
+// fill sends audio for all of a gap.
+func (s *stream) fill(gap sound.Gap) {
+	var done time.Duration
+	pad := func(until time.Duration) {
+		for ; done+framePeriod <= until; done += framePeriod {
+			s.emit(s.silence)
 		}
 	}
-	return s.silence
+	for at, pcm := range s.decoder.Fill(gap) {
+		pad(at)
+		s.emit(pcm)
+		done += time.Duration(len(pcm)/len(s.silence)) * framePeriod
+	}
+	pad(gap.Length)
 }
 
 func (s *stream) emit(pcm []float32) {

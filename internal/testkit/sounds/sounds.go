@@ -2,11 +2,13 @@
 package sounds
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
 	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/component/media/sound"
@@ -106,4 +108,20 @@ func (s Clip) Opus(t testing.TB) (packets [][]byte) {
 		packets = append(packets, slices.Clone(packet))
 	}
 	return packets
+}
+
+// OpusWithFEC is Opus from libopus in the speech mode, as browsers send it. Each packet repeats the previous one at a lower quality.
+func (s Clip) OpusWithFEC(t testing.TB) [][]byte {
+	t.Helper()
+	testkit.NeedTools(t, "ffmpeg")
+	const packetSize = 48_000 / 8 / 50                              // the constant bitrate needs no framing
+	pcm, _ := binary.Append(nil, binary.LittleEndian, []float32(s)) // of a fixed size
+	encoder := exec.CommandContext(t.Context(), "ffmpeg", strings.Fields(
+		"-v error -f f32le -ar 16000 -i - -map 0 -c:a libopus -application voip -b:a 48000 -vbr off -fec 1 -packet_loss 20 -f data -")...)
+	encoder.Stdin = bytes.NewReader(pcm)
+	packets, err := encoder.Output()
+	if err != nil || len(packets) < len(s)/frame*packetSize {
+		t.Fatalf("ffmpeg has written %d bytes: %v", len(packets), err)
+	}
+	return slices.Collect(slices.Chunk(packets, packetSize))[:len(s)/frame]
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	// lookahead is how long before its place a packet is decoded. A gap is concealed when the packet
-	// after it is decoded, so this must be longer than maxConcealed.
+	// after it is decoded, so this must be longer than sound.MaxConcealed.
 	lookahead = int64(300 * time.Millisecond)
 	// maxWaiting bounds the packets of a publisher that sends faster than real time.
 	maxWaiting = 4096
@@ -75,7 +75,7 @@ func (r *reader) mix(until int64) error {
 	}
 	done := 0
 	for ; done < len(r.waiting) && (r.waiting[done].At < until+lookahead || len(r.waiting)-done > maxWaiting); done++ {
-		r.note(r.add(r.waiting[done].At, r.waiting[done].Data))
+		r.note(r.addFrame(r.waiting[done]))
 	}
 	r.waiting = slices.Delete(r.waiting, 0, done)
 	if errors.Is(r.err, io.EOF) && len(r.waiting) > 0 {

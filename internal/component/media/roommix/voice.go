@@ -7,6 +7,7 @@ import (
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 )
@@ -16,8 +17,6 @@ const (
 	// timeline has followed the latency. A burst is cut at maxLateBuffer.
 	minLateBuffer = int64(60 * time.Millisecond)
 	maxLateBuffer = int64(150 * time.Millisecond)
-	// maxConcealed is how much of a gap is concealed. The rest is silence.
-	maxConcealed = 3 * timeline.Step
 	// quietPeak is the amplitude below which a packet has no speech: -40 dBFS.
 	quietPeak = 0.01
 	// pauseWait is how long a conversation waits for a quiet packet to skip, before it skips a loud one.
@@ -37,8 +36,17 @@ type voice struct {
 	placed    timeline.Audio
 	begun     bool
 	quiet     bool          // the previous packet
-	concealed time.Duration // since that packet
+	expected  uint32        // the timestamp of the next packet
+	afterLoss bool          // see addFrame
 	behind    time.Duration // for how long packets have been played after their time
+}
+
+// addFrame is add for a packet with a timestamp. Only that tells a loss from a gap that the timeline has
+// opened, in which the packet's FEC would repeat audio.
+func (v *voice) addFrame(f component.Frame) error {
+	v.afterLoss = sound.FollowsLoss(v.expected, f.Timestamp)
+	v.expected = f.Timestamp + uint32(opus.PacketDuration2(f.Data))
+	return v.add(f.At, f.Data)
 }
 
 // add mixes a packet at a time of the room's clock. It returns errLate or the decoder's error.
@@ -58,7 +66,11 @@ func (v *voice) add(at int64, packet []byte) error {
 		v.begun, v.placed.End = true, at
 	}
 	from := v.placed.End
-	v.conceal(from, v.placed.Fill(at))
+	gap := sound.Gap{Length: v.placed.Fill(at), Quiet: v.quiet}
+	if v.afterLoss {
+		gap.Next = packet
+	}
+	v.fill(from, gap)
 	v.placed.End = max(v.placed.End, playing) // the mixer would cut off the start
 	pcm, err := v.decoder.Decode(packet)      // also one that is skipped: the next depends on it
 	if err != nil {
@@ -73,7 +85,7 @@ func (v *voice) add(at int64, packet []byte) error {
 	}
 	from = v.placed.End
 	_, keep := v.placed.Place(at, duration, quiet && v.quiet || v.behind > pauseWait)
-	v.quiet, v.concealed = quiet, 0
+	v.quiet = quiet
 	if keep {
 		v.play(from, pcm)
 		return nil
@@ -92,17 +104,18 @@ func (v *voice) play(at int64, pcm []float32) {
 
 // concealUntil continues audio whose next packet has not arrived. If that packet is only late, it follows.
 func (v *voice) concealUntil(until int64) {
-	for v.begun && !v.quiet && v.placed.End < until && v.concealed < maxConcealed {
-		v.conceal(v.placed.End, timeline.Step)
-		v.placed.End += int64(timeline.Step)
+	if v.begun && v.placed.End < until {
+		gap := time.Duration(until-v.placed.End) + timeline.Step - 1 // rounded up
+		v.placed.End = v.fill(v.placed.End, sound.Gap{Length: gap, Quiet: v.quiet})
 	}
 }
 
-func (v *voice) conceal(from int64, gap time.Duration) {
-	for done := time.Duration(0); done < gap && v.concealed < maxConcealed && !v.quiet; done += timeline.Step {
-		v.concealed += timeline.Step
-		if pcm, err := v.decoder.Conceal(); err == nil {
-			v.play(from+int64(done), pcm)
-		}
+// fill plays the audio of a gap, and returns the end of what it has concealed.
+func (v *voice) fill(from int64, gap sound.Gap) (end int64) {
+	end = from
+	for offset, pcm := range v.decoder.Fill(gap) {
+		v.play(from+int64(offset), pcm)
+		end = from + int64(offset+timeline.Step)
 	}
+	return end
 }

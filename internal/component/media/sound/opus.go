@@ -3,6 +3,7 @@ package sound
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/thesyncim/gopus"
 
@@ -14,6 +15,7 @@ type Decoder struct {
 	opus        *gopus.Decoder
 	pcm         []float32
 	rate, count int
+	concealed   time.Duration // since the last packet
 }
 
 // NewDecoder makes one for stereo at Rate, whatever the packets have.
@@ -28,21 +30,21 @@ func newDecoder(rate, count int) (*Decoder, error) {
 	return &Decoder{opus: d, pcm: make([]float32, config.MaxPacketSamples*count), rate: rate, count: count}, nil
 }
 
-// Decode returns interleaved samples, valid until the next call. A panic of the codec is an
-// error: one peer's packet must not end the mix of a whole room.
+// Decode returns interleaved samples, valid until the next call.
 func (d *Decoder) Decode(packet []byte) (pcm []float32, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			run.Log(nil, run.Caught("Opus decoder", v))
-			d.opus.Reset()
-			pcm, err = nil, fmt.Errorf("opus: the decoder failed: %v", v)
-		}
-	}()
+	defer d.survive(&err)
+	d.concealed = 0
 	return d.decode(packet)
 }
 
-// Conceal returns audio in place of a lost packet, valid until the next call.
-func (d *Decoder) Conceal() ([]float32, error) { return d.Decode(nil) }
+// survive turns a panic of the codec into an error: one peer's packet must not end the mix of a whole room.
+func (d *Decoder) survive(err *error) {
+	if v := recover(); v != nil {
+		run.Log(nil, run.Caught("Opus decoder", v))
+		d.opus.Reset()
+		*err = fmt.Errorf("opus: the decoder failed: %v", v)
+	}
+}
 
 func (d *Decoder) decode(packet []byte) ([]float32, error) {
 	room := d.pcm
