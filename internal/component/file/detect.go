@@ -44,6 +44,11 @@ func detect(file *io.SectionReader) (*container, error) {
 		return openMatroska(file)
 	case len(head) >= 8 && slices.Contains([]string{"ftyp", "moov", "mdat", "wide", "free", "skip"}, string(head[4:8])):
 		return openMP4(file)
+	case bytes.HasPrefix(head, []byte("ID3")):
+		return openTagged(file)
+	}
+	if c := openAudioFile(head); c != nil {
+		return c, nil
 	}
 	if name := foreignFormat(head); name != "" {
 		return nil, foreignError(name)
@@ -55,8 +60,8 @@ func detect(file *io.SectionReader) (*container, error) {
 	if c := openRaw(head); c != nil {
 		return c, nil
 	}
-	if len(head) >= 2 && head[0] == 0xff && head[1]&0xe0 == 0xe0 && head[1] < 0xfe { // 0xfffe starts UTF-16 text
-		return nil, foreignError("MP3 or raw AAC")
+	if c := openAudioFrames(head); c != nil {
+		return c, nil
 	}
 	return nil, errUnknown
 }
@@ -66,9 +71,8 @@ func foreignFormat(head []byte) string {
 		name, signature string
 		offset          int
 	}{
-		{"WAV", "WAVE", 8}, {"AVI", "AVI ", 8}, {"AIFF", "AIF", 8}, {"FLAC", "fLaC", 0}, {"FLV", "FLV\x01", 0},
-		{"MP3", "ID3", 0}, {"IVF", "DKIF", 0}, {"CAF", "caff", 0}, {"GIF", "GIF8", 0}, {"Y4M", "YUV4MPEG2", 0},
-		{"AMR", "#!AMR", 0}, {"AC-3", "\x0b\x77", 0}, {"MXF", "\x06\x0e\x2b\x34", 0}, {"Windows Media", "\x30\x26\xb2\x75", 0},
+		{"AVI", "AVI ", 8}, {"FLV", "FLV\x01", 0}, {"IVF", "DKIF", 0}, {"GIF", "GIF8", 0}, {"Y4M", "YUV4MPEG2", 0},
+		{"MXF", "\x06\x0e\x2b\x34", 0}, {"Windows Media", asfSignature, 0},
 		{"MPEG program stream", "\x00\x00\x01\xba", 0}, {"raw MPEG-2 video", "\x00\x00\x01\xb3", 0},
 	} {
 		if bytes.HasPrefix(head[min(f.offset, len(head)):], []byte(f.signature)) {

@@ -238,7 +238,19 @@ func TestFileTranscoding(t *testing.T) {
 		{name: "Vorbis", args: tone + "-c:a libvorbis -f ogg", tones: 1, transcoded: "Vorbis"},
 		{name: "surround Opus", args: tone + "-af pan=5.1|c2=c0 -c:a libopus -f ogg", tones: 1, transcoded: "6 channels"},
 		{name: "surround AAC", args: tone + "-af pan=5.1|c2=c0 -c:a aac -f mp4", tones: 1, transcoded: "surround"},
-		{name: "WAV", args: tone + "-f wav", tones: 1},
+		{name: "WAV", args: tone + "-f wav", tones: 1, transcoded: "WAV"},
+		{name: "WAV of a phone system", args: tone + "-ar 8000 -c:a pcm_mulaw -f wav", tones: 1, transcoded: "WAV"},
+		{name: "MP3 with cover art", args: tone + "-f lavfi -i color=size=64x48:d=0.04 -map 0 -map 1 -c:v mjpeg -f mp3", tones: 1, transcoded: "MP3"},
+		{name: "MP3 without tags", args: tone + "-id3v2_version 0 -f mp3", tones: 1, transcoded: "MP3"},
+		{name: "FLAC", args: tone + "-f flac", tones: 1, transcoded: "FLAC"},
+		{name: "raw AAC with a tag", args: tone + "-write_id3v2 1 -f adts", tones: 1, transcoded: "AAC"},
+		{name: "AIFF", args: tone + "-f aiff", tones: 1, transcoded: "AIFF"},
+		{name: "CAF", args: tone + "-f caf", tones: 1, transcoded: "CAF"},
+		{name: "AU", args: tone + "-f au", tones: 1, transcoded: "AU"},
+		{name: "AC-3", args: tone + "-f ac3", tones: 1, transcoded: "AC-3"},
+		{name: "E-AC-3", args: tone + "-f eac3", tones: 1, transcoded: "AC-3"},
+		{name: "WMA", args: tone + "-c:a wmav2 -f asf", tones: 1, transcoded: "WMA"},
+		{name: "AVI", args: av + "-q:v 1 -c:a pcm_s16le -f avi", codec: "H264", tones: 1},
 	}, func(t *testing.T, c fileCase) {
 		const name = `-it's a "clip" $HOME:1.h264`
 		kind := file.Kind{Folder: c.write(t, name)}
