@@ -53,7 +53,7 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("digits")
 	case "POST /telephony/trunk", "PUT /telephony/trunk/:id":
 		return fields.Of("direction", "name", "metadata", "numbers", "username", "password", "allowedAddresses", "allowedCallers", "maxCallSeconds", "address", "transport", "headers",
-			"headersToAttributes", "includeHeaders", "register", "mediaEncryption")
+			"headersToAttributes", "includeHeaders", "register", "mediaEncryption", "authUsername", "certificateFingerprint")
 	case "POST /telephony/rule":
 		return fields.Of("name", "metadata", "trunkIds", "numbers", "callers", "pin", "roomId", "roomPrefix", "createRoom", "hidePhoneNumber", "attributes")
 	case "POST /telephony/call":

@@ -41,6 +41,7 @@ type account struct {
 	host               string
 	port               int // 0: DNS or the transport's default
 	username, password string
+	authUsername       string // for challenges; "": username
 	transport          string
 	fingerprint        string // of the only certificate to accept, in hexadecimal
 	register           bool

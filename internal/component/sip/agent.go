@@ -218,8 +218,9 @@ func statusOutsideCall(m *sip.Request) int {
 // link is a hop with the connection to it.
 type link struct {
 	hop
-	stream *stream    // nil for UDP
-	local  netip.Addr // at which a datagram has arrived, if that is known
+	stream  *stream    // nil for UDP
+	local   netip.Addr // at which a datagram has arrived, if that is known
+	failure error      // why no connection could replace the closed stream
 }
 
 // isOpen is always true for UDP.
@@ -234,6 +235,9 @@ func portOf(via *sip.ViaHeader, transport string) uint16 {
 }
 
 func (a *Agent) send(to link, data []byte) error {
+	if to.failure != nil {
+		return to.failure
+	}
 	if to.stream != nil {
 		return to.stream.write(data)
 	}

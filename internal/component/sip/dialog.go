@@ -1,6 +1,7 @@
 package sip
 
 import (
+	"errors"
 	"iter"
 	"net/netip"
 	"slices"
@@ -54,7 +55,7 @@ func (d *dialog) retarget(contact *sip.ContactHeader) {
 }
 
 // connect precedes each request. It follows a new target, and replaces a connection that has closed.
-// After an error, the request's transaction fails.
+// After an error, the request's transaction fails with it.
 func (c *call) connect(d *dialog) (err error) {
 	open := d.link.isOpen()
 	if open && (!d.moved || d.link.stream != nil && !d.accepted) { // a provider finds this node by its connection
@@ -65,11 +66,15 @@ func (c *call) connect(d *dialog) (err error) {
 		if open && (d.link.address == to.address || d.link.stream != nil && d.link.address.Addr() == to.address.Addr()) {
 			return nil
 		}
-		var l link
-		if l, err = c.provider.connect(c.provider.lifetime, to); err == nil {
+		l, failure := c.provider.connect(c.provider.lifetime, to)
+		if failure == nil {
 			d.link = l
 			return nil
 		}
+		err = errors.Join(err, failure)
+	}
+	if !open {
+		d.link.failure = err
 	}
 	return err
 }

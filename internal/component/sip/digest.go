@@ -2,6 +2,7 @@ package sip
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ func (t *transaction) authenticate(r *sip.Response) bool {
 		t.uses[challenge.Nonce]++
 		answer, err := digest.Digest(challenge, digest.Options{
 			Method: string(t.request.method), URI: t.request.target.String(), Count: t.uses[challenge.Nonce],
-			Username: t.account.username, Password: t.account.password,
+			Username: cmp.Or(t.account.authUsername, t.account.username), Password: t.account.password,
 			GetBody: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(t.request.sdp)), nil },
 		})
 		if err != nil {

@@ -2,6 +2,8 @@ package sip
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -77,6 +79,8 @@ func (p *Phone) listen() {
 type Outgoing struct {
 	Address, Transport string
 	Username, Password string
+	AuthUsername       string // replaces Username in responses to challenges
+	Fingerprint        string // SHA-256 of the only certificate to accept, in hexadecimal with or without colons
 	From, To           string // see User
 	Headers            map[string]string
 	// AsUser puts the username into the From header, as registrars require. From is then asserted beside it.
@@ -86,7 +90,16 @@ type Outgoing struct {
 
 func (o Outgoing) account() (account, error) {
 	credentials := map[string]any{"address": o.Address, "username": o.Username, "password": o.Password}
-	return read(component.Options{"registrarCredentials": credentials, "transport": o.Transport, "register": false})
+	sum, err := hex.DecodeString(strings.ReplaceAll(o.Fingerprint, ":", ""))
+	if o.Fingerprint != "" && (err != nil || len(sum) != sha256.Size) {
+		return account{}, errors.New("certificateFingerprint must be a SHA-256 fingerprint of 64 hexadecimal digits")
+	}
+	a, err := read(component.Options{"registrarCredentials": credentials, "transport": o.Transport, "certificateFingerprint": hex.EncodeToString(sum), "register": false})
+	a.authUsername = strings.TrimSpace(o.AuthUsername)
+	if len(a.authUsername) > maxCredential || strings.ContainsFunc(a.authUsername, unicode.IsControl) {
+		return a, fmt.Errorf("authUsername may have %d bytes, and no control characters", maxCredential)
+	}
+	return a, err
 }
 
 // Check refuses a trunk or headers that cannot work.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,12 @@ const (
 	registerPeriod = 45 * time.Second
 	// registerBackoff is the delay after the first failure. It doubles up to registerPeriod.
 	registerBackoff = 5 * time.Second
+	// After maxRefusals of a password in a row, attempts are refusedWait apart. A PBX bans the whole
+	// address, with all its accounts, after about eight failures in ten minutes.
+	maxRefusals = 3
+	refusedWait = 10 * time.Minute
+	// maxRetryAfter bounds the wait that a registrar can ask for.
+	maxRetryAfter = time.Hour
 )
 
 // registration is an account's binding at its registrar (RFC 3261 §10.2).
@@ -36,6 +43,9 @@ type registration struct {
 	due       bool                  // a renewal
 	servers   atomic.Pointer[[]hop] // of the latest renewal
 	failure   atomic.Pointer[RegistrationFailure]
+	stream    atomic.Pointer[stream] // of link
+	proved    bool                   // the latest request had the password
+	refusals  int                    // of the password, in a row
 }
 
 // RegistrationFailure says why the latest renewal has failed.
@@ -47,8 +57,9 @@ type RegistrationFailure struct {
 
 // registrarError is a final response that is not a success.
 type registrarError struct {
-	status int
-	line   string
+	status     int
+	line       string
+	retryAfter time.Duration
 }
 
 func (e registrarError) Error() string { return e.line }
@@ -109,6 +120,12 @@ func (r *Registration) Delivers(i *Invite) bool {
 	return servers != nil && slices.ContainsFunc(*servers, func(h hop) bool { return h.address.Addr() == i.Source && h.transport == i.link.transport })
 }
 
+// Carries reports whether a call has come on the registration's own connection. It is false over UDP, where
+// all accounts share one socket.
+func (r *Registration) Carries(i *Invite) bool {
+	return i.link.stream != nil && i.link.stream == r.binding.stream.Load()
+}
+
 // keepRegistered registers until the provider has no users, and then unregisters. Only a failure
 // of the first registration is final.
 func (p *provider) keepRegistered() {
@@ -133,13 +150,13 @@ func (r *registration) maintain(ctx context.Context, delay time.Duration) {
 		registered := p.working.Load() != nil
 		reconnects := registered && !r.link.isOpen()
 		if delay, err = r.renew(ctx); err == nil {
-			backoff = registerBackoff
+			backoff, r.refusals = registerBackoff, 0
 			r.failure.Store(nil)
 			if !registered {
 				p.agent.Logger.Info("SIP account has registered", "registrar", p.account.host, "username", p.account.username)
 			}
 		} else if ctx.Err() == nil {
-			delay = backoff
+			delay = max(backoff, r.leastWait(err))
 			if !reconnects { // that attempt came at once, and must not delay the later ones
 				backoff = min(2*backoff, registerPeriod)
 			}
@@ -148,9 +165,35 @@ func (r *registration) maintain(ctx context.Context, delay time.Duration) {
 		}
 	}
 	r.failure.Store(nil) // a silent registrar delays the end
-	if r.contact != "" {
+	if r.contact != "" && r.refusals < maxRefusals {
 		_, _ = r.request(p.lifetime, r.link.hop, 0, transactionTimeout) // else the binding expires
 	}
+}
+
+// leastWait counts a refusal of the password, and returns how long the registrar must not get another request.
+func (r *registration) leastWait(err error) time.Duration {
+	response, responded := errors.AsType[registrarError](err)
+	if !responded {
+		return 0
+	}
+	if !r.proved || !slices.Contains([]int{sip.StatusUnauthorized, sip.StatusForbidden, sip.StatusProxyAuthRequired}, response.status) {
+		return response.retryAfter
+	}
+	r.refusals++
+	if r.refusals < maxRefusals {
+		return response.retryAfter
+	}
+	return max(response.retryAfter, refusedWait)
+}
+
+// retryAfter reads a header such as "300 (maintenance);duration=60" (RFC 3261 §20.33). It is 0 without one.
+func retryAfter(response *sip.Response) time.Duration {
+	list := values(response, "Retry-After")
+	if len(list) == 0 {
+		return 0
+	}
+	rest := strings.TrimLeft(list[0], "0123456789")
+	return min(parseSeconds(strings.TrimSuffix(list[0], rest)), maxRetryAfter)
 }
 
 func (r *registration) noteFailure(err error) {
@@ -208,7 +251,7 @@ func (r *registration) renew(ctx context.Context) (time.Duration, error) {
 			r.provider.working.Store(&to)
 			return r.nextRenewal(response), nil
 		}
-		err = registrarError{status: response.StatusCode, line: statusLine(response)}
+		err = registrarError{status: response.StatusCode, line: statusLine(response), retryAfter: retryAfter(response)}
 		if response.StatusCode != sip.StatusServiceUnavailable {
 			break
 		}
@@ -244,6 +287,7 @@ func (r *registration) attempt(ctx context.Context, to hop, expiry, timeout time
 		return nil, false, err
 	}
 	user, previous := r.account.user(), r.contact
+	r.stream.Store(l.stream)
 	if r.link = l; expiry > 0 {
 		r.contact = r.exchange.contact(l)
 	}
@@ -257,6 +301,7 @@ func (r *registration) attempt(ctx context.Context, to hop, expiry, timeout time
 	t.shorten(timeout)
 	r.run(ctx, func() bool { return t.finished })
 	t.finish()
+	r.proved = len(t.request.credentials) > 0
 	return response, ctx.Err() == nil && t.deservesRetry(err), cmp.Or(ctx.Err(), err)
 }
 

@@ -82,8 +82,9 @@ func (s *Service) trunkOf(i *sip.Invite) (_ Trunk, status int, cause string) {
 	if len(trunks) == 0 {
 		return Trunk{}, statusNotFound, "no trunk matches its numbers and its address"
 	}
-	if at := slices.IndexFunc(trunks, func(t Trunk) bool { return t.Register }); at >= 0 { // a registrar answers no challenge
-		return trunks[at], 0, ""
+	registered := slices.DeleteFunc(slices.Clone(trunks), func(t Trunk) bool { return !t.Register })
+	if len(registered) > 0 { // a registrar answers no challenge
+		return s.registrar.choose(registered, i), 0, ""
 	}
 	at, tried := -1, false
 	allowed := s.failures.attempt(i.Source.String(), func() bool {

@@ -60,7 +60,7 @@ func registrationFix(failure *sip.RegistrationFailure) string {
 	case 0:
 		return "Check the trunk's address and transport, that the registrar is running, and that no firewall blocks it."
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusProxyAuthRequired:
-		return "Check the trunk's username and password, and that the registrar allows this node's address."
+		return "Check the trunk's username and password, and that the registrar allows this node's address. Writing the trunk makes the node try again at once."
 	}
 	return "Look for the cause in the registrar's log, or ask the provider."
 }

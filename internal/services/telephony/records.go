@@ -60,6 +60,10 @@ type Features struct {
 	// Register makes the trunk an account at the registrar in Address.
 	Register        bool           `json:"register,omitempty"`
 	MediaEncryption sip.Encryption `json:"mediaEncryption,omitempty"`
+
+	// Release 0.6.0 lacks these too.
+	AuthUsername           string `json:"authUsername,omitempty"`
+	CertificateFingerprint string `json:"certificateFingerprint,omitempty"`
 }
 
 // Rule gives callers their room. Its JSON is stored, and is that of REST.
@@ -121,7 +125,10 @@ func (t Trunk) outgoing() sip.Outgoing {
 	if t.MediaEncryption == sip.RequireEncryption {
 		t.Transport = cmp.Or(t.Transport, "tls")
 	}
-	return sip.Outgoing{Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers, AsUser: t.Register, Encryption: t.MediaEncryption}
+	return sip.Outgoing{
+		Address: t.Address, Transport: t.Transport, Username: t.Username, Password: t.Password, Headers: t.Headers, AsUser: t.Register, Encryption: t.MediaEncryption,
+		AuthUsername: t.AuthUsername, Fingerprint: t.CertificateFingerprint,
+	}
 }
 
 func (t Trunk) inbound() sip.Inbound {
@@ -158,8 +165,10 @@ func (t Trunk) check() error {
 		return invalid("the direction must be inbound or outbound")
 	case !isEncryption(t.MediaEncryption):
 		return invalid("mediaEncryption must be allow or require")
-	case t.Headers[featuresKey] != "":
-		return invalid("the header %q is reserved", featuresKey)
+	case t.Headers[telephony2.key] != "":
+		return invalid("the header %q is reserved", telephony2.key)
+	case t.Headers[telephony3.key] != "":
+		return invalid("the header %q is reserved", telephony3.key)
 	case t.Register && (t.Address == "" || t.Username == "" || t.Password == ""):
 		return invalid("a trunk that registers needs an address, a username and a password")
 	case t.Direction == Outbound && len(t.Numbers) == 0 && !t.Register:
@@ -194,6 +203,12 @@ func (t Trunk) Ignored() (fields []string) {
 	}
 	if t.Direction == Inbound && t.Transport != "" && !t.Register {
 		fields = append(fields, "transport")
+	}
+	if t.Direction == Inbound && t.AuthUsername != "" && !t.Register {
+		fields = append(fields, "authUsername")
+	}
+	if t.Direction == Inbound && t.CertificateFingerprint != "" && !t.Register {
+		fields = append(fields, "certificateFingerprint")
 	}
 	if t.Direction == Inbound && len(t.Headers) > 0 {
 		fields = append(fields, "headers")

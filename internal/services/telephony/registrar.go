@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 const (
@@ -61,6 +62,7 @@ type claims struct {
 type binding struct {
 	*sip.Registration
 	trunk     Trunk
+	written   int64 // see registrar.written
 	stop      context.CancelFunc
 	contested bool // another node has had it too
 }
@@ -92,6 +94,23 @@ type registrar struct {
 
 // account identifies the registration that trunks of both directions may share.
 func (t Trunk) account() string { return t.Username + "@" + strings.ToLower(t.Address) }
+
+// registersLike reports whether two trunks of one account have the same credentials and connection.
+func (t Trunk) registersLike(o Trunk) bool {
+	return t.Password == o.Password && t.AuthUsername == o.AuthUsername && t.CertificateFingerprint == o.CertificateFingerprint &&
+		t.outgoing().Transport == o.outgoing().Transport
+}
+
+// written has the time at which a trunk of each account was last written.
+func (r *registrar) written() map[string]int64 {
+	times := map[string]int64{}
+	for _, row := range r.service.trunks.Local(sharedrecord.Selection{}) {
+		if account := row.Value.account(); !row.Deleted && row.Value.Register {
+			times[account] = max(times[account], row.At)
+		}
+	}
+	return times
+}
 
 func (r *registrar) nudge() {
 	select {
@@ -193,11 +212,12 @@ func (r *registrar) gather(ctx context.Context) {
 
 // apply starts and stops bindings. It returns the other nodes that should start one.
 func (r *registrar) apply(ctx context.Context, own claims, trunks map[string]Trunk) (due []string) {
+	written := r.written()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unstarted = map[string]error{}
 	maps.DeleteFunc(r.bindings, func(account string, b *binding) bool {
-		if t, wanted := trunks[account]; !wanted || t.Password != b.trunk.Password || t.outgoing().Transport != b.trunk.outgoing().Transport {
+		if t, wanted := trunks[account]; !wanted || !t.registersLike(b.trunk) {
 			b.stop()
 		}
 		return b.ended()
@@ -216,10 +236,13 @@ func (r *registrar) apply(ctx context.Context, own claims, trunks map[string]Tru
 			if b.contested && !heldElsewhere { // the other node may have replaced or removed this one's binding
 				b.Renew()
 			}
-			b.contested = heldElsewhere
+			if written[account] > b.written && b.Failure() != nil { // it may be waiting for minutes
+				b.Renew()
+			}
+			b.contested, b.written = heldElsewhere, written[account]
 		case heldElsewhere:
 		case best == mine:
-			r.start(ctx, trunks[account])
+			r.start(ctx, trunks[account], written[account])
 		case !slices.Contains(due, best.Node):
 			due = append(due, best.Node)
 		}
@@ -228,7 +251,7 @@ func (r *registrar) apply(ctx context.Context, own claims, trunks map[string]Tru
 }
 
 // start is called with r.mu held.
-func (r *registrar) start(ctx context.Context, t Trunk) {
+func (r *registrar) start(ctx context.Context, t Trunk, written int64) {
 	o := r.service.options
 	ctx, stop := context.WithCancel(ctx)
 	registration, err := o.Agent.Register(ctx, t.outgoing())
@@ -238,7 +261,7 @@ func (r *registrar) start(ctx context.Context, t Trunk) {
 		r.service.refusals.Log(slog.LevelWarn, "register", "a trunk cannot register", "trunk_id", t.ID, "reason", err)
 		return
 	}
-	r.bindings[t.account()] = &binding{Registration: registration, trunk: t, stop: stop}
+	r.bindings[t.account()] = &binding{Registration: registration, trunk: t, written: written, stop: stop}
 }
 
 // delivers reports whether a call comes from the registrar at which this node has registered a trunk.
@@ -247,6 +270,26 @@ func (r *registrar) delivers(t Trunk, i *sip.Invite) bool {
 	defer r.mu.Unlock()
 	b := r.bindings[t.account()]
 	return b != nil && b.Delivers(i)
+}
+
+// choose returns the trunk of a call, of several that register and could take it. That is the one whose
+// connection has carried the call, or else the oldest.
+func (r *registrar) choose(trunks []Trunk, i *sip.Invite) Trunk {
+	if at := slices.IndexFunc(trunks, func(t Trunk) bool { return r.carries(t, i) }); at >= 0 {
+		return trunks[at]
+	}
+	if len(trunks) > 1 {
+		r.service.refusals.Log(slog.LevelWarn, "ambiguous", "a call matches several registered trunks, and the oldest takes it; give each trunk its own numbers",
+			"trunk_id", trunks[0].ID, "other_trunk_id", trunks[1].ID, "called", i.To[0], "sip_call_id", i.CallID())
+	}
+	return trunks[0]
+}
+
+func (r *registrar) carries(t Trunk, i *sip.Invite) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.bindings[t.account()]
+	return b != nil && b.Carries(i)
 }
 
 func (r *registrar) count(matches func(*binding) bool) (n int) {

@@ -8,12 +8,26 @@ import (
 	"github.com/fjord-media/fjord/internal/component/sip"
 )
 
-// featuresKey marks the Features in the format telephony-2.
-const featuresKey = "fjord:telephony-2"
+// format is a way to store the Features.
+type format struct {
+	key string // marks them
+	// needsUpgrade keeps earlier releases from using a trunk. As the only allowed caller, it matches no call, and the
+	// trunk's numbers still keep the call from a trunk without numbers. As a header, it is invalid, and fails each dial.
+	needsUpgrade string
+}
 
-// needsUpgrade keeps release 0.5.0 from using a trunk. As the only allowed caller, it matches no call, and the
-// trunk's numbers still keep the call from a trunk without numbers. As a header, it is invalid, and fails each dial.
-const needsUpgrade = "this trunk needs Fjord 0.6.0"
+var (
+	telephony2 = format{"fjord:telephony-2", "this trunk needs Fjord 0.6.0"}
+	telephony3 = format{"fjord:telephony-3", "this trunk needs a release after Fjord 0.6.0"}
+)
+
+// format is the oldest one that has all the features.
+func (f Features) format() format {
+	if f.AuthUsername != "" || f.CertificateFingerprint != "" {
+		return telephony3
+	}
+	return telephony2
+}
 
 // storedTrunk is a trunk as nodes store and exchange it.
 //
@@ -25,30 +39,32 @@ type storedTrunk struct {
 	row Trunk // without Features
 }
 
-// packed is the text after featuresKey.
+// packed is the text after format.key.
 type packed struct {
 	Features
 	AllowedCallers []string `json:"allowedCallers,omitempty"` // of an inbound trunk whose row has needsUpgrade
 }
 
 // exclusive reports whether a node that ignores the features must not use the trunk.
-func (f Features) exclusive() bool { return f.Register || f.MediaEncryption == sip.RequireEncryption }
+func (f Features) exclusive() bool {
+	return f.Register || f.MediaEncryption == sip.RequireEncryption || f.format() == telephony3
+}
 
 func store(t Trunk) storedTrunk {
-	row, p := t, packed{Features: t.Features}
+	row, p, f := t, packed{Features: t.Features}, t.format()
 	row.Features = Features{}
 	if t.exclusive() && t.Direction == Inbound {
-		p.AllowedCallers, row.AllowedCallers = t.AllowedCallers, []string{needsUpgrade}
+		p.AllowedCallers, row.AllowedCallers = t.AllowedCallers, []string{f.needsUpgrade}
 	} else if t.exclusive() {
-		row.Headers = with(t.Headers, needsUpgrade, "")
+		row.Headers = with(t.Headers, f.needsUpgrade, "")
 	}
 	text, _ := json.Marshal(p) // plain data
 	switch {
 	case string(text) == "{}": // the format telephony-1
 	case t.Direction == Inbound:
-		row.Headers = with(t.Headers, featuresKey, string(text))
+		row.Headers = with(t.Headers, f.key, string(text))
 	default:
-		row.AllowedCallers = []string{featuresKey + string(text)}
+		row.AllowedCallers = []string{f.key + string(text)}
 	}
 	return storedTrunk{t, row}
 }
@@ -76,24 +92,33 @@ func (s *storedTrunk) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &s.row); err != nil {
 		return err
 	}
-	t := s.row
-	text := t.Headers[featuresKey]
+	s.Trunk = s.row
+	for _, f := range []format{telephony2, telephony3} {
+		if t, ok := f.unpack(s.row); ok {
+			s.Trunk = t
+		}
+	}
+	return nil
+}
+
+// unpack reports false if a row has another format.
+func (f format) unpack(t Trunk) (Trunk, bool) {
+	text := t.Headers[f.key]
 	if t.Direction == Outbound {
-		text = strings.TrimPrefix(strings.Join(t.AllowedCallers, ""), featuresKey)
+		text = strings.TrimPrefix(strings.Join(t.AllowedCallers, ""), f.key)
 		t.AllowedCallers = nil
 	}
 	var p packed
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
-	s.Trunk = s.row
-	if decoder.Decode(&p) == nil {
-		t.Features, t.Headers = p.Features, without(t.Headers, featuresKey)
-		if t.exclusive() {
-			t.AllowedCallers, t.Headers = p.AllowedCallers, without(t.Headers, needsUpgrade)
-		}
-		s.Trunk = t
+	if decoder.Decode(&p) != nil {
+		return t, false
 	}
-	return nil
+	t.Features, t.Headers = p.Features, without(t.Headers, f.key)
+	if t.exclusive() {
+		t.AllowedCallers, t.Headers = p.AllowedCallers, without(t.Headers, f.needsUpgrade)
+	}
+	return t, true
 }
 
 func opened(stored []storedTrunk) (trunks []Trunk) {

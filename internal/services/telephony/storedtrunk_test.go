@@ -18,6 +18,10 @@ func TestStoredTrunksOpenWhole(t *testing.T) {
 			`"allowedCallers":["+15550111"],"address":"pbx.example.com","register":true}`,
 			`"numbers":["+15550100"],"address":"sip.example.com","mediaEncryption":"require"}`,
 		},
+		"telephony-3": {
+			`"allowedCallers":["+15550111"],"address":"pbx.example.com","register":true,"authUsername":"x7"}`,
+			`"address":"sip.example.com","certificateFingerprint":"` + strings.Repeat("ab", 32) + `"}`,
+		},
 	} {
 		sample, err := os.ReadFile("../../../testdata/formats/" + format + "/rows.jsonl")
 		if err != nil {
@@ -33,6 +37,20 @@ func TestStoredTrunksOpenWhole(t *testing.T) {
 			row.Value = store(row.Value.Trunk)
 			if again, _ := json.Marshal(row); string(again) != line {
 				t.Errorf("%s is stored as %s", line, again)
+			}
+		}
+	}
+}
+
+// Release 0.6.0 reads only telephony-2, and takes any other row as it is.
+func TestEarlierReleasesDoNotUseATrunkWithNewCredentials(t *testing.T) {
+	for _, direction := range []string{Inbound, Outbound} {
+		for _, f := range []Features{{Register: true, AuthUsername: "x7"}, {AuthUsername: "x7"}, {CertificateFingerprint: strings.Repeat("ab", 32)}} {
+			row := store(Trunk{Direction: direction, Address: "pbx.example", Username: "620", Password: "p", Features: f}).row
+			_, understood := telephony2.unpack(row)
+			usable := direction == Inbound && allows(row.AllowedCallers, "+15550111") || direction == Outbound && row.outgoing().Check() == nil
+			if understood || row.Register || usable {
+				t.Errorf("release 0.6.0 would use %+v", row)
 			}
 		}
 	}

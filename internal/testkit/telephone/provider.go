@@ -203,6 +203,14 @@ func (p *Provider) Reply(request Message, status, sdp string, headers ...string)
 	p.send(request, "SIP/2.0 "+status, defaults, headers, sdp)
 }
 
+// Invite calls a number by the path of a REGISTER, and names neither the account nor its Contact.
+func (p *Provider) Invite(register Message, from, to, sdp string) {
+	p.send(register, "INVITE sip:"+to+"@"+p.address+" SIP/2.0", []string{
+		fmt.Sprintf("Via: SIP/2.0/%s %s;branch=z9hG4bK%s", p.transport, p.address, rand.Text()), "Max-Forwards: 70",
+		"From: <sip:" + from + "@" + p.address + ">;tag=caller", "To: <sip:" + to + "@" + p.address + ">", "Call-ID: " + rand.Text(), "CSeq: 1 INVITE",
+	}, nil, sdp)
+}
+
 // Send sends a request in the dialog of an INVITE, and returns its CSeq. An ACK gets the number of
 // the previous request.
 func (p *Provider) Send(invite Message, method, sdp string, headers ...string) (cseq string) {

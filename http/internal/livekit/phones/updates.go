@@ -53,9 +53,9 @@ func updated(list []string, u *lkpb.ListUpdate, normal func(string) string) []st
 
 func verbatim(item string) string { return item }
 
-// replaced keeps a trunk's registration, for which LiveKit's messages have no fields.
+// replaced keeps a trunk's registration, authentication id and fingerprint, for which LiveKit's messages have no fields.
 func replaced(old, t telephony.Trunk) telephony.Trunk {
-	t.Register = old.Register
+	t.Register, t.AuthUsername, t.CertificateFingerprint = old.Register, old.AuthUsername, old.CertificateFingerprint
 	if t.Register && t.Direction == telephony.Inbound {
 		t.Address, t.Transport = old.Address, old.Transport
 	}
