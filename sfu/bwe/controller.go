@@ -48,8 +48,10 @@ const (
 	// A limit ends when probes find twice the capacity of the last cut, and at least wideRate:
 	// enough for the bursts of a screen share.
 	wideRate = 3_000_000
-	// limitLifetime is how long a limit lasts that no probe can test.
-	limitLifetime = int64(30 * time.Second)
+	// A limit that no probe can test expires. Its lifetime doubles whenever congestion returns within
+	// longestLifetime, because each attempt overloads a link that is still narrow.
+	firstLifetime   = int64(2 * time.Second)
+	longestLifetime = int64(30 * time.Second)
 )
 
 // controller is the estimate and the state of the rules that move it.
@@ -68,6 +70,9 @@ type controller struct {
 	competing  bool
 
 	lossAtCut float64 // of the last cut for heavy loss
+
+	lifetime  int64 // of the last limit that has expired
+	expiredAt int64
 }
 
 // cut lowers the estimate to a share of the measured capacity.
@@ -224,6 +229,17 @@ func (e *Estimator) expire(now int64) {
 	if now-e.feedbackAt > settleTime {
 		e.queue.clear()
 		e.competing = false
+	}
+}
+
+// expireLimit ends a limit that no probe can test.
+func (e *Estimator) expireLimit(now int64) {
+	lifetime := firstLifetime
+	if e.lifetime != 0 && e.congestedAt-e.expiredAt < longestLifetime {
+		lifetime = min(2*e.lifetime, longestLifetime)
+	}
+	if e.limited && !e.competing && now-e.congestedAt >= lifetime {
+		e.limited, e.lifetime, e.expiredAt = false, lifetime, now
 	}
 }
 

@@ -96,7 +96,7 @@ func (e *Estimator) SkipProbes(now int64) {
 	}
 	e.wanted, e.probing.probe = 0, probe{}
 	e.expire(now)
-	e.limited = e.limited && (e.competing || now-e.congestedAt < limitLifetime)
+	e.expireLimit(now)
 }
 
 func (e *Estimator) startProbe(now int64) {
