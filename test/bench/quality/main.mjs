@@ -6,7 +6,7 @@ import { disturbed, figures, report } from "./figures.mjs";
 import { CAMERA } from "./media.mjs";
 import { servers, startHost, startServer, startSite } from "./rig.mjs";
 
-const { SERVERS = "fjord livekit", ROUNDS = 1, SEED = 1, OUT = `${tmpdir()}/fjord-quality`, SCENARIOS = new URL("scenarios.json", import.meta.url) } = process.env;
+const { SERVERS = "fjord livekit", ROUNDS = 1, SEED = 1, POOL, OUT = `${tmpdir()}/fjord-quality`, SCENARIOS = new URL("scenarios.json", import.meta.url) } = process.env;
 const scenarios = JSON.parse(readFileSync(SCENARIOS));
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios).filter((name) => !scenarios[name].extra);
 for (const name of chosen) if (!scenarios[name]) throw new Error(`There is no scenario ${name}, only ${Object.keys(scenarios).join(", ")}.`);
@@ -14,8 +14,10 @@ const cpuTicks = () => readFileSync("/proc/stat", "utf8").split("\n")[0].split(/
 
 /** One call: the publisher joins, then the subscriber; two seconds after it has the full resolution, the network turns bad. */
 async function call(hosts, name, server, seed) {
-  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc } = scenario;
-  const room = `${name}-${seed}`, camera = { ...CAMERA, ...scenario.camera }, roles = ["publisher", "subscriber"];
+  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen } = scenario;
+  const room = `${name}-${seed}`, camera = { ...CAMERA, ...scenario.camera, ...(screen && { height: 720 }) };
+  const roles = ["publisher", "subscriber", ...(screen ? ["strong"] : [])], pool = Boolean(POOL);
+  if (screen) hosts.strong ??= await startHost(3); // a second viewer, whose link stays wide
   const shape = (role, { down, up }) => {
     const full = (changes) => changes && { delay: role === on ? rtt / 2 : 10, kbps: 20_000, queue: 200, ...changes };
     hosts[role].shape({ seed, down: full(down), up: full(up) });
@@ -28,9 +30,10 @@ async function call(hosts, name, server, seed) {
     await hosts[role].call("load", tickets[role]);
     shape(role, { down: {}, up: {} });
   }));
-  await hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, ownLadder: !!scenario.camera });
+  await hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, screen, ownLadder: !!scenario.camera });
   await hosts.publisher.call("reach", camera.height - 4, scenario.camera ? 5000 : 20_000);
-  await hosts.subscriber.call("join", tickets.subscriber, { tileHeight: tile ?? CAMERA.height, adaptive, talks });
+  if (screen) await hosts.strong.call("join", tickets.strong, { tileHeight: camera.height });
+  await hosts.subscriber.call("join", tickets.subscriber, { tileHeight: tile ?? Math.max(CAMERA.height, camera.height), adaptive, talks, pool, ages: Boolean(screen) });
   await hosts.subscriber.call("reach", (tile ?? camera.height) - 4, scenario.camera ? 3000 : 10_000);
   await sleep(1000 * (scenario.wait ?? 2));
   await Promise.all(roles.map((role) => hosts[role].call("sample")));
@@ -38,9 +41,11 @@ async function call(hosts, name, server, seed) {
   if (scenario.download) hosts[on].download(seconds);
   if (scenario.upload) hosts[on].upload(seconds);
   for (const step of steps) await sleep(from + 1000 * step.at - Date.now()).then(() => shape(on, step));
+  if (screen) await hosts.publisher.call("change");
   await sleep(from + 1000 * seconds - Date.now());
   const ticks = cpuTicks().map((n, i) => n - before[i]);
   const record = { scenario, top: camera.height, from, to: Date.now(), links: {} };
+  if (screen) writeFileSync(`${OUT}/${name}-${server}-${seed}.png`, await hosts.subscriber.call("picture"), "base64");
   await Promise.all(roles.map(async (role) => {
     record.links[role] = await hosts[role].counters();
     record[role] = await hosts[role].call("leave");
@@ -70,7 +75,7 @@ for (const next of queue) {
     console.error(`${next.join(" ")}: ${error.message}`);
   }
 }
-const subject = names.includes("fjord-livekit") ? "fjord-livekit" : "fjord";
+const subject = ["fjord-livekit", "fjord-delay"].find((name) => names.includes(name)) ?? "fjord";
 const peer = names.find((name) => !name.startsWith("fjord")), behind = report(results, scenarios, subject, peer);
 if (failed) console.log(`${failed} calls failed`);
 else if (peer) console.log(behind.length ? `Fjord is behind (${subject}/${peer}): ${behind.join(", ")}` : `Fjord is nowhere behind ${peer}`);

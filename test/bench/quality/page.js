@@ -1,8 +1,12 @@
 // Runs in Chromium: joins with the server's own client, and records what is sent and what is played.
+import * as screens from "./screen.js";
+
+export { change, picture } from "./screen.js";
+
 const now = () => performance.timeOrigin + performance.now();
 const connections = [];
 const log = { frames: [], samples: [], descriptions: [], states: [] };
-let sdk, hangUp;
+let sdk, hangUp, readsAge;
 
 window.RTCPeerConnection = class extends RTCPeerConnection {
   constructor(...args) {
@@ -21,7 +25,7 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
 // getStats leaves out freezes of more than 5 s and those that have not ended, so each frame is noted.
 async function watch(track) {
   for await (const frame of new MediaStreamTrackProcessor({ track, maxBufferSize: 4 }).readable) {
-    log.frames.push([now(), frame.displayHeight]);
+    log.frames.push([now(), frame.displayHeight, readsAge && screens.ageOf(frame)]);
     frame.close();
   }
 }
@@ -57,22 +61,22 @@ function tile(kind, height) {
 }
 
 const clients = {
-  async fjord({ url, token }, { stream, tileHeight, svc }) {
-    const call = new sdk.Call();
+  async fjord({ url, token }, { stream, tileHeight, svc, screen, pool }) {
+    const call = new sdk.Call({ pool: pool && { audio: 1, video: 1 } });
     const attached = new Set();
     hangUp = call.leave;
     call.camera.svc = svc && { codec: svc };
     call.on("stateChanged", ({ status }) => log.states.push([now(), status]));
-    call.on("trackReady", ({ trackId, track }) => {
-      if (!attached.has(trackId)) call.attach(trackId, tile(track.kind, tileHeight));
+    call.on(pool ? "trackAdded" : "trackReady", ({ trackId, kind }) => {
+      if (!attached.has(trackId)) call.attach(trackId, tile(kind, tileHeight));
       attached.add(trackId);
     });
     await call.join(url, token, {});
     if (!stream) return;
-    if (stream.getVideoTracks().length) call.camera.use(new MediaStream(stream.getVideoTracks()));
+    if (stream.getVideoTracks().length) (screen ? call.screen : call.camera).use(new MediaStream(stream.getVideoTracks()));
     call.microphone.use(new MediaStream(stream.getAudioTracks()));
   },
-  async livekit({ url, token }, { stream, tileHeight, adaptive, ownLadder, codec, svc }) {
+  async livekit({ url, token }, { stream, tileHeight, adaptive, ownLadder, codec, svc, screen }) {
     const room = new sdk.Room(adaptive ? { adaptiveStream: true, dynacast: true } : {});
     hangUp = () => room.disconnect();
     room.on("connectionStateChanged", (state) => log.states.push([now(), state]));
@@ -82,6 +86,7 @@ const clients = {
     const [camera] = stream.getVideoTracks();
     const microphone = () => room.localParticipant.publishTrack(stream.getAudioTracks()[0], { source: "microphone" });
     if (!camera) return microphone();
+    if (screen) return Promise.all([room.localParticipant.publishTrack(camera, { source: "screen_share" }), microphone()]);
     const { width, height, frameRate } = camera.getSettings();
     const layer = (scale, bitrate) => new sdk.VideoPreset(width / scale, height / scale, bitrate, frameRate);
     // The layers of Fjord's client. All else is as LiveKit's client has it.
@@ -94,12 +99,14 @@ export async function load(ticket) {
   sdk = await import(ticket.module);
 }
 
-/** Publishes the camera with a microphone; one who talks publishes a microphone only. */
-export async function join(ticket, { camera, talks, ...options }) {
+/** Publishes the camera or a screen with a microphone; one who talks publishes a microphone only. */
+export async function join(ticket, { camera, talks, ages, ...options }) {
   const stream = (camera || talks) && (await navigator.mediaDevices.getUserMedia({
-    video: camera && { width: camera.width, height: camera.height, frameRate: camera.fps },
+    video: camera && !options.screen && { width: camera.width, height: camera.height, frameRate: camera.fps },
     audio: { channelCount: 1, echoCancellation: false, noiseSuppression: false, autoGainControl: false },
   }));
+  if (options.screen) stream.addTrack(screens.share(options.screen));
+  readsAge = ages;
   const heard = () => connections.some((c) => c.getReceivers().some((r) => r.track.kind === "audio" && r.getSynchronizationSources().length));
   const listener = camera || setInterval(() => {
     if (!heard()) return;

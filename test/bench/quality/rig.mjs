@@ -20,7 +20,7 @@ const NO_IPV6 = "sysctl -qw net.ipv6.conf.default.disable_ipv6=1";
 export function startSite() {
   sh(`set -e; mkdir -p /run/netns; mount -t tmpfs none /run/netns; mkdir ${SCRATCH}; ${NO_IPV6}; ip link set lo up
       ip link add v0 type veth peer name v1; ip addr add ${IP}/24 dev v0; ip link set v0 up; ip link set v1 up`);
-  const scripts = { "/page.js": new URL("page.js", import.meta.url), "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
+  const scripts = { "/page.js": new URL("page.js", import.meta.url), "/screen.js": new URL("screen.js", import.meta.url), "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
   const chunk = Buffer.alloc(1 << 16);
   createServer((request, response) => {
     const { url } = request;
@@ -75,6 +75,7 @@ function fjord(port, binary, env) {
 export const servers = {
   fjord: fjord(5002, FJORD),
   "fjord-livekit": { ...fjord(5022, FJORD, { FJ_LIVEKIT_KEYS: `devkey: ${SECRET}` }), ticket: livekit(5022).ticket },
+  "fjord-delay": fjord(5032, FJORD, { FJ_MAX_PLAYOUT_DELAY: "400" }),
   other: fjord(5012, process.env.OTHER),
   livekit: livekit(7880, ""),
   "livekit-twcc": livekit(7890, ", congestion_control: {use_send_side_bwe: true, allow_pause: true}"),
