@@ -156,6 +156,8 @@ type WebRTC struct {
 	TurnSharedPort   int    // the public port; 0: not advertised
 	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is, unless ACME provides it
 	TurnTLSKeyPath   string // PEM private key; set when TurnTLSPort is
+
+	MaxPlayoutDelay time.Duration // that subscribers are asked for; 0: they are not asked
 }
 
 // OriginMode says how the Origin header of a websocket request is checked.

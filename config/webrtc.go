@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 )
 
 func defaultWebRTC() WebRTC {
@@ -25,6 +26,7 @@ func webrtcVariables() []Variable {
 			}
 		}
 	}
+	playout := span{time.Millisecond, 0, time.Second}
 	return inGroup(GroupWebRTC, []Variable{
 		{
 			Name: "FJ_WEBRTC_USED", Type: "boolean", Default: "true", Boolean: true,
@@ -84,6 +86,12 @@ func webrtcVariables() []Variable {
 				}
 				return strconv.FormatBool(c.WebRTC.TurnTLSAdvertise)
 			},
+		},
+		{
+			Name: "FJ_MAX_PLAYOUT_DELAY", Ancestor: noAncestor, Type: "milliseconds, or a time such as 0.4s", Default: "0",
+			Doc:  "Under packet loss, viewers [delay a video](quality.md#playout-delay) by at most this, so that it freezes less. We recommend `400`. With 0, they are not asked to.",
+			read: whenUsed(duration(playout, func(c *Config) *time.Duration { return &c.WebRTC.MaxPlayoutDelay })),
+			show: func(c Config) string { return playout.show(c.WebRTC.MaxPlayoutDelay) },
 		},
 	})
 }

@@ -55,6 +55,9 @@ type EngineOptions struct {
 	// SharedTLSPort is the port at TLSName where clients reach the listener that calls
 	// ServeTURN. It is advertised unless there is a TLSPort; 0: none.
 	SharedTLSPort int
+	// MaxPlayoutDelay is for how long at most subscribers are asked to delay a video, so that
+	// retransmissions arrive in time (FJ_MAX_PLAYOUT_DELAY). With 0, they are not asked. More than a second counts as one.
+	MaxPlayoutDelay time.Duration
 	// Machine is for Fjord's own simulations. Leave it nil.
 	Machine machine.Machine
 	// RawMetadata keeps metadata of peers and their tracks as clients write them: a
@@ -115,6 +118,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	e.budgets = unexported.New(budget.NewLedger(o.Logger))
 	e.packets, e.messageStore.AbsenceLimit = packethub.New(), absenceLimit
 	e.media = forward.NewNode(socket, counts, e.tasks, o.Logger, o.RawMetadata)
+	e.media.MaxPlayoutDelay = o.MaxPlayoutDelay
 	e.connections = &connection.Node{
 		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc, Tasks: e.tasks,
 		TLSName: o.TLSName, TLSAdvertise: o.TLSAdvertise, TLSFallback: o.TLSFallback, SharedTLSPort: uint16(o.SharedTLSPort),

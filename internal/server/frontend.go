@@ -96,7 +96,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		AdvertiseIP: w.TurnIP, ListenIP: w.TurnListenIP, PortMin: w.TurnPortMin, PortMax: w.TurnPortMax,
 		TCPPort: w.TurnTCPPort, TLSPort: w.TurnTLSPort, TLSAdvertise: w.TurnTLSAdvertise,
 		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
-		RawMetadata: true, Logger: log, Machine: on,
+		MaxPlayoutDelay: w.MaxPlayoutDelay, RawMetadata: true, Logger: log, Machine: on,
 	}
 	if d := f.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
 		f.tlsName = f.cfg.Domain

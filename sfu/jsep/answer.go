@@ -145,6 +145,9 @@ func writeLine(w writer, o Offer, l Line, local Local, r Reply, withTransport bo
 	if dependency != 0 {
 		w("a=extmap:%d %s", dependency, ExtDependency)
 	}
+	if id := o.PlayoutDelay(l); id != 0 {
+		w("a=extmap:%d %s", id, ExtPlayoutDelay)
+	}
 	if (r.Direction == RecvOnly || r.Duplex) && len(r.RIDs) > 0 {
 		for _, rid := range r.RIDs {
 			w("a=rid:%s recv", rid)

@@ -46,3 +46,6 @@ const ExtSendTime = "http://www.webrtc.org/experiments/rtp-hdrext/abs-send-time"
 // ExtDependency is the header extension of AV1's dependency descriptor, which names each
 // packet's layers.
 const ExtDependency = "https://aomediacodec.github.io/av1-rtp-spec/#dependency-descriptor-rtp-header-extension"
+
+// ExtPlayoutDelay is the header extension in which a sender asks the receiver to delay its video.
+const ExtPlayoutDelay = "http://www.webrtc.org/experiments/rtp-hdrext/playout-delay"

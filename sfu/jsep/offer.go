@@ -28,6 +28,8 @@ type Offer struct {
 	AllowMixed         bool
 	Bundled            bool // it has a BUNDLE group
 	Lines              []Line
+	// AcceptPlayoutDelay is set by the caller. The answer then accepts ExtPlayoutDelay.
+	AcceptPlayoutDelay bool
 }
 
 // Line is one m-line of an offer.
@@ -332,6 +334,14 @@ func (o Offer) Dependency(l Line, c Codec) uint8 {
 		return 0
 	}
 	return l.Extensions[ExtDependency]
+}
+
+// PlayoutDelay is the ID of ExtPlayoutDelay if the answer accepts it for an m-line, else 0.
+func (o Offer) PlayoutDelay(l Line) uint8 {
+	if id := l.Extensions[ExtPlayoutDelay]; o.AcceptPlayoutDelay && l.Kind == "video" && (id <= 14 || o.AllowMixed) {
+		return id
+	}
+	return 0
 }
 
 func has(list []sdp.Attribute, key string) bool {

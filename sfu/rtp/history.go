@@ -64,7 +64,31 @@ func (h *History) SetDelivered(before int64) {
 func (h *History) Span() int { return int(h.span.Load()) }
 
 // Size is how many packets fit.
-func (h *History) Size() int { return len(h.slots) }
+func (h *History) Size() int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.slots)
+}
+
+// Grow makes room for size packets (a power of two), unless there is that much already.
+func (h *History) Grow(size int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	old := h.slots
+	if size <= len(old) {
+		return
+	}
+	// Add must go on refusing the numbers that it can no longer recognize as duplicates.
+	h.gone = max(h.gone, h.last-min(h.last, uint64(len(old))))
+	h.slots = make([]*Packet, size)
+	for _, p := range old {
+		if p != nil && p.Extended <= h.gone {
+			p.Release()
+		} else if p != nil {
+			h.slots[p.Extended&uint64(size-1)] = p
+		}
+	}
+}
 
 // Add keeps a packet, taking a reference. It reports false for one that is
 // kept already or too old to be: subscribers protect what is new under a number

@@ -91,6 +91,7 @@ func (c *Connection) Negotiate(offer Offer, subscriptions subscription.Policy) (
 		return nil, invalidOffer{err}
 	}
 	c.config.Excluded.apply(o, c.config.VideoCodec)
+	o.AcceptPlayoutDelay = c.node.delaysPlayout()
 	c.chooseRole(offer.SDP)
 	c.handler.describeData(offer.SDP)
 	o.Passive = o.Passive || c.dtlsClient

@@ -34,6 +34,8 @@ type Node struct {
 	AfterFunc func(d time.Duration, failed func(error), fn func()) (stop func())
 }
 
+func (n *Node) delaysPlayout() bool { return n.Media.MaxPlayoutDelay > 0 }
+
 // Server is a TURN server. It crosses between nodes as JSON: fields may be added, but not renamed.
 type Server struct {
 	Addr      string `json:"serverAddr"` // an IPv6 address is in brackets

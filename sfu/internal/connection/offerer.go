@@ -105,6 +105,7 @@ func (o *Offerer) Accept(sdp string, subscriptions subscription.Policy) error {
 	if err != nil {
 		return fmt.Errorf("invalid answer: %w", err)
 	}
+	answer.AcceptPlayoutDelay = o.connection.node.delaysPlayout()
 	subscriptions.Apply(subscription.Accepted{Answer: answer})
 	o.state.Remote = remoteOf(answer)
 	o.handler.describeData(sdp)
@@ -121,14 +122,14 @@ func (o *Offerer) template(needed subscription.Lines) jsep.Offer {
 		o.state.Kinds = append(o.state.Kinds, slices.Repeat([]forward.Kind{kind}, max(missing[kind], 0))...)
 	}
 	lines := []jsep.Line{{Mid: "0", Kind: "application", Protocol: "UDP/DTLS/SCTP", Formats: []string{"webrtc-datachannel"}}}
-	codecs, extensions := offeredCodecs(), map[string]uint8{jsep.ExtTransport: 3, jsep.ExtDependency: 12}
+	codecs, extensions := offeredCodecs(), map[string]uint8{jsep.ExtTransport: 3, jsep.ExtDependency: 12, jsep.ExtPlayoutDelay: 6}
 	for i, kind := range o.state.Kinds {
 		lines = append(lines, jsep.Line{
 			Mid: strconv.Itoa(i + 1), Kind: string(kind), Protocol: "UDP/TLS/RTP/SAVPF", Direction: jsep.RecvOnly,
 			Codecs: without(codecs[kind], o.connection.config.Excluded.Receiving), Extensions: extensions, SmallRTCP: true,
 		})
 	}
-	return jsep.Offer{Bundled: true, AllowMixed: true, Lines: lines}
+	return jsep.Offer{Bundled: true, AllowMixed: true, Lines: lines, AcceptPlayoutDelay: o.connection.node.delaysPlayout()}
 }
 
 // offeredCodecs must keep their payload types, because a connection may move between releases.

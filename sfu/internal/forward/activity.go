@@ -39,6 +39,9 @@ func (v *Variant) count(p *rtp.Packet) {
 		v.flowing = p.Arrival
 	}
 	v.highest, v.newest = p.Extended, p.Arrival
+	if v.track.screen.Load() {
+		v.keyFrameSize.add(p)
+	}
 	if p.Marker {
 		v.frames++
 	}

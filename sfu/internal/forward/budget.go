@@ -64,6 +64,7 @@ type bandwidth struct {
 	repairRate int          // bit/s while limited
 	copies     int          // of each video retransmission
 	spares     pacer.Bucket // for the copies after the first
+	behindAt   int64        // when a screen last waited in the pacer, or a retransmission for its budget; 0: never
 
 	distance   int   // of RED
 	distanceAt int64 // when the loss last called for it
@@ -130,7 +131,7 @@ func (d *downlink) allocate(now int64) {
 		d.pacing.rate.Store(int64(b.state.Pace * float64(d.videoRate())))
 		return
 	}
-	d.skipBacklog(now)
+	d.skipScreens(now)
 	retransmitted := b.state.RandomLoss / (1 - b.state.RandomLoss)
 	video, wanted := d.allocateVideo(int(float64(b.estimate-audio)/(1+retransmitted)), now)
 	if wanted > 0 {
@@ -143,14 +144,21 @@ func (d *downlink) allocate(now int64) {
 	b.repairRate = max(room-video, b.estimate/20)
 	b.copies = min(b.copies, int(float64(b.repairRate)/(1.2*retransmitted*float64(video)+1)))
 	pace := b.paceRate(audio+preventive, video, room)
+	if b.hasScreen() { // its queued frames cannot be decoded before the lost packets have arrived
+		b.repairRate = max(b.repairRate, pace)
+	}
 	d.pacing.rate.Store(int64(pace))
 	b.spareRate.Store(int64(pace - video))
+}
+
+func (b *bandwidth) hasScreen() bool {
+	return slices.ContainsFunc(b.tracks, func(t allocator.Track) bool { return t.Priority == allocator.Screen })
 }
 
 // paceRate is the pacer's rate on a limited link. Keyframes then wait in the pacer, where audio can
 // pass them, and not in the link's queue.
 func (b *bandwidth) paceRate(audio, video, room int) int {
-	if slices.ContainsFunc(b.tracks, func(t allocator.Track) bool { return t.Priority == allocator.Screen }) {
+	if b.hasScreen() {
 		return max(b.estimate-audio, bwe.Least) // a slide keeps the pacer busy for seconds, so the margin stays free
 	}
 	spread, fitted := int(b.state.Pace*float64(video)), max(room, video+video/20)

@@ -32,6 +32,7 @@ type downTrack struct {
 	behind   uint64 // from here on all is sent from history; 0: nothing is
 	waiting  int64  // arrival of the first packet that it could not begin with; 0: none yet
 	stalled  bool   // the variant comes from a new stream, of which no key frame came yet
+	playout  playout
 	repair   repair
 	sealed   sealedLog // nil unless the client sends NACKs for video and has no RTX
 	retries  retries
@@ -169,6 +170,9 @@ func (d *downTrack) add(p *rtp.Packet, out *transport.Batch) {
 		d.writeAudio(p, numbers, out)
 		return
 	}
+	if p.Extended < d.rewrite.seen && !numbers.filler {
+		d.noteRepair(numbers, p.Arrival)
+	}
 	// H.264 marks several packets of one keyframe.
 	if k := d.keyFrame; p.Frame.KeyFrame && numbers.extended > k.extended && (k.extended == 0 || numbers.timestamp != k.timestamp) {
 		d.keyFrame, d.keyFrames.wanted = numbers, false
@@ -185,6 +189,9 @@ func (d *downTrack) writeVideo(p *rtp.Packet, numbers rewritten, out *transport.
 		return
 	}
 	h := d.header(numbers)
+	if d.codec.PlayoutID != 0 {
+		numbers.playout = d.playout.next(p, numbers.timestamp)
+	}
 	buffer, size, length := d.sealVideo(h, p, numbers, out.Even, out)
 	out.Add(buffer)
 	d.count(h, size, length)
@@ -215,16 +222,25 @@ func (d *downTrack) count(h rtp.Header, header, payload int) {
 }
 
 // maxHeader is the size of the largest header that appendHeader writes.
-const maxHeader = rtp.MaxHeader + 2 + rtp.MaxExtension + 3
+const maxHeader = rtp.MaxHeader + 2 + rtp.MaxExtension + 2 + 3 + 3
 
-// appendHeader writes a header, with the packet's dependency descriptor if the client takes it.
+// appendHeader writes a header, with the packet's dependency descriptor if the client takes it, and its playout delay.
 func (d *downTrack) appendHeader(buffer []byte, h rtp.Header, p *rtp.Packet, numbers rewritten) []byte {
-	if d.codec.DescriptorID == 0 || p.Frame.Descriptor == 0 || numbers.filler {
+	described := d.codec.DescriptorID != 0 && p.Frame.Descriptor != 0 && !numbers.filler
+	if !described && numbers.playout == 0 {
 		return h.Append(buffer)
 	}
 	var scratch [rtp.MaxExtension]byte
-	descriptor := numbers.edit.Append(scratch[:0], p.Extension(p.Frame.Descriptor), numbers.shift.Picture, numbers.layer)
-	return h.AppendWith(buffer, rtp.HeaderExtension{ID: d.codec.DescriptorID, Data: descriptor})
+	var extensions [2]rtp.HeaderExtension
+	delay, n := numbers.playout.extension(), 0
+	if described {
+		descriptor := numbers.edit.Append(scratch[:0], p.Extension(p.Frame.Descriptor), numbers.shift.Picture, numbers.layer)
+		extensions[n], n = rtp.HeaderExtension{ID: d.codec.DescriptorID, Data: descriptor}, n+1
+	}
+	if numbers.playout != 0 {
+		extensions[n], n = rtp.HeaderExtension{ID: d.codec.PlayoutID, Data: delay[:]}, n+1
+	}
+	return h.AppendWith(buffer, extensions[:n]...)
 }
 
 func appendPayload(buffer []byte, p *rtp.Packet, numbers rewritten) []byte {

@@ -53,8 +53,8 @@ func (d *downlink) wantKeyFrame(ssrc uint32, now int64) {
 	if t == nil {
 		return
 	}
-	if t.track.screen.Load() && d.pacing.backlog(now) > int64(keyFrameSpacing) {
-		return // the client waits for a frame that is in the pacer, and asks again if that does not help
+	if t.track.screen.Load() && d.screenUnderWay(now) {
+		return // the client asks again if that frame does not help
 	}
 	t.locked(func() { t.keyFrames.want(now) })
 	t.choose(now)

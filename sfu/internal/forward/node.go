@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"reflect"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/tally"
@@ -13,6 +14,9 @@ import (
 
 // Node holds what all tracks and links of one engine share.
 type Node struct {
+	// MaxPlayoutDelay bounds the delay that subscribers are asked for; 0: none. Set it before the first link.
+	MaxPlayoutDelay time.Duration
+
 	socket      *transport.Socket
 	tally       *tally.Set
 	workers     fanOutWorkers

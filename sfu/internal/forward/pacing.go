@@ -121,22 +121,9 @@ func (p *pacing) discard(track *downTrack) {
 	})
 }
 
-// maxBacklog is how far a screen share may fall behind. Its history must last longer, for
-// retransmissions.
-const (
-	maxBacklog    = int64(5 * time.Second)
-	screenHistory = 7 * time.Second
-)
-
-// skipBacklog restarts screen shares that are too far behind at a new keyframe.
-func (d *downlink) skipBacklog(now int64) {
-	if d.pacing.backlog(now) <= maxBacklog {
-		return
-	}
-	for _, t := range *d.list.Load() {
-		if t.audio == nil && t.track.screen.Load() {
-			t.locked(t.stop)
-			d.link.tally.Pauses.Add(1)
-		}
-	}
+// queued is how many bytes of a track wait.
+func (p *pacing) queued(track *downTrack) int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return int64(p.queue.Bytes(func(queued pacedPacket) bool { return queued.track == track }))
 }

@@ -131,10 +131,14 @@ func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *trans
 		}
 	}
 	if sent == 0 {
+		b.behindAt = now
 		d.link.tally.Refused.Add(1)
 		return true
 	}
 	r.count, r.at = r.count+1, now
+	if now-p.Arrival >= d.down.roundTrip.Load()*3/4 { // otherwise the NACK has crossed the first transmission
+		d.noteRepair(numbers, now)
+	}
 	return true
 }
 

@@ -71,6 +71,8 @@ type rewritten struct {
 	// filler is set for a late packet of a dropped layer. Its number was reserved while it was
 	// missing, so padding takes its place and the receiver stops asking for it.
 	filler bool
+	// playout is set when the packet is first sent; 0: its header has no playout delay.
+	playout delayUnits
 }
 
 // cycle is the packet's SRTP rollover counter.

@@ -39,7 +39,7 @@ func checkSavedLink(t *testing.T) {
 		"timers start again":                           "report rrtrAt",
 	})
 	saved.Check[bandwidth, state](t, saved.As{"estimator": "Estimate"}, saved.Transient{
-		"the next allocation sets them":   "limited spareRate estimate wanted repairs repairRate copies spares speaker ladders tracks",
+		"the next allocation sets them":   "limited spareRate estimate wanted repairs repairRate copies spares behindAt speaker ladders tracks",
 		"the new path is measured afresh": "seen state distance distanceAt queued",
 		"timers start again":              "shareAt tellAt",
 	})
@@ -82,7 +82,7 @@ func checkSavedPublications(t *testing.T) {
 		"they belong to this node":           "track fanOut resumed",
 		"they are on this node's clock":      "heard requested clock relayedJoin",
 		"the new node has other subscribers": "needed fetches",
-		"the next packets set them":          "history first line packets bytes since good meter frames frameTime highest newest flowing expected",
+		"the next packets set them":          "history first line packets bytes since good meter frames frameTime highest newest flowing expected keyFrameSize",
 	})
 }
 
@@ -90,6 +90,7 @@ func checkSavedSubscriptions(t *testing.T) {
 	saved.Check[downTrack, Inheritance](t, saved.As{
 		"track": "Lineage", "rewrite": "Sent", "choice": "Variant Suspended", "behind": "Seen", "stalled": "Variant", "repair": "Repair",
 		"outage": "Unconfirmed", "floor": "Last", "lost": "Lost", "line": "Lost", "packets": "Packets", "octets": "Octets", "keyFrames": "WantsKeyFrame",
+		"playout": "PlayoutDelay",
 	}, saved.Transient{
 		"they belong to this node":               "link down mu stream ended superseded",
 		"the subscription's slot saves them":     "codec ssrc rtx",

@@ -22,6 +22,7 @@ type sealedVideo struct {
 	tag       uint64 // the last bytes of the ciphertext
 	transport uint16
 	even      uint16 // see transport.Batch.Even
+	playout   delayUnits
 }
 
 // fit grows the log to hold a span of numbers. Each entry is copied into both of its new slots, because
@@ -43,8 +44,11 @@ func (d *downTrack) writeLogged(p *rtp.Packet, numbers rewritten, out *transport
 	logged := &d.sealed[numbers.extended%uint64(len(d.sealed))]
 	if logged.extended < numbers.extended {
 		h := d.header(numbers)
+		if d.codec.PlayoutID != 0 {
+			numbers.playout = d.playout.next(p, numbers.timestamp)
+		}
 		buffer, size, length := d.sealVideo(h, p, numbers, out.Even, out)
-		*logged = sealedVideo{numbers.extended, tagOf(buffer), h.TransportSequence, uint16(out.Even)}
+		*logged = sealedVideo{numbers.extended, tagOf(buffer), h.TransportSequence, uint16(out.Even), numbers.playout}
 		out.Add(buffer)
 		d.count(h, size, length)
 		return
@@ -53,7 +57,7 @@ func (d *downTrack) writeLogged(p *rtp.Packet, numbers rewritten, out *transport
 		return // too old to know whether it was sent
 	}
 	h := d.plainHeader(numbers)
-	h.TransportSequence = logged.transport
+	h.TransportSequence, numbers.playout = logged.transport, logged.playout
 	buffer, _, _ := d.sealVideo(h, p, numbers, int(logged.even), out)
 	if tagOf(buffer) != logged.tag {
 		d.link.tally.Refused.Add(1)

@@ -16,6 +16,7 @@ type Format struct {
 	ClockRate    int
 	TransportID  uint8 // of the transport-wide sequence number, 0: none
 	DescriptorID uint8 // of the dependency descriptor, 0: none
+	PlayoutID    uint8 // of the playout delay, 0: none
 }
 
 // forTrack has no RED for an encrypted track, because browsers decrypt a payload before they unpack RED.
@@ -49,6 +50,8 @@ type Stream interface {
 	SetTarget(Target)
 	// SetPaused stops the stream, or continues it from a keyframe.
 	SetPaused(bool)
+	// AllowPlayoutDelay says whether the client may be asked to delay this video. It may at first.
+	AllowPlayoutDelay(bool)
 	// End stops the stream.
 	End()
 	// Supersede gives up the stream's SSRCs for good, so that another stream may continue them.
@@ -69,6 +72,8 @@ func (l *Link) Subscribe(s Subscription) (stream Stream, running bool) {
 	seamless := s.Previous != nil && d.inherit(*s.Previous, now)
 	if s.Switched {
 		d.switchSource(s.Since, now)
+	} else if s.Previous != nil {
+		d.playout.inherit(s.Previous.PlayoutDelay, l.node.playoutLimit(), now)
 	}
 	if s.Target != (Target{}) {
 		d.SetTarget(s.Target)

@@ -134,6 +134,7 @@ func (t *Track) classify() {
 	for _, v := range t.variants {
 		if screen && t.Kind() == Video {
 			v.history.KeepFor(screenHistory)
+			v.history.Grow(screenHistorySize)
 		}
 	}
 }

@@ -31,6 +31,8 @@ type Variant struct {
 	fetches   fetches
 	line      lineCount
 
+	keyFrameSize keyFrameSize // of a screen
+
 	relayedJoin atomic.Int64 // when a remote track's node was last asked for a joining subscriber
 
 	// of the publisher's goroutine

@@ -80,6 +80,19 @@ func (p *Pacer[T]) Pop(rate int, now int64) (packet T, ok bool) {
 	return q.pop().packet, true
 }
 
+// Bytes is the size of the queued packets for which match reports true.
+func (p *Pacer[T]) Bytes(match func(T) bool) (bytes int) {
+	for i := range p.queues {
+		q := &p.queues[i]
+		for at := range q.count {
+			if e := q.at(at); match(e.packet) {
+				bytes += e.size
+			}
+		}
+	}
+	return bytes
+}
+
 // Remove deletes the queued packets for which discard reports true.
 func (p *Pacer[T]) Remove(discard func(T) bool) {
 	for i := range p.queues {

@@ -25,10 +25,13 @@ type scenario struct {
 	RTT              float64
 	Seconds          int64
 	Download, Upload bool
+	Screen           string
 	Steps            []struct {
 		At       float64
 		Down, Up json.RawMessage
 	}
+
+	playoutLimit time.Duration
 }
 
 func scenarios(t *testing.T) (all map[string]scenario) {
@@ -42,13 +45,16 @@ func scenarios(t *testing.T) (all map[string]scenario) {
 	return all
 }
 
-// figures are those of the browser benchmark, except lostAudio and limited.
+// figures are those of the browser benchmark, and some that only a simulation has.
 type figures struct {
 	frozen, picture float64
 	lostAudio       float64 // percent of the packets that arrived in no form
 	upKbps          float64
 	limited         bool // the publisher got a REMB
 	timeline        []byte
+
+	longest, age, keyFrames float64 // of a screen
+	mostAsked, lastAsked    float64 // playout delay in ms
 }
 
 // call is a publisher and a subscriber on one node.
@@ -74,15 +80,16 @@ func simulate(t *testing.T, s scenario, seed uint64) (f figures) {
 		node, random := forward.NewNode(socket, counts, tasks, slog.Default(), false), rand.New(rand.NewPCG(seed, 0))
 		time.Sleep(time.Duration(random.Int64N(500))*time.Millisecond + time.Millisecond/2) // between the server's timers
 
+		node.MaxPlayoutDelay = s.playoutLimit
 		c := &call{scenario: s, seed: seed}
 		var audio, video *forward.Track
-		c.publisher, audio, video = newPublisher(n.addHost(t, socket, node), node, random)
+		c.publisher, audio, video = newPublisher(n.addHost(t, socket, node), node, random, s.Screen)
 		c.subscriber = newSubscriber(n.addHost(t, socket, node))
 		for _, h := range n.hosts {
 			c.shape(h, json.RawMessage("{}"), json.RawMessage("{}"))
 		}
 		c.runUntil(2000)
-		c.subscriber.subscribe(audio, video)
+		c.subscriber.subscribe(audio, video, s.playoutLimit > 0)
 		c.runUntil(5000 + random.Int64N(1000))
 		f = c.measure()
 	})
@@ -128,7 +135,10 @@ func (c *call) runUntil(end millis) {
 // measure runs the steps of the scenario.
 func (c *call) measure() figures {
 	from, to, h := c.now, c.now+1000*c.Seconds, c.impaired()
-	offered := c.publisher.up.offered
+	offered, keyFrames := c.publisher.up.offered, c.publisher.keyFrames
+	if s := c.publisher.screen; s != nil {
+		s.changing = true
+	}
 	for i, step := range c.Steps {
 		c.runUntil(from + millis(1000*step.At))
 		if c.shape(h, step.Down, step.Up); i == 0 && (c.Download || c.Upload) {
@@ -142,6 +152,8 @@ func (c *call) measure() figures {
 	c.runUntil(to)
 	f := c.subscriber.player.judge(from, to)
 	f.upKbps, f.limited = float64(8*(c.publisher.up.offered-offered))/float64(to-from), !math.IsInf(c.publisher.gcc.remb, 1)
+	f.longest, f.age = c.subscriber.player.currency(from, to)
+	f.keyFrames, f.mostAsked, f.lastAsked = float64(c.publisher.keyFrames-keyFrames), c.subscriber.player.mostAsked, c.subscriber.player.asked
 	first, last := from/audioTime, (to-2500)/audioTime // later ones may still be in a queue
 	for n := first; n < last; n++ {
 		if !c.subscriber.heard[uint32(n)] {

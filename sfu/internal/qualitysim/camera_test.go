@@ -21,10 +21,11 @@ var layerRates = [3]struct{ least, target, most float64 }{{30e3, 150e3, 150e3}, 
 
 // label tells the subscriber's model what a decoder would find in a packet.
 type label struct {
-	Layer, Part, Parts uint8
-	Number             uint16    // in its layer
-	Needs              [3]uint16 // the numbers of its references; 0: none
-	Captured           uint32
+	Layer       uint8
+	Part, Parts uint16
+	Number      uint16    // in its layer
+	Needs       [3]uint16 // the numbers of its references; 0: none
+	Captured    uint32
 }
 
 // camera encodes VP8 in three simulcast layers, each with three temporal layers.
@@ -74,7 +75,7 @@ func (c *camera) capture(rate float64, now millis) (payloads [][][]byte) {
 }
 
 // encode makes up for a large frame within about half a second.
-func (e *encoder) encode(l label, mean, noise float64, key bool) (payloads [][]byte) {
+func (e *encoder) encode(l label, mean, noise float64, key bool) [][]byte {
 	if e.number, e.sinceKey = e.number+1, e.sinceKey+1; key {
 		e.sinceKey, e.newest = 0, [3]uint16{}
 	}
@@ -90,7 +91,11 @@ func (e *encoder) encode(l label, mean, noise float64, key bool) (payloads [][]b
 	if e.newest[temporal] = e.number; temporal == 0 {
 		e.tl0++
 	}
-	l.Number, l.Parts = e.number, uint8(math.Ceil(size/maxPayload))
+	return e.packetize(l, size, temporal, sync, key)
+}
+
+func (e *encoder) packetize(l label, size float64, temporal uint8, sync, key bool) (payloads [][]byte) {
+	l.Number, l.Parts = e.number, uint16(math.Ceil(size/maxPayload))
 	for l.Part = range l.Parts {
 		b := make([]byte, max(int(size)/int(l.Parts), 32))
 		copy(b, []byte{0x80 | flag(l.Part == 0, 0x10), 0xe0, 0x80 | byte(e.number>>8), byte(e.number), e.tl0, temporal<<6 | flag(sync, 0x20), flag(!key, 1)})

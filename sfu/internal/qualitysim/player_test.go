@@ -2,7 +2,6 @@ package qualitysim
 
 import (
 	"math"
-	"math/bits"
 	"slices"
 )
 
@@ -18,6 +17,8 @@ type player struct {
 	transit  average // of frames without a retransmission, in ms
 	repaired int     // frames with one
 	delay    float64
+
+	asked, mostAsked float64 // the minimum of the playout-delay extension, in ms
 }
 
 type frameID struct {
@@ -27,19 +28,19 @@ type frameID struct {
 
 type frame struct {
 	label
-	sequence uint16 // of one of its packets
-	parts    uint64 // a bit for each that has arrived
+	sequence uint16          // of one of its packets
+	parts    map[uint16]bool // that have arrived
 	repaired bool
 }
 
 type shownFrame struct {
-	at    millis
-	layer uint8
+	at, captured millis
+	layer        uint8
 }
 
 func newPlayer() player { return player{decoded: map[frameID]bool{}} }
 
-func (f *frame) complete() bool { return bits.OnesCount64(f.parts) == int(f.Parts) }
+func (f *frame) complete() bool { return len(f.parts) == int(f.Parts) }
 
 // passed reports whether a packet is older than the newest decoded frame.
 func (p *player) passed(sequence uint16) bool {
@@ -55,13 +56,13 @@ func (p *player) add(l label, sequence uint16, repeated bool, now millis) {
 		for at = len(p.waiting); at > 0 && p.waiting[at-1].Captured > l.Captured; {
 			at--
 		}
-		p.waiting = slices.Insert(p.waiting, at, &frame{label: l, sequence: sequence})
+		p.waiting = slices.Insert(p.waiting, at, &frame{label: l, sequence: sequence, parts: map[uint16]bool{}})
 	}
 	f := p.waiting[at]
-	if f.parts&(1<<l.Part) != 0 {
+	if f.parts[l.Part] {
 		return
 	}
-	if f.parts, f.repaired = f.parts|1<<l.Part, f.repaired || repeated; f.complete() {
+	if f.parts[l.Part], f.repaired = true, f.repaired || repeated; f.complete() {
 		p.measure(f, now)
 	}
 }
@@ -80,6 +81,9 @@ func (p *player) measure(f *frame, now millis) {
 	}
 }
 
+// renderTime is the part of a requested delay that decoding and rendering take.
+const renderTime = 15
+
 // step moves the delay by at most 100 ms a second. After three repaired frames, it includes the RTT.
 func (p *player) step(now millis, rtt float64) {
 	target := p.transit.mean + 20 + math.Sqrt(p.transit.variance)
@@ -88,12 +92,12 @@ func (p *player) step(now millis, rtt float64) {
 	}
 	p.delay += min(max(target-p.delay, -0.1), 0.1)
 	for i, f := range p.waiting {
-		if float64(now) < float64(f.Captured)+p.delay {
+		if float64(now) < float64(f.Captured)+max(p.delay, p.transit.mean+p.asked-renderTime) {
 			return
 		}
 		if f.complete() && !slices.ContainsFunc(f.Needs[:], func(n uint16) bool { return n != 0 && !p.decoded[frameID{f.Layer, n}] }) {
 			p.waiting, p.newest, p.decodedAt, p.decoded[frameID{f.Layer, f.Number}] = p.waiting[i+1:], *f, now, true
-			p.shown = append(p.shown, shownFrame{now, f.Layer})
+			p.shown = append(p.shown, shownFrame{now, millis(f.Captured), f.Layer})
 			return
 		}
 	}

@@ -2,6 +2,7 @@ package qualitysim
 
 import (
 	"encoding/binary"
+	"math"
 	"math/rand/v2"
 
 	"github.com/pion/rtcp"
@@ -17,6 +18,7 @@ import (
 const (
 	vp8Type, rtxType, opusType, redType           = 96, 97, 111, 63
 	ridID, repairedRIDID, transportID, sendTimeID = 1, 2, 3, 4
+	playoutID                                     = 5
 )
 
 const (
@@ -35,9 +37,11 @@ const (
 // publisher sends a camera and a microphone at the rate that gcc allows.
 type publisher struct {
 	*host
-	gcc    *gcc
-	camera camera
-	phase  millis // of the camera
+	gcc       *gcc
+	camera    camera
+	phase     millis  // of the camera
+	screen    *screen // replaces the camera; nil: none
+	keyFrames int
 
 	audio        *stream
 	video, rtx   [3]*stream
@@ -66,7 +70,7 @@ type videoPacket struct {
 	resentAt millis
 }
 
-func newPublisher(h *host, node *forward.Node, random *rand.Rand) (p *publisher, audio, video *forward.Track) {
+func newPublisher(h *host, node *forward.Node, random *rand.Rand, content string) (p *publisher, audio, video *forward.Track) {
 	p = &publisher{host: h, gcc: newGCC(), camera: camera{random: random}, phase: random.Int64N(frameTime), redundant: true}
 	newStream := func(ssrc int, payloadType, id uint8, rid string) *stream {
 		return &stream{rtp.Header{SSRC: uint32(ssrc), PayloadType: payloadType}, h.sealer.Stream(), rtp.HeaderExtension{ID: id, Data: []byte(rid)}}
@@ -88,8 +92,11 @@ func newPublisher(h *host, node *forward.Node, random *rand.Rand) (p *publisher,
 	}
 	audio = publish(forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: "a", Kind: forward.Audio, Codec: "opus"}, ClockRate: 48000},
 		jsep.Codec{Name: "opus", PayloadType: opusType, RED: redType})
-	video = publish(forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: "v", Kind: forward.Video, Codec: "VP8"}, ClockRate: 90000, RIDs: rids, Bitrates: bitrates},
-		jsep.Codec{Name: "VP8", PayloadType: vp8Type, RTX: rtxType})
+	config := forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: "v", Kind: forward.Video, Codec: "VP8"}, ClockRate: 90000, RIDs: rids, Bitrates: bitrates}
+	if content != "" {
+		p.screen, p.camera.keyFrame, config.Source, config.RIDs, config.Bitrates = &screen{content: content}, true, "screen", nil, nil
+	}
+	video = publish(config, jsep.Codec{Name: "VP8", PayloadType: vp8Type, RTX: rtxType})
 	h.link.Receive(inputs)
 	h.client = p
 	return p, audio, video
@@ -133,7 +140,7 @@ func (p *publisher) speak(now millis) {
 func (p *publisher) encode(now millis) {
 	rate := p.gcc.target() - audioRate // retransmissions and headers take their parts too
 	rate -= min(p.repairRate, rate/2) + 8*packetOverhead*(min(rate, 2.3e6)/8/maxPayload+1000/frameTime)
-	for layer, payloads := range p.camera.capture(rate, now) {
+	for layer, payloads := range p.capture(rate, now) {
 		for i, payload := range payloads {
 			h := p.video[layer].Header
 			h.Sequence, h.Timestamp, h.Marker = uint16(len(p.history[layer])), uint32(90*now), i == len(payloads)-1
@@ -141,6 +148,15 @@ func (p *publisher) encode(now millis) {
 			p.history[layer], p.frames = append(p.history[layer], packet), append(p.frames, packet)
 		}
 	}
+}
+
+func (p *publisher) capture(rate float64, now millis) [][][]byte {
+	if p.screen == nil {
+		return p.camera.capture(rate, now)
+	}
+	key := p.camera.keyFrame
+	p.camera.keyFrame, p.keyFrames = false, p.keyFrames+int(flag(key, 1))
+	return [][][]byte{p.screen.capture(math.Exp(0.15*p.camera.random.NormFloat64()), key, now)}
 }
 
 // pacingRate is in bytes per ms. It rises so that no packet waits for over 2 s.
@@ -161,7 +177,7 @@ func (p *publisher) pace(now millis) {
 			p.newest, p.frames = p.frames[0], p.frames[1:]
 			p.newest.queued = false
 			p.send(p.video[p.newest.layer], p.newest.header, p.newest.payload, now)
-		case p.newest != nil && p.debt == 0 && p.filled == 0:
+		case p.screen == nil && p.newest != nil && p.debt == 0 && p.filled == 0:
 			p.repeat(p.newest, now) // as padding
 		default:
 			return

@@ -19,7 +19,7 @@ const (
 
 	feedbackTime = 50
 	nackTime     = 20
-	maxNACKs     = 10
+	maxNACKs     = 100
 	keyFrameWait = 3000 // without a decoded frame
 )
 
@@ -47,12 +47,12 @@ func newSubscriber(h *host) *subscriber {
 	return s
 }
 
-func (s *subscriber) subscribe(audio, video *forward.Track) {
+func (s *subscriber) subscribe(audio, video *forward.Track, delays bool) {
 	s.link.Subscribe(forward.Subscription{Track: audio, SSRC: audioSSRC, Format: forward.Format{
 		Name: "opus", PayloadType: opusType, RED: redType, ClockRate: 48000, TransportID: transportID,
 	}})
 	s.link.Subscribe(forward.Subscription{Track: video, SSRC: videoSSRC, RTX: rtxSSRC, Target: forward.Target{RID: "h"}, Format: forward.Format{
-		Name: "VP8", PayloadType: vp8Type, RTX: rtxType, NACK: true, ClockRate: 90000, TransportID: transportID,
+		Name: "VP8", PayloadType: vp8Type, RTX: rtxType, NACK: true, ClockRate: 90000, TransportID: transportID, PlayoutID: flag(delays, playoutID),
 	}})
 }
 
@@ -101,6 +101,10 @@ func (s *subscriber) takeRTCP(p rtcp.Packet, now millis) {
 
 func (s *subscriber) takeRTP(p *rtp.Packet, now millis) {
 	s.arrivals.Add(p.SSRC, binary.BigEndian.Uint16(p.Extension(transportID)), nanos(now))
+	if delay := p.Extension(playoutID); delay != nil {
+		s.player.asked = 10 * float64(binary.BigEndian.Uint16(delay)>>4)
+		s.player.mostAsked = max(s.player.mostAsked, s.player.asked)
+	}
 	switch payload := p.Payload(); {
 	case p.PayloadType == opusType:
 		s.hear(payload)

@@ -41,10 +41,13 @@ type stream struct {
 	forward.Subscription
 	last  uint64
 	ended bool
+
+	undelayed bool
 }
 
 func (s *stream) SetTarget(target forward.Target) { s.Target = target }
 func (s *stream) SetPaused(paused bool)           { s.Paused = paused }
+func (s *stream) AllowPlayoutDelay(allowed bool)  { s.undelayed = !allowed }
 func (s *stream) End()                            { s.ended = true }
 
 func (s *stream) Supersede(now int64) forward.Inheritance {
@@ -149,13 +152,13 @@ func (c *client) answer() map[string]string {
 	for _, kind := range []forward.Kind{forward.Audio, forward.Video} {
 		c.kinds = append(c.kinds, slices.Repeat([]forward.Kind{kind}, missing[kind])...)
 	}
-	var offer jsep.Offer
+	offer, extensions := jsep.Offer{AcceptPlayoutDelay: true}, map[string]uint8{jsep.ExtPlayoutDelay: playoutID}
 	for mid, kind := range c.kinds {
 		codec := jsep.Codec{Name: "VP8", ClockRate: 90000, PayloadType: 96, RTX: 97}
 		if kind == forward.Audio {
 			codec = jsep.Codec{Name: "opus", ClockRate: 48000, PayloadType: 111}
 		}
-		offer.Lines = append(offer.Lines, jsep.Line{Mid: fmt.Sprint(mid), Kind: string(kind), Direction: jsep.RecvOnly, Codecs: []jsep.Codec{codec}})
+		offer.Lines = append(offer.Lines, jsep.Line{Mid: fmt.Sprint(mid), Kind: string(kind), Direction: jsep.RecvOnly, Codecs: []jsep.Codec{codec}, Extensions: extensions})
 	}
 	replies, tracks, err := c.Reply(offer, "")
 	if err != nil {

@@ -72,6 +72,7 @@ type poolFormats map[forward.Kind]poolFormat
 type poolFormat struct {
 	Codecs                    []jsep.Codec
 	TransportID, DescriptorID uint8
+	PlayoutID                 uint8 `json:",omitzero"`
 }
 
 func newPool(t table, size PoolSize) *pool {
@@ -128,7 +129,7 @@ func (p *pool) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[strin
 	return p.reply(o, sdp, func(line jsep.Line, l *slot) jsep.Reply {
 		f, known := p.formats[l.kind]
 		if !known { // bundled m-lines agree on payload types and extensions
-			f = poolFormat{Codecs: jsep.Forwardable(line), TransportID: transportID(line)}
+			f = poolFormat{Codecs: jsep.Forwardable(line), TransportID: transportID(line), PlayoutID: o.PlayoutDelay(line)}
 			for _, c := range f.Codecs {
 				f.DescriptorID = cmp.Or(f.DescriptorID, o.Dependency(line, c))
 			}
@@ -152,7 +153,7 @@ func (p *pool) formatFor(t *forward.Track) (forward.Format, bool) {
 		return forward.Format{}, false
 	}
 	format := formatOf(c)
-	format.TransportID = f.TransportID
+	format.TransportID, format.PlayoutID = f.TransportID, f.PlayoutID
 	if f.Codecs[0].RTX == 0 { // the answer has no SSRC for it
 		format.RTX = 0
 	}
@@ -199,6 +200,7 @@ func (p *pool) assign() {
 			p.Notify(Speech{Track: l.track})
 		}
 	}
+	p.limitPlayoutDelays()
 }
 
 // follow empties a slot whose track is gone or forbidden, and continues one whose track has returned.

@@ -102,7 +102,7 @@ func affinity(t *forward.Track, partners []*slot, i int) int {
 		return 1
 	case partners[i].track == nil:
 		return 2
-	case partners[i].track.Owner() == t.Owner() && partners[i].track.Screen() == t.Screen():
+	case sameSource(partners[i].track, t):
 		return 3
 	}
 	return 0

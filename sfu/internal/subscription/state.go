@@ -34,6 +34,7 @@ type slotState struct {
 	ClockRate                                                int
 	PayloadType, RTXType, REDType, TransportID, DescriptorID uint8
 	NACK                                                     bool
+	PlayoutID                                                uint8 `json:",omitzero"`
 
 	Owner  string
 	Track  *forward.Description `json:",omitzero"`
@@ -96,7 +97,7 @@ func (l *slot) save() slotState {
 		Kind: l.kind, Mid: l.mid, Stream: l.msid, Mapped: l.mapped, Leaving: l.phase == leaving, Idle: l.phase == idle, Counted: l.counted,
 		Paused: l.paused, Sending: l.sending, Unsupported: l.unsupported, Spare: l.spare, Declined: l.declined, SSRC: l.ssrc, RTX: l.rtx,
 		Codec: f.Name, ClockRate: f.ClockRate, PayloadType: f.PayloadType, RTXType: f.RTX, REDType: f.RED,
-		TransportID: f.TransportID, DescriptorID: f.DescriptorID, NACK: f.NACK, RID: l.target.RID, Height: l.target.Height,
+		TransportID: f.TransportID, DescriptorID: f.DescriptorID, PlayoutID: f.PlayoutID, NACK: f.NACK, RID: l.target.RID, Height: l.target.Height,
 	}
 	if l.track != nil {
 		state.Owner, state.Track = l.track.Owner(), new(l.describe())
@@ -146,7 +147,7 @@ func (s slotState) restore(r Restoration, now int64) *slot {
 		unsupported: s.Unsupported, spare: s.Spare, declined: s.Declined, ssrc: s.SSRC, rtx: s.RTX, target: forward.Target{RID: s.RID, Height: s.Height},
 		format: forward.Format{
 			Name: s.Codec, ClockRate: s.ClockRate, PayloadType: s.PayloadType, RTX: s.RTXType, RED: s.REDType,
-			TransportID: s.TransportID, DescriptorID: s.DescriptorID, NACK: s.NACK,
+			TransportID: s.TransportID, DescriptorID: s.DescriptorID, PlayoutID: s.PlayoutID, NACK: s.NACK,
 		},
 	}
 	if s.Sent != nil {

@@ -146,7 +146,7 @@ func (b *table) accepted(answer jsep.Offer, line jsep.Line) {
 	c, ok := l.match(line)
 	if l.sending = ok && !line.Rejected; l.sending {
 		l.format = formatOf(c)
-		l.format.TransportID, l.format.DescriptorID = transportID(line), answer.Dependency(line, c)
+		l.format.TransportID, l.format.DescriptorID, l.format.PlayoutID = transportID(line), answer.Dependency(line, c), answer.PlayoutDelay(line)
 		return
 	}
 	if l.declined = true; !l.unsupported {
@@ -244,7 +244,7 @@ func (b *table) Reply(o jsep.Offer, sdp string) (map[string]jsep.Reply, map[stri
 			return jsep.Reply{Direction: jsep.Inactive}
 		}
 		l.format = formatOf(c)
-		l.format.TransportID, l.format.DescriptorID = transportID(line), o.Dependency(line, c)
+		l.format.TransportID, l.format.DescriptorID, l.format.PlayoutID = transportID(line), o.Dependency(line, c), o.PlayoutDelay(line)
 		if b.Style.Stereo && strings.Contains(l.track.Config().FMTP, "stereo=1") {
 			c.FMTP += ";sprop-stereo=1"
 		}
