@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 const cookieFile = ".erlang.cookie"
@@ -47,10 +49,9 @@ func newCookie(path string) (string, error) {
 	for i, b := range letters {
 		letters[i] = 'A' + b%26
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o400)
+	err := durable.Create(path, letters, 0o400) // an empty file would stop every later start
 	if err != nil {
 		return "", fmt.Errorf("no Cookie is given, and none can be made: %w", err)
 	}
-	_, err = file.Write(letters)
-	return string(letters), errors.Join(err, file.Close())
+	return string(letters), nil
 }

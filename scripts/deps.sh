@@ -26,6 +26,7 @@ needs=(
   "lint-elixir|the checks of the Mix package|erlang-dialyzer git|dialyzer git"
   "|the manual's backends in Python and Elixir|python3-jwt erlang-jose erlang-jiffy erlang-inets|python3"
   "|make race and make generate|gcc libc6-dev protobuf-compiler|gcc protoc"
+  "|file systems that lose power (make soak)|xfsprogs e2fsprogs|mkfs.xfs mkfs.ext4"
   "|fresh Debian systems, and other releases of Erlang (make soak)|debootstrap|debootstrap"
 )
 # Some programs are in sbin, which the PATH of an unprivileged user may lack.

@@ -8,9 +8,9 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
@@ -77,18 +77,16 @@ func replacePrivately(path string, content io.Reader, verify func(draft string) 
 	if store.Held(path) {
 		return fmt.Errorf("%s is in use, probably as a server's state file. Name another file for the copy", path)
 	}
-	draft, err := os.CreateTemp(filepath.Dir(path), ".fjord-backup-")
-	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	defer func() { _ = os.Remove(draft.Name()) }() // fails after the rename
-	_, err = io.Copy(draft, content)
-	err = errors.Join(err, draft.Sync(), draft.Close())
-	if err != nil {
-		return err
-	}
-	if err := verify(draft.Name()); err != nil {
-		return err
-	}
-	return os.Rename(draft.Name(), path)
+	return durable.Replace(path, durable.SharedDraft(path), func(draft string) error {
+		file, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return fmt.Errorf("cannot write %s: %w", path, err)
+		}
+		_, err = io.Copy(file, content)
+		err = errors.Join(err, file.Close())
+		if err != nil {
+			return err
+		}
+		return verify(draft)
+	})
 }

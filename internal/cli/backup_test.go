@@ -2,11 +2,14 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
 	"testing/iotest"
+
+	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 )
 
 // The sample is what release 0.4.0 sends.
@@ -31,4 +34,14 @@ func TestBackupReplacesAFileOnlyWithAnIntactCopy(t *testing.T) {
 			t.Errorf("%s: %v, with the files %v", name, err, files)
 		}
 	}
+}
+
+func TestBackupSurvivesAPowerLoss(t *testing.T) {
+	disk := powerloss.New(t)
+	good, err := os.ReadFile("../../testdata/formats/events-1/backup.db")
+	err = errors.Join(err, writeBackup(filepath.Join(disk.Root, "nightly.db"), bytes.NewReader(good)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	disk.ExpectAllSynced()
 }

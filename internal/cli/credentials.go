@@ -4,12 +4,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // sslDistConf turns off the check of host names: a certificate of the cluster's CA proves membership.
@@ -51,7 +51,7 @@ func writeCredentials(folder string, d config.Dist) error {
 	}
 	issued, err := clusterkey.Issue(string(d.Secret), string(d.OldSecret))
 	if err == nil {
-		err = os.MkdirAll(folder, 0o700)
+		err = durable.MkdirAll(folder, 0o700)
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
@@ -140,5 +141,14 @@ func TestUnusableFile(t *testing.T) {
 				t.Errorf("the file has %q (%v); reported: %v", text, err, s.FileError())
 			}
 		})
+	}
+}
+
+func TestCordonSurvivesAPowerLoss(t *testing.T) {
+	disk, log := powerloss.New(t), slog.New(slog.DiscardHandler)
+	err := Open(filepath.Join(disk.Root, "new", "cordons.json"), log).Decide("x@h", true)
+	got := Open(filepath.Join(disk.Synced(), "new", "cordons.json"), log).Set().Names()
+	if err != nil || !slices.Equal(got, []string{"x@h"}) {
+		t.Errorf("after a power loss: %q, %v", got, err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Store is this node's Set. It logs every change and keeps the Set in a file, because the only
@@ -138,20 +140,14 @@ func save(path string, s Set) error {
 	if errors.Is(err, ErrVersion) {
 		return err
 	}
-	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(folder, "."+filepath.Base(path)+"-*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(append(stored.Merge(s).Encode(), '\n'))
-	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return durable.Replace(path, durable.SharedDraft(path), func(draft string) error {
+		err := os.WriteFile(draft, append(stored.Merge(s).Encode(), '\n'), 0o644)
+		if err != nil {
+			return err
+		}
+		return os.Chmod(draft, 0o644) // whatever the umask, because the other nodes may run as other users
+	})
 }

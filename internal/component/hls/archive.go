@@ -9,9 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
+
+// syncAfter is how many seconds of a stored segment may be unsynced while it grows. A segment can last
+// for over 6 s, and a power loss also costs the media that has not been cut into a part yet.
+const syncAfter = 3
 
 // archive writes the files of a stream. Only the disk's goroutine uses it.
 //
@@ -25,8 +30,9 @@ type archive struct {
 	unsaved bool        // header is not on disk
 	current *segment
 	file    *store.Appender
-	broken  error // why the current segment takes no more parts
-	parts   int   // that were written, in all
+	broken  error   // why the current segment takes no more parts
+	synced  float64 // seconds of the current segment
+	parts   int     // that were written, in all
 }
 
 // begin starts a segment; header is nil unless it has a new init segment.
@@ -34,7 +40,7 @@ func (a *archive) begin(s segment, header *mp4.Header) {
 	if header != nil {
 		a.use(header)
 	}
-	a.current, a.broken = &s, nil
+	a.current, a.broken, a.synced = &s, nil, 0
 }
 
 // use sets the init segment of the segments that follow.
@@ -60,18 +66,47 @@ func (a *archive) part(p mp4.Chunk) error {
 	s.size, s.duration = s.size+len(p.Data), s.duration+p.Duration
 	a.parts++
 	var err error
+	due := s.duration-a.synced >= syncAfter && !p.EndsSegment
+	if due {
+		err = a.sync()
+	}
 	for _, list := range a.playlists {
-		err = cmp.Or(err, list.update(s, false))
-		if !list.indexed {
+		if !list.indexed { // first, because Repair can remove an index but cannot write one
 			err = cmp.Or(err, list.writeIndex(list.summary.with(s)))
 		}
+		err = cmp.Or(err, list.update(s, false, due))
+	}
+	return err
+}
+
+// sync makes the current segment of a stored stream durable.
+func (a *archive) sync() error {
+	if len(a.playlists) == 0 {
+		return nil
+	}
+	err := a.file.Sync()
+	if a.synced == 0 {
+		err = cmp.Or(err, durable.SyncFolder(a.folder))
+	}
+	a.synced = a.current.duration
+	return err
+}
+
+// writeMedia writes a whole media file. A stream that is only for live viewers does not wait for the disk.
+func writeMedia(name string, data []byte, stored bool) error {
+	if stored {
+		return durable.WriteFile(name, data, 0o644)
+	}
+	err := os.WriteFile(name, data, 0o644)
+	if err != nil {
+		_ = os.Remove(name)
 	}
 	return err
 }
 
 func (a *archive) append(data []byte) (err error) {
 	if a.unsaved {
-		if err := store.WriteFile(filepath.Join(a.folder, initName(a.current.init)), a.header.Data, 0o644, len(a.playlists) > 0); err != nil {
+		if err := writeMedia(filepath.Join(a.folder, initName(a.current.init)), a.header.Data, len(a.playlists) > 0); err != nil {
 			return err
 		}
 		a.unsaved = false
@@ -88,10 +123,7 @@ func (a *archive) append(data []byte) (err error) {
 func (a *archive) end() (err error) {
 	s := a.current
 	if a.file != nil {
-		if len(a.playlists) > 0 {
-			err = a.file.Sync()
-		}
-		err, a.file = cmp.Or(err, a.file.Close()), nil
+		err, a.file = cmp.Or(a.sync(), a.file.Close()), nil
 		if s.size == 0 {
 			_ = os.Remove(filepath.Join(a.folder, segmentName(s.number)))
 		}
@@ -99,7 +131,7 @@ func (a *archive) end() (err error) {
 	for _, list := range a.playlists {
 		if s.duration > 0 {
 			list.summary = list.summary.with(s)
-			err = cmp.Or(err, list.update(s, true), list.writeIndex(list.summary))
+			err = cmp.Or(err, list.update(s, true, true), list.writeIndex(list.summary))
 		}
 	}
 	return cmp.Or(a.broken, err)
@@ -122,16 +154,15 @@ func (a *archive) drop(before, expired int) (err error) {
 type storedPlaylist struct {
 	path, indexPath string
 	segments        []*segment // that are complete
-	earlier         int        // how many of them are of earlier streams
-	summary         summary    // its average bitrate is that of the others
+	summary         summary    // its average bitrate leaves out the segments of earlier streams
 	indexed         bool       // the index playlist has been written
 
 	offset int64  // where the file's entries of segments end; 0: it has to be written whole
 	tail   string // what follows
 }
 
-// update writes the entry of the newest segment.
-func (p *storedPlaylist) update(s *segment, complete bool) error {
+// update writes the entry of the newest segment, and with sync set waits for the disk.
+func (p *storedPlaylist) update(s *segment, complete, sync bool) error {
 	var previous *segment
 	if n := len(p.segments); n > 0 {
 		previous = p.segments[n-1]
@@ -146,7 +177,7 @@ func (p *storedPlaylist) update(s *segment, complete bool) error {
 		return p.rewrite(s)
 	}
 	entry := string(s.appendEntry(nil, previous, false))
-	if err := p.writeTail(entry+endList, complete); err != nil {
+	if err := p.writeTail(entry+endList, sync); err != nil {
 		_ = p.writeTail(p.tail, false) // needs no new space
 		p.offset = 0
 		return err
@@ -157,7 +188,7 @@ func (p *storedPlaylist) update(s *segment, complete bool) error {
 	return nil
 }
 
-func (p *storedPlaylist) writeTail(text string, durable bool) error {
+func (p *storedPlaylist) writeTail(text string, sync bool) error {
 	f, err := os.OpenFile(p.path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -165,8 +196,8 @@ func (p *storedPlaylist) writeTail(text string, durable bool) error {
 	if _, err = f.WriteAt([]byte(text), p.offset); err == nil {
 		err = f.Truncate(p.offset + int64(len(text)))
 	}
-	if err == nil && durable {
-		err = f.Sync()
+	if err == nil && sync {
+		err = durable.SyncFile(f)
 	}
 	return cmp.Or(err, f.Close())
 }
@@ -179,7 +210,7 @@ func (p *storedPlaylist) rewrite(open *segment) error {
 		text = storedText(append(slices.Clip(p.segments), open))
 	}
 	p.offset = 0
-	if err := store.WriteFile(p.path, text, 0o644, open == nil || p.earlier > 0); err != nil {
+	if err := durable.WriteFile(p.path, text, 0o644); err != nil {
 		return err
 	}
 	if len(p.segments) > 0 {
@@ -190,7 +221,7 @@ func (p *storedPlaylist) rewrite(open *segment) error {
 }
 
 func (p *storedPlaylist) writeIndex(m summary) error {
-	err := store.WriteFile(p.indexPath, m.indexText(false), 0o644, false)
+	err := durable.WriteFile(p.indexPath, m.indexText(false), 0o644)
 	p.indexed = p.indexed || err == nil
 	return err
 }
@@ -211,17 +242,8 @@ func (a *archive) resume() error {
 	before, err := readStored(a.folder)
 	index, _ := os.ReadFile(filepath.Join(a.folder, indexName)) // the first stream finds none
 	a.playlists = append(a.playlists, &storedPlaylist{
-		path: filepath.Join(a.folder, mediaName), indexPath: filepath.Join(a.folder, indexName), segments: before, earlier: len(before),
+		path: filepath.Join(a.folder, mediaName), indexPath: filepath.Join(a.folder, indexName), segments: before,
 		summary: readSummary(string(index)),
 	})
 	return err
-}
-
-// Repair cuts the last segment of an interrupted stream back to its last whole part.
-func Repair(folder string) error {
-	segments, err := readStored(folder)
-	if err != nil || len(segments) == 0 || segments[len(segments)-1].missing {
-		return err
-	}
-	return mp4.Repair(filepath.Join(folder, segmentName(segments[len(segments)-1].number)))
 }

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // collectEvery is how often a stream that has moved looks for a node that has returned.
@@ -113,7 +111,7 @@ func (c *collector) fetch(ctx context.Context, from source, name string) (bool, 
 	if err != nil || len(data) == 0 {
 		return false, err
 	}
-	return true, store.WriteFile(to, data, 0o644, c.stored)
+	return true, writeMedia(to, data, c.stored)
 }
 
 // segments lists what is to be copied.

@@ -42,8 +42,7 @@ func (a *archive) merge(list []*segment, first int, m summary) (err error) {
 			p.summary = p.summary.showing(&mp4.Header{Width: m.width, Height: m.height, Codecs: m.video + "," + m.audio})
 			p.summary.peak, p.summary.dependent = max(p.summary.peak, m.peak), p.summary.dependent || m.dependent
 		}
-		p.earlier = len(p.segments)
-		err = cmp.Or(err, p.rewrite(nil), p.writeIndex(p.summary)) // its next part lists the current segment again
+		err = cmp.Or(err, p.writeIndex(p.summary), p.rewrite(nil)) // its next part lists the current segment again
 	}
 	if list[len(list)-1].number >= first {
 		a.parts++

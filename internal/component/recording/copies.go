@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -73,13 +74,13 @@ func (l *Library) Import(room, part, drafts string, log *slog.Logger, fill func(
 	for _, f := range files {
 		target.link(f.Name())
 	}
-	return nil
+	return cmp.Or(target.sync(), durable.SyncParents(target.mirror, l.Root))
 }
 
 // restoreExports links a copy's files under their exported paths, unless other files have those.
 func (l *Library) restoreExports(dir string, log *slog.Logger) {
 	for name, link := range l.exports(dir) {
-		if err := cmp.Or(os.MkdirAll(filepath.Dir(link), 0o755), os.Link(filepath.Join(dir, name), link)); err != nil {
+		if err := cmp.Or(durable.MkdirAll(filepath.Dir(link), 0o755), durable.Link(filepath.Join(dir, name), link)); err != nil {
 			log.Warn("A copied file is only in its recording's directory", "file", filepath.Join(dir, name), "reason", err)
 		}
 	}

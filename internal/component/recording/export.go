@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 const (
@@ -21,12 +23,12 @@ func (l *Library) export(f *folder, name, to string) error {
 	list, err := os.OpenFile(filepath.Join(f.path, exportList), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err == nil {
 		_, err = fmt.Fprintf(list, "%s\t%s\n", name, to)
-		err = cmp.Or(err, list.Close())
+		err = cmp.Or(err, durable.SyncFile(list), list.Close(), durable.SyncFolder(f.path))
 	}
 	link := filepath.Join(l.Root, ExportFolder, to)
-	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(link), 0o755)); err == nil {
+	if err = cmp.Or(err, durable.MkdirAll(filepath.Dir(link), 0o755)); err == nil {
 		_ = os.Remove(link)
-		err = os.Link(filepath.Join(f.path, name), link)
+		err = durable.Link(filepath.Join(f.path, name), link)
 	}
 	if err != nil {
 		return fmt.Errorf("%s is only in its recording's directory: %w", name, err)
@@ -70,7 +72,7 @@ func sameFile(a, b string) bool {
 func (l *Library) removeExports(dir string) {
 	for name, link := range l.exports(dir) {
 		if sameFile(filepath.Join(dir, name), link) {
-			_ = os.Remove(link)
+			_ = durable.Remove(link)
 		}
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // unfinishedSuffix marks a file of createWhole. Uploads ignore it.
-const unfinishedSuffix = ".new"
+const unfinishedSuffix = durable.DraftSuffix
 
 // folder writes the files of one part, each with a hard link in the mirror.
 type folder struct {
@@ -35,19 +36,21 @@ func (f *folder) create(name string) (*store.Appender, error) {
 	return file, nil
 }
 
-// createWhole is create for a file that appears, or replaces another, only when fill has succeeded.
-func (f *folder) createWhole(name string, fill func(*store.Appender) error) (*store.Appender, error) {
+// createWhole is create for a file that appears only when fill has succeeded. If it succeeds an earlier
+// file, it waits for the disk, so that a power loss leaves one of the two. Otherwise the next sync does.
+func (f *folder) createWhole(name string, succeeds bool, fill func(*store.Appender) error) (*store.Appender, error) {
 	path := filepath.Join(f.path, name)
-	_, statErr := os.Stat(path)
 	file, err := store.NewAppender(path + unfinishedSuffix)
 	if err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
 	}
-	if err = fill(file); err == nil && statErr == nil { // a power failure must not empty the earlier file
-		err = file.Sync()
+	rename := os.Rename
+	if succeeds {
+		rename = durable.Rename
 	}
+	err = fill(file)
 	if err == nil {
-		err = os.Rename(path+unfinishedSuffix, path)
+		err = rename(path+unfinishedSuffix, path)
 	}
 	if err != nil {
 		_, _ = file.Close(), os.Remove(path+unfinishedSuffix)
@@ -71,7 +74,7 @@ func (f *folder) close(file *store.Appender) error {
 	return cmp.Or(file.Sync(), file.Close())
 }
 
-// sync syncs the files that are open.
+// sync makes the open files and all names durable.
 func (f *folder) sync() error {
 	f.mu.Lock()
 	files := slices.Collect(maps.Keys(f.open))
@@ -81,12 +84,16 @@ func (f *folder) sync() error {
 			return fmt.Errorf("recording: %w", err)
 		}
 	}
-	return nil
+	err := durable.SyncFolder(f.path)
+	if f.mirror != "" {
+		err = cmp.Or(err, durable.SyncFolder(f.mirror))
+	}
+	return err
 }
 
-// replace writes a whole file atomically.
-func (f *folder) replace(name string, text []byte, durable bool) error {
-	if err := store.WriteFile(filepath.Join(f.path, name), text, 0o644, durable); err != nil {
+// replace writes a whole file durably.
+func (f *folder) replace(name string, text []byte) error {
+	if err := durable.WriteFile(filepath.Join(f.path, name), text, 0o644); err != nil {
 		return fmt.Errorf("recording: %w", err)
 	}
 	f.link(name)

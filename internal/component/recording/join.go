@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
@@ -119,7 +120,7 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 		return r, nil
 	}
 	info, err := os.Stat(name + unfinishedSuffix)
-	if err = cmp.Or(err, os.Rename(name+unfinishedSuffix, name)); err != nil {
+	if err = cmp.Or(err, durable.Rename(name+unfinishedSuffix, name)); err != nil {
 		return r, err
 	}
 	if f.link(d.name()); j.target(d) == nil && key(job) != "" {
@@ -149,7 +150,7 @@ func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, name strin
 		return r, err
 	}
 	r, err = meetingfile.Join(ctx, file, in.sources, meetingfile.Options{Ogg: isOgg(o), NoAudio: o.Is("videoOnly"), NoVideo: o.Is("audioOnly")})
-	return r, cmp.Or(err, file.Sync(), file.Close())
+	return r, cmp.Or(err, file.Close())
 }
 
 func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {

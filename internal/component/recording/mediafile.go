@@ -40,7 +40,7 @@ func newMediaFile(r *recording, stem string, o mediafile.Options) *mediaFile {
 // Replace implements mediafile.Storage. f.mu is held.
 func (f *mediaFile) Replace(extension string, fill func(mediafile.File) error) error {
 	folder, name := f.recording.folder, f.stem+extension
-	file, err := folder.createWhole(name, func(file *store.Appender) error { return fill(file) })
+	file, err := folder.createWhole(name, f.file != nil, func(file *store.Appender) error { return fill(file) })
 	if err != nil {
 		return err
 	}

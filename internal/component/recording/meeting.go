@@ -10,7 +10,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
-	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/sfu"
@@ -90,24 +89,6 @@ func (q *sequence) expectJoin() (s store.Selection) {
 		s.Rename, s.To = stillStem+"_", q.order.ImagePrefix
 	}
 	return s
-}
-
-// stills are numbered through all parts.
-func (r *recording) stills() roomvideo.Stills {
-	q, o := r.sequence, r.sequence.options
-	return roomvideo.Stills{Interval: o.Seconds("imageInterval"), Width: o.Or("imageWidth", 0), Height: o.Or("imageHeight", 0), Emit: func(jpeg []byte, _ int64) {
-		if !r.hasTakenOver() || r.boundary.end.Load() != 0 {
-			return
-		}
-		var suffix string
-		q.update(func(s *state) { suffix, s.Stills = fmt.Sprintf("%05d.jpeg", s.Stills), s.Stills+1 })
-		name := stillStem + "_" + suffix
-		err := r.folder.replace(name, jpeg, false)
-		if err == nil && q.order.ImagePrefix != "" && q.kind.Uploads.Foreign(o["credentials"]) == nil && !q.kind.Environment {
-			err = q.kind.Library.export(r.folder, name, q.order.ImagePrefix+suffix)
-		}
-		r.problems.Report("images", err)
-	}}
 }
 
 // mark passes an audio track through a gate without writing it. The boundary between two parts is

@@ -106,6 +106,7 @@ type recording struct {
 	problems *component.Problems
 	folder   *folder
 	report   report
+	images   chan []byte // that wait for a checkpoint
 	// participants is nil for Fishjam's format.
 	participants *participants
 
@@ -127,10 +128,6 @@ const (
 	rejoinWait = 15 * time.Second
 	// emptyWait replaces it with a meeting file, and begins when the last participant has left.
 	emptyWait = 30 * time.Second
-	// checkpointPeriod is how often the report is written, and syncEvery how many checkpoints
-	// pass between two syncs to disk.
-	checkpointPeriod = time.Second
-	syncEvery        = 5
 )
 
 // fail notes an error and ends the component.
@@ -259,35 +256,4 @@ func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track)
 	}) {
 		tap.Close()
 	}
-}
-
-func (r *recording) checkpoints(ctx context.Context) error {
-	tick := time.NewTicker(checkpointPeriod)
-	defer tick.Stop()
-	for n := 1; ; n++ {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		r.sequence.update(func(*state) {})
-		r.upload.NoteProblem(r.seat.Problem().Past)
-		if err := r.checkpoint(n%syncEvery == 0); err != nil {
-			return err
-		}
-	}
-}
-
-// checkpoint writes the report. With durable set, it syncs all files to disk.
-func (r *recording) checkpoint(durable bool) error {
-	if durable {
-		if err := r.folder.sync(); err != nil {
-			return err
-		}
-	}
-	text, err := r.report.marshal(r.seat.Room())
-	if text == nil {
-		return err
-	}
-	return r.folder.replace(reportName, text, durable)
 }

@@ -49,8 +49,9 @@ func (t track) spanning(start, end int64) track {
 
 // report says what each file of a recording is. The zero value is empty.
 type report struct {
-	mu     sync.Mutex
-	tracks map[string]*track // by file
+	mu      sync.Mutex
+	tracks  map[string]*track // by file
+	changed bool              // the list of files, since takeChange
 }
 
 func (r *report) add(file string, t track) {
@@ -59,6 +60,7 @@ func (r *report) add(file string, t track) {
 	if r.tracks == nil {
 		r.tracks = map[string]*track{}
 	}
+	r.changed = r.changed || r.tracks[file] == nil
 	r.tracks[file] = &t
 }
 
@@ -66,6 +68,16 @@ func (r *report) remove(file string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.tracks, file)
+	r.changed = true
+}
+
+// takeChange reports whether a file has been added or removed since the last call.
+func (r *report) takeChange() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	changed := r.changed
+	r.changed = false
+	return changed
 }
 
 // extend notes the newest RTP timestamp of a file.

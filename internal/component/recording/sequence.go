@@ -121,6 +121,7 @@ func nextName(earlier []ledger.Part, now time.Time) string {
 func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, error) {
 	k, s, o := q.kind, q.seat, q.options
 	r := &recording{seat: s, sequence: q, problems: component.NewProblems(s), endPrevious: endPrevious, boundary: boundary{seat: s, overlaps: endPrevious != nil}}
+	r.images = make(chan []byte, maxWaitingImages)
 	q.update(func(s *state) {
 		r.name, r.resumed = k.Library.reserve(q.seat.Room(), nextName(s.Parts, time.Now())), s.Recorded
 		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))

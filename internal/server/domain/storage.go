@@ -30,7 +30,7 @@ func caFolder(cfg config.Config) string {
 
 func newClusterStorage(cfg config.Config, g *group, log *slog.Logger) *clusterStorage {
 	return &clusterStorage{
-		Storage: &certmagic.FileStorage{Path: cfg.ACME.StoragePath}, group: g, log: log,
+		Storage: folderStorage{&certmagic.FileStorage{Path: cfg.ACME.StoragePath}}, group: g, log: log,
 		challengeKey: path.Join(caFolder(cfg), "challenge_tokens", cfg.Domain+".json"),
 	}
 }

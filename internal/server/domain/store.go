@@ -12,6 +12,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // store keeps a key and its chain in one file, so that no crash can separate them. The path
@@ -44,42 +45,12 @@ func (s store) load() (*tls.Certificate, []byte, error) {
 
 // prepare creates the folder and proves that it can take a certificate.
 func (s store) prepare() error {
-	temporary, err := s.write(make([]byte, 8<<10))
+	trial := durable.SharedDraft(s.path)
+	err := writePrivately(trial, make([]byte, 8<<10))
 	if err != nil {
 		return err
 	}
-	return os.Remove(temporary)
+	return durable.Remove(trial)
 }
 
-func (s store) save(file []byte) error {
-	temporary, err := s.write(file)
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, s.path); err != nil {
-		_ = os.Remove(temporary)
-		return err
-	}
-	return nil
-}
-
-// write makes a temporary file with mode 0600 beside the certificate.
-func (s store) write(data []byte) (string, error) {
-	if err := os.MkdirAll(filepath.Dir(s.path), 0o700); err != nil {
-		return "", err
-	}
-	f, err := os.CreateTemp(filepath.Dir(s.path), ".new-")
-	if err != nil {
-		return "", err
-	}
-	if _, err = f.Write(data); err == nil {
-		err = f.Sync()
-	}
-	if closed := f.Close(); err == nil {
-		err = closed
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return f.Name(), err
-}
+func (s store) save(file []byte) error { return writePrivately(s.path, file) }

@@ -3,7 +3,10 @@ package domain
 import (
 	"log/slog"
 	"os"
+	"path/filepath"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 )
 
 // The sample is what a node stored with Pebble as its CA. Pebble makes a new root at every start
@@ -26,4 +29,17 @@ func TestReadsFormat1(t *testing.T) {
 	if err != nil || account.Status != "valid" || account.Location == "" {
 		t.Errorf("the account is %+v: %v", account, err)
 	}
+}
+
+func TestCertificateAndAccountSurviveAPowerLoss(t *testing.T) {
+	disk, cfg := powerloss.New(t), settings(t)
+	cfg.ACME.StoragePath = filepath.Join(disk.Root, "certificates")
+	m, err := NewManager(cfg, nil, slog.New(slog.DiscardHandler))
+	must(t, err)
+	must(t, m.store.prepare())
+	must(t, m.store.save([]byte("key and chain")))
+	m.accounts.save(t.Context(), accountFiles{Registration: []byte("{}"), Key: []byte("key")}, "")
+	disk.ExpectAllSynced()
+	m.accounts.setAside(t.Context(), "the test does so")
+	disk.ExpectAllSynced()
 }

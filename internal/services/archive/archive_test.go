@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 )
 
 // testNode is a node with a disk of its own.
@@ -273,4 +274,13 @@ func TestListNamesNodesThatAreDown(t *testing.T) {
 	if missing := archive.List(t.Context(), "", 0, 1).Missing; len(missing) != 2 || missing[1].Node != "down" {
 		t.Errorf("missing: %v", missing)
 	}
+}
+
+func TestDeletedStreamStaysDeletedAfterAPowerLoss(t *testing.T) {
+	archive, a, _, _, _ := threeNodes(t)
+	a.stream("r")
+	disk := powerloss.Watch(t, a.Streams)
+	expect(t, "delete", archive.DeleteStream(t.Context(), "r", false), nil)
+	_, err := os.Stat(filepath.Join(disk.Synced(), "r"))
+	expect(t, "the stream after a power loss", err, os.ErrNotExist)
 }

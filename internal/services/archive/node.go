@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Library is the output of this node's recording components.
@@ -190,7 +192,7 @@ func (n *Node) delete(r request) (bool, error) {
 		return false, err
 	}
 	if r.Part == "" {
-		return true, os.RemoveAll(filepath.Join(n.Streams, r.Room))
+		return true, durable.RemoveAll(filepath.Join(n.Streams, r.Room))
 	}
 	if err = n.Library.Delete(r.Room, r.Part); errors.Is(err, fs.ErrNotExist) {
 		return false, nil // its upload has just finished

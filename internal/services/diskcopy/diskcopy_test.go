@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/services/archive"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 )
 
 const part = "part_2026-12-26 01:02:03.000000Z"
@@ -221,5 +222,17 @@ func TestNodesThatShareAFolder(t *testing.T) {
 	a.write(t, "recordings/r/a.m4s", "x")
 	if left := a.unshared(t); len(left) > 0 || len(a.files(t)) != 1 {
 		t.Errorf("unshared: %v, files: %q", left, a.files(t))
+	}
+}
+
+// The source may be switched off as soon as it has the receipt.
+func TestCopiesSurviveAPowerLoss(t *testing.T) {
+	disk := powerloss.New(t)
+	a, _ := pair(t, t.TempDir(), disk.Root)
+	for _, name := range []string{"recordings/r/index.m3u8", "raw_recordings/r/" + part + "/first.mp4", "raw_recordings/r/" + part + "/later.mp4"} {
+		a.write(t, name, "content")
+		_, err := a.send(t.Context(), a.unshared(t)[0])
+		must(t, err)
+		disk.ExpectAllSynced()
 	}
 }

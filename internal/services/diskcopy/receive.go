@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -190,7 +191,7 @@ func (d *Disk) fetch(ctx context.Context, j *job, f File, path string, proceed f
 			j.bytes.Add(n)
 		}
 	}
-	if err = cmp.Or(err, file.Sync(), file.Close()); err != nil {
+	if err = cmp.Or(err, durable.SyncFile(file), file.Close()); err != nil {
 		return err
 	}
 	if sum, err := checksum(path); err != nil || sum != f.Sum {

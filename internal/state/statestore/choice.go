@@ -15,6 +15,8 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 const (
@@ -168,7 +170,8 @@ func (all candidates) rename(c candidate) string {
 		return c.path
 	}
 	all.Logger.Info("Using the state file that had another node name or port", "was", c.path, "file", own)
-	if os.Rename(c.path, own) != nil { // it is found again under its old name
+	err := durable.Rename(c.path, own)
+	if err != nil && !errors.Is(err, durable.ErrFolder) { // it is found again under its old name
 		return c.path
 	}
 	return own

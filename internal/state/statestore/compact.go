@@ -1,10 +1,13 @@
 package statestore
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // minReclaimed is the least free space for which a start rewrites the file.
@@ -17,12 +20,15 @@ func compact(db *bolt.DB, path string, log *slog.Logger) (*bolt.DB, error) {
 	err := db.View(func(tx *bolt.Tx) error { size = tx.Size(); return nil })
 	free := int64(db.Stats().FreePageN) * int64(db.Info().PageSize)
 	if err != nil || free < max(minReclaimed, size/2) {
-		_ = os.Remove(path + ".new") // of a crash
+		_ = os.Remove(path + durable.DraftSuffix) // of a crash
 		return db, err
 	}
-	err = replaceFile(path, func(draft string) error {
+	err = durable.Replace(path, path+durable.DraftSuffix, func(draft string) error {
 		return db.View(func(tx *bolt.Tx) error { return copyRecords(tx, draft, flaw{}, false) })
 	})
+	if errors.Is(err, durable.ErrFolder) { // later changes would go to a file that has no name, or may lose it
+		return nil, errors.Join(err, db.Close())
+	}
 	if err != nil {
 		log.Warn("cannot shrink the state file", "file", path, "error", err)
 		return db, nil

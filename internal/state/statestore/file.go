@@ -10,6 +10,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Version is that of the file's format. It changes when an earlier release would misread a record.
@@ -58,7 +60,7 @@ func asDamage(path string, err error) error {
 // create makes an empty state file. It gets its name when it is complete, so an incomplete file
 // under that name is known to be damaged.
 func create(path string) error {
-	return replaceFile(path, func(draft string) error {
+	return durable.Replace(path, path+durable.DraftSuffix, func(draft string) error {
 		db, err := bolt.Open(draft, fileMode, &bolt.Options{Timeout: time.Second})
 		if err != nil {
 			return err
@@ -76,7 +78,7 @@ func openFile(path string, log *slog.Logger) (db *bolt.DB, err error) {
 			return nil
 		}
 		// After a damaged header, bbolt uses the previous transaction, so events may be missing then too.
-		err := replaceFile(path, func(draft string) error { return copyRecords(tx, draft, found, true) })
+		err := durable.Replace(path, path+durable.DraftSuffix, func(draft string) error { return copyRecords(tx, draft, found, true) })
 		if err != nil {
 			return fmt.Errorf("repair it (%s): %w", found.cause.Error(), err)
 		}

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
@@ -69,9 +70,9 @@ func Open(o Options) (*Store, error) {
 // predecessor would have ended by now.
 func tryOpen(o Options, overdue bool) (*Store, error) {
 	folder := filepath.Join(o.Base, Folder)
-	err := os.MkdirAll(o.Base, 0o755) // web servers read recordings from it
+	err := durable.MkdirAll(o.Base, 0o755) // web servers read recordings from it
 	if err == nil {
-		err = os.MkdirAll(folder, folderMode)
+		err = durable.MkdirAll(folder, folderMode)
 	}
 	if err != nil && !mayExist(folder) {
 		return nil, unavailable(folder, err)
@@ -104,8 +105,11 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	if db, err = compact(db, path, o.Logger); err != nil {
 		return nil, unusable(path, err)
 	}
-	_ = os.Chmod(path, fileMode) // of a restored copy; some file systems have no modes
-	_ = directory.Sync()         // makes the name durable; some file systems cannot
+	_ = os.Chmod(path, fileMode)     // of a restored copy; some file systems have no modes
+	err = durable.SyncFolder(folder) // the operator may just have restored the file
+	if err != nil {
+		return nil, unusable(folder, errors.Join(err, db.Close()))
+	}
 	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
 	removeOldCopies(folder, s.ExpiryTime(), o.Logger)
 	if taken.match == copied { // the backups of earlier versions lack the record

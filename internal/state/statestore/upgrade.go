@@ -11,6 +11,8 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // copyRetention is how long the copy of an earlier version stays. It has personal data that no deletion reaches.
@@ -35,7 +37,7 @@ func upgrade(db *bolt.DB, path string, log *slog.Logger) error {
 		return err
 	}
 	backup := path + ".version-" + version
-	err = replaceFile(backup, func(draft string) error {
+	err = durable.Replace(backup, backup+durable.DraftSuffix, func(draft string) error {
 		return db.View(func(tx *bolt.Tx) error { return tx.CopyFile(draft, fileMode) })
 	})
 	if err == nil {
@@ -50,32 +52,6 @@ func upgrade(db *bolt.DB, path string, log *slog.Logger) error {
 	}
 	log.Info("Converting the state file; earlier releases can read only the copy, which a start removes after 30 days", "file", path, "copy", backup)
 	return nil
-}
-
-// replaceFile gives a draft its name when it is complete and on disk. The caller has locked the folder.
-func replaceFile(path string, write func(draft string) error) error {
-	draft := path + ".new"
-	_ = os.Remove(draft)                    // of a crash
-	defer func() { _ = os.Remove(draft) }() // fails after the rename
-	err := write(draft)
-	if err == nil {
-		err = syncPath(draft)
-	}
-	if err == nil {
-		err = os.Rename(draft, path)
-	}
-	if err == nil {
-		_ = syncPath(filepath.Dir(path)) // some file systems cannot
-	}
-	return err
-}
-
-func syncPath(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(file.Sync(), file.Close())
 }
 
 var copyName = regexp.MustCompile(`\.db\.version-\d+(\.new)?$`)

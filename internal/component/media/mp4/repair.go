@@ -1,16 +1,24 @@
 package mp4
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
 	"os"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Repair cuts an incomplete fragment off the end of a file.
 func Repair(name string) error { return Truncate(name, wholeLength) }
 
 // Truncate cuts a file to the length that wholeLength finds. It leaves a file alone that has no
-// whole unit, so that the operator can look at it.
+// whole unit, so that the operator can look at it. It syncs the file, which a killed process has not done.
 func Truncate(name string, wholeLength func(file io.ReaderAt, size int64) int64) error {
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
@@ -22,9 +30,43 @@ func Truncate(name string, wholeLength func(file io.ReaderAt, size int64) int64)
 		return err
 	}
 	if whole := wholeLength(f, info.Size()); whole > 0 && whole < info.Size() {
-		return f.Truncate(whole)
+		err = f.Truncate(whole)
 	}
-	return nil
+	return cmp.Or(err, durable.SyncFile(f))
+}
+
+// ErrNoFragment says that a segment has no whole fragment.
+var ErrNoFragment = errors.New("the segment has no whole fragment")
+
+// RepairSegment is Repair for a segment of a Segmenter. It returns the seconds that are left.
+func RepairSegment(name string) (seconds float64, _ error) {
+	err := Repair(name)
+	if err != nil {
+		return 0, err
+	}
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return 0, err
+	}
+	if wholeLength(bytes.NewReader(data), int64(len(data))) == 0 {
+		return 0, ErrNoFragment
+	}
+	var parts fmp4.Parts
+	err = parts.Unmarshal(data)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", name, err)
+	}
+	for _, part := range parts {
+		for _, track := range part.Tracks {
+			if track.ID != videoTrack {
+				continue
+			}
+			for _, sample := range track.Samples {
+				seconds += float64(sample.Duration) / videoRate
+			}
+		}
+	}
+	return seconds, nil
 }
 
 // wholeLength is the length of a fragmented MP4 file without an incomplete fragment at its end,

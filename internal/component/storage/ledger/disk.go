@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -100,7 +101,7 @@ func (l *Ledger) read(name string) error {
 
 // hold creates the node's directory, and keeps other nodes from adopting it. l.mu is held.
 func (l *Ledger) hold() {
-	if store.MakeFolder(l.dir()) == nil && l.release == nil {
+	if durable.MkdirAll(l.dir(), 0o755) == nil && l.release == nil {
 		l.release = store.Hold(l.dir())
 	}
 }
@@ -126,7 +127,7 @@ func (l *Ledger) write(e *entry) bool {
 	}
 	l.hold()
 	text, _ := json.Marshal(e) // strings, booleans and a time of the clock
-	if err = cmp.Or(err, store.WriteFile(l.file(e), text, 0o600, len(e.Own) > 0 || e.Meeting != nil)); err != nil {
+	if err = cmp.Or(err, durable.WriteFile(l.file(e), text, 0o600)); err != nil {
 		l.options.Logger.Warn("Cannot store the list of a recording's parts", "room_id", e.Room, "reason", err)
 	}
 	return err == nil

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 const (
@@ -42,7 +44,7 @@ func (up *Upload) files() ([]file, error) {
 	present := map[string]bool{}
 	for _, e := range entries {
 		name := e.Name()
-		if !e.Type().IsRegular() || strings.HasSuffix(name, newSuffix) || !up.entry.Selection.has(name) {
+		if !e.Type().IsRegular() || strings.HasSuffix(name, durable.DraftSuffix) || !up.entry.Selection.has(name) {
 			continue
 		}
 		present[name] = true
@@ -128,7 +130,8 @@ func (up *Upload) forget(media bool) error {
 		}
 	}
 	// The journal goes first. With some of its files missing, it would describe another recording.
-	if err := os.Remove(up.journal); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	// If a power loss brought it back, the recording would be uploaded and reported again.
+	if err := durable.Remove(up.journal); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if media && !up.retained.Load() {

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // A journal says where the files of its directory go. The first is upload.json. A persistent
@@ -128,7 +130,7 @@ func (up *Upload) write() error {
 	}
 	text, err := json.Marshal(e)
 	if err == nil {
-		err = WriteFile(up.journal, text, 0o600, true)
+		err = durable.WriteFile(up.journal, text, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("journal: %w", err)
@@ -207,7 +209,7 @@ func (up *Upload) copyPlaylists() error {
 		}
 		var text []byte
 		if text, err = os.ReadFile(filepath.Join(up.Folder(), e.Name())); err == nil {
-			err = WriteFile(filepath.Join(up.Folder(), up.Playlist(e.Name())), text, 0o644, true)
+			err = durable.WriteFile(filepath.Join(up.Folder(), up.Playlist(e.Name())), text, 0o644)
 		}
 	}
 	return err

@@ -3,6 +3,8 @@ package store
 import (
 	"os"
 	"path/filepath"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // MoveFolder durably renames a directory whose files are synced. It returns fs.ErrExist if the new
@@ -12,22 +14,19 @@ func MoveFolder(from, to string) error {
 	if err := MakeFolder(parent); err != nil {
 		return err
 	}
-	syncFolder(from)
-	if err := os.Rename(from, to); err != nil {
+	err := durable.Rename(from, to)
+	if err != nil {
 		return err
 	}
-	syncFolder(parent)
-	syncFolder(filepath.Dir(parent))
-	return nil
+	return durable.SyncParents(parent, filepath.Dir(filepath.Dir(parent))) // the room's directory and its parent may be new
 }
 
 // MoveFiles durably moves synced files into a directory that exists.
 func MoveFiles(from, to string) error {
-	defer syncFolder(to)
 	entries, err := os.ReadDir(from)
 	for _, e := range entries {
 		if err == nil {
-			err = os.Rename(filepath.Join(from, e.Name()), filepath.Join(to, e.Name()))
+			err = durable.Rename(filepath.Join(from, e.Name()), filepath.Join(to, e.Name()))
 		}
 	}
 	return err

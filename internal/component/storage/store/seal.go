@@ -9,8 +9,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // keyName is the file, below the root, with the key of a node that has none configured.
@@ -47,16 +48,11 @@ func (k *keyring) current() ([]byte, error) {
 
 // create leaves the key of another node in place that shares the directory and was faster.
 func (k *keyring) create() error {
-	own := filepath.Join(filepath.Dir(k.file), "."+rand.Text())
-	if err := WriteFile(own, []byte(rand.Text()+rand.Text()), 0o600, true); err != nil {
-		return err
+	err := durable.Create(k.file, []byte(rand.Text()+rand.Text()), 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
 	}
-	defer os.Remove(own)
-	err := os.Link(own, k.file)
-	if err != nil && !errors.Is(err, fs.ErrExist) { // the file system has no hard links
-		return os.Rename(own, k.file)
-	}
-	return nil
+	return err
 }
 
 // seal encrypts text and binds it to label.

@@ -1,12 +1,15 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Selection limits an upload to some files of its directory. The others stay on disk.
@@ -36,9 +39,9 @@ func (up *Upload) hasExcepted() bool {
 }
 
 // forgetSelection deletes the journal and the selected files, and their directories if nothing else is in them.
-func (up *Upload) forgetSelection() error {
+func (up *Upload) forgetSelection() (failure error) {
 	files, err := up.files()
-	if err := errors.Join(err, os.Remove(up.journal)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := errors.Join(err, durable.Remove(up.journal)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	up.removeCompanions()
@@ -53,6 +56,7 @@ func (up *Upload) forgetSelection() error {
 		if os.Remove(dir) == nil {
 			_ = os.Remove(filepath.Dir(dir))
 		}
+		failure = cmp.Or(failure, durable.SyncFolder(dir))
 	}
-	return nil
+	return failure
 }

@@ -4,6 +4,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -107,6 +109,9 @@ func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
 	if err == nil {
 		up.release = Hold(folder)
 		up.removeCompanions()
+		err = up.syncPaths()
+	}
+	if err == nil {
 		err = up.write()
 	}
 	if err != nil {
@@ -115,6 +120,25 @@ func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
 		return nil, err
 	}
 	return up, nil
+}
+
+// syncPaths makes the directory and its mirror reachable after a power loss.
+func (up *Upload) syncPaths() error {
+	root := up.uploads.options.Root
+	err := durable.SyncParents(up.Folder(), root)
+	if up.entry.Mirror != "" {
+		err = cmp.Or(err, durable.SyncParents(filepath.Join(root, up.entry.Mirror), root))
+	}
+	return err
+}
+
+// syncNames makes the names of the files durable. Their writer has synced their data.
+func (up *Upload) syncNames() error {
+	err := durable.SyncFolder(up.Folder())
+	if up.entry.Mirror != "" {
+		err = cmp.Or(err, durable.SyncFolder(filepath.Join(up.uploads.options.Root, up.entry.Mirror)))
+	}
+	return err
 }
 
 // register lists an upload as open, under a journal name that is not in use.
@@ -151,10 +175,10 @@ const interrupted = "the recording was interrupted, because its node stopped abr
 // is incomplete, if it is; what was written is uploaded all the same.
 func (up *Upload) Finish(failure error) {
 	up.entry.Closed = true
+	failure = cmp.Or(failure, up.syncNames())
 	if failure != nil {
 		up.entry.Failure = failure.Error()
 	}
-	syncFolder(up.Folder())
 	if !up.entry.Local {
 		_ = up.write() // on a full disk the first version of the journal is enough
 	}

@@ -8,10 +8,12 @@ import (
 	"io"
 	"os"
 	"path"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
-// progress is how far a transfer is. Losing it is safe: the transfer then compares or sends
-// files again.
+// progress is how far a transfer is. Without it, the transfer compares or sends files again. It is durable all the
+// same: a stream that may not read its bucket would take its own objects for another's, and move to a second prefix.
 type progress struct {
 	// Apart says that an earlier stream has the entry's prefix, or that the file goes to Entry.Alternative.
 	Apart bool      `json:"apart,omitempty"`
@@ -59,7 +61,7 @@ func newTransfer(up *Upload, t Target) (*transfer, error) {
 // save ignores errors: a full disk must not stop the upload that frees it.
 func (x *transfer) save() {
 	text, _ := json.Marshal(x.progress)
-	_ = WriteFile(x.upload.journal+progressSuffix, text, 0o600, false)
+	_ = durable.WriteFile(x.upload.journal+progressSuffix, text, 0o600)
 }
 
 func (x *transfer) prefix() string {

@@ -1,25 +1,23 @@
 package store
 
 import (
-	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
-// newSuffix marks a file that WriteFile has not finished.
-const newSuffix = ".new"
-
-// RemoveFolder deletes the directory of a recording, and its room's if that is empty then.
+// RemoveFolder durably deletes the directory of a recording, and its room's if that is empty then.
 func RemoveFolder(dir string) error {
-	err := os.RemoveAll(dir)
+	err := durable.RemoveAll(dir)
 	_ = os.Remove(filepath.Dir(dir))
 	return err
 }
 
 // MakeFolder creates the directory of a recording. It retries if RemoveFolder deletes the
-// room's directory in between.
+// room's directory in between. It does not wait for the disk: Uploads.Begin makes the directory durable.
 func MakeFolder(dir string) (err error) {
 	for range 3 {
 		if err = os.MkdirAll(dir, 0o755); !errors.Is(err, fs.ErrNotExist) {
@@ -27,34 +25,6 @@ func MakeFolder(dir string) (err error) {
 		}
 	}
 	return err
-}
-
-// WriteFile replaces a file atomically. With durable set, it survives a power failure.
-func WriteFile(name string, data []byte, mode fs.FileMode, durable bool) error {
-	f, err := os.OpenFile(name+newSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(data); err == nil && durable {
-		err = f.Sync()
-	}
-	if err = cmp.Or(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	} else if durable {
-		syncFolder(filepath.Dir(name))
-	}
-	return err
-}
-
-// syncFolder makes the names in a directory durable, on file systems that support it.
-func syncFolder(dir string) {
-	if f, err := os.Open(dir); err == nil {
-		_ = f.Sync()
-		_ = f.Close()
-	}
 }
 
 // Appender writes a file in whole units: after a failed write it ends with the last whole one.
@@ -90,7 +60,7 @@ func (a *Appender) WriteAt(p []byte, at int64) (int, error) { return a.file.Writ
 
 // Sync makes what was appended survive a power failure. It may run beside the other methods.
 func (a *Appender) Sync() error {
-	if err := a.file.Sync(); !errors.Is(err, os.ErrClosed) {
+	if err := durable.SyncFile(a.file); !errors.Is(err, os.ErrClosed) {
 		return err
 	}
 	return nil
