@@ -46,6 +46,7 @@ var (
 // command that it cannot decode, such as the onFCPublish of ffmpeg.
 type connection struct {
 	socket  net.Conn
+	raw     net.Conn // the socket without its TLS
 	counted *bytecounter.ReadWriter
 	budget  receiveBudget
 	reader  *message.Reader
@@ -79,12 +80,12 @@ func dial(ctx context.Context, a address, allow addressrule.Rule) (_ *connection
 	if err != nil {
 		return nil, err
 	}
-	raw := c.socket
-	secured, ok := raw.(*tls.Conn)
+	c.raw = c.socket
+	secured, ok := c.socket.(*tls.Conn)
 	if ok {
-		raw = secured.NetConn()
+		c.raw = secured.NetConn()
 	}
-	tcpoption.LimitUnacknowledged(raw, ackTimeout)
+	tcpoption.LimitUnacknowledged(c.raw, ackTimeout)
 	defer run.OnDone(ctx, run.EndNode, c.close)()
 	if err = c.begin(a); err == nil {
 		return c, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/tcpoption"
 )
 
 const (
@@ -30,6 +32,9 @@ const (
 	stableTime = 10 * time.Second
 	// slowHold is how long errSlow shows after media was left out.
 	slowHold = 10 * time.Second
+	// A destination has a backlog beyond backlogUnits in its queue, which are about 0.4 s, or beyond backlogBytes in
+	// the kernel. The kernel's buffer takes megabytes, so the queue alone would show a slow link many seconds late.
+	backlogUnits, backlogBytes = 32, 64 << 10
 )
 
 var errSlow = errors.New("the connection is too slow for the bitrate, so media is left out")
@@ -211,6 +216,9 @@ func (d *destination) send(c *connection, ended <-chan error) (err error) {
 		}
 		newest = max(newest, u.at) // servers need timestamps in order
 		at := time.Duration(newest - zero)
+		if u.video != nil && d.hasBacklog(c) {
+			u.video = withoutFiller(u.video)
+		}
 		if u.video != nil {
 			err = w.WriteH264(w.Tracks[0], at, at, u.video)
 		} else {
@@ -221,6 +229,16 @@ func (d *destination) send(c *connection, ended <-chan error) (err error) {
 		}
 	}
 	return err
+}
+
+func (d *destination) hasBacklog(c *connection) bool {
+	return len(d.queue) > backlogUnits || tcpoption.Unsent(c.raw) > backlogBytes
+}
+
+// withoutFiller omits the NAL units that only keep the bitrate constant, so that they displace no media.
+// It returns a copy, because the other destinations have the same frame.
+func withoutFiller(frame [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(frame), func(nal []byte) bool { return h264.NALUType(nal[0]&0x1f) == h264.NALUTypeFillerData })
 }
 
 func (d *destination) tracks(keyFrame [][]byte) []*gortmplib.Track {
