@@ -49,6 +49,8 @@ type call struct {
 	early   map[string]description // by the far end's tag
 	acks    map[string]func()      // likewise; each resends the ACK of a 2xx
 	ringEnd *timer
+	// unavailable are the targets that have responded with 503, which some use to refuse SRTP.
+	unavailable []target
 
 	answered Headers
 	dialog   *dialog // nil until it is answered
@@ -158,6 +160,11 @@ func (c *call) dial(failure error) {
 		}
 		return
 	}
+	if c.mayDialPlain() && !c.ringing && len(c.unavailable) > 0 {
+		c.targets = c.unavailable
+		c.dialPlain(failure)
+		return
+	}
 	c.endUnanswered(failure)
 }
 
@@ -182,26 +189,17 @@ func (c *call) onInviteResponse(t *transaction, r *sip.Response, err error) {
 		c.onProgress(r)
 	case r.StatusCode == statusIntervalTooSmall && c.session.raise(r):
 		c.dial(refusal{r})
-	case c.sdp.encryption == AllowEncryption && c.sdp.sealer != nil && mayRefuseSRTP(r.StatusCode, c.ringing):
-		c.sdp.offerSRTP(false)
-		clear(c.early)
-		c.dial(refusal{r})
+	case c.mayDialPlain() && mayRefuseSRTP(r.StatusCode, c.ringing):
+		c.dialPlain(refusal{r})
 	case r.StatusCode >= 300 && r.StatusCode <= sip.StatusMovedTemporarily:
 		c.targets = c.redirects(r)
 		c.dial(refusal{r})
 	case r.StatusCode == sip.StatusServiceUnavailable: // RFC 3263 §4.3
-		c.targets = c.targets[1:]
+		c.unavailable, c.targets = append(c.unavailable, c.targets[0]), c.targets[1:]
 		c.dial(refusal{r})
 	default:
 		c.endUnanswered(refusal{r})
 	}
-}
-
-// mayRefuseSRTP reports whether a plain offer could succeed after a refusal. Providers do not agree on a
-// status for that, so any counts that comes before the phone rings and does not name another cause.
-func mayRefuseSRTP(status int, ringing bool) bool {
-	ofTheOffer, ofAnotherCause := []int{415, 488, 606}, []int{401, 404, 407, 408, 480, 486, 487, 503, 600}
-	return slices.Contains(ofTheOffer, status) || !ringing && status >= sip.StatusBadRequest && !slices.Contains(ofAnotherCause, status)
 }
 
 // onProgress takes early media from the latest provisional response that has usable SDP.
@@ -229,9 +227,15 @@ func (c *call) onAnswer(t *transaction, r *sip.Response) {
 		return
 	}
 	d := newDialog(r, t.request.target, t.link)
+	d.from = t.request.from
 	c.acks[key] = c.acknowledge(d, t)
 	if c.ended || c.dialog != nil || t.abandoned {
 		c.bye(d)
+		return
+	}
+	if c.declinesSRTP(r) {
+		t.abandoned = true // a second phone may still answer it
+		c.replaceDialog(d)
 		return
 	}
 	c.dialog = d

@@ -1,6 +1,7 @@
 package sip
 
 import (
+	"cmp"
 	"errors"
 	"iter"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 // dialog says where the requests of an answered call go (RFC 3261 §12), whichever end has begun it.
 type dialog struct {
 	to, tag string // of the far end
+	from    string // of this end's INVITE; "": the far end has called
 	target  sip.Uri
 	routes  []sip.Uri
 	first   hop  // the server that took or sent the INVITE
@@ -134,7 +136,7 @@ func (c *call) hold(l link) {
 }
 
 func (c *call) requestIn(d *dialog, method sip.RequestMethod) request {
-	r := request{method: method, target: d.target, from: c.from, to: d.to, routes: d.routes}
+	r := request{method: method, target: d.target, from: cmp.Or(d.from, c.from), to: d.to, routes: d.routes}
 	if len(d.routes) > 0 {
 		if _, loose := parameter(d.routes[0].UriParams, "lr"); !loose { // RFC 3261 §12.2.1.1
 			r.target, r.routes = d.routes[0], append(slices.Clone(d.routes[1:]), d.target)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -105,7 +106,7 @@ func TestKeysOutlastHoldsAndNewOffers(t *testing.T) {
 }
 
 func TestFarEndWithoutSRTP(t *testing.T) {
-	for _, status := range []string{"488 Not Acceptable Here", "400 Bad Request", "403 Forbidden", "500 Server Error", "603 Decline"} {
+	for _, status := range []string{"488 Not Acceptable Here", "400 Bad Request", "403 Forbidden", "480 Temporarily Unavailable", "500 Server Error", "503 Service Unavailable", "603 Decline"} {
 		simulate(t, func(l *lab) {
 			c, invite := l.callSecurely(AllowEncryption)
 			l.Reply(invite, status, "")
@@ -113,7 +114,7 @@ func TestFarEndWithoutSRTP(t *testing.T) {
 			c.reported("answered")
 		})
 	}
-	if mayRefuseSRTP(486, false) || mayRefuseSRTP(603, true) {
+	if mayRefuseSRTP(486, false) || mayRefuseSRTP(480, true) || mayRefuseSRTP(603, true) {
 		t.Error("a person who is busy or has declined is called again")
 	}
 	for status, want := range map[string]string{"488 Not Acceptable Here": "ended rejected 488", "200 OK": "ended failed"} {
@@ -145,5 +146,33 @@ func FuzzSRTP(f *testing.F) {
 		if plain, err := o.open(sealed); key.mki == "" && (err != nil || !bytes.HasSuffix(plain, data)) {
 			t.Errorf("a packet is lost: %v", err)
 		}
+	})
+}
+
+func TestAnswerWithPortZeroRefusesSRTP(t *testing.T) {
+	for second, want := range map[int]string{4000: "answered", 0: "ended failed"} {
+		simulate(t, func(l *lab) {
+			c, invite := l.callSecurely(AllowEncryption)
+			l.Reply(invite, "200 OK", secureSDP(0, firstKey))
+			l.Expect("ACK")
+			l.Reply(l.Expect("BYE"), "200 OK", "")
+			again := l.has(l.Expect("INVITE"), "RTP/AVP", "!crypto", "!"+invite.Header("From"))
+			c.reported("")
+			l.Reply(again, "200 OK", phoneSDP(second, "0"))
+			c.reported(want)
+		})
+	}
+}
+
+func TestOtherServersGetSRTPBeforeAPlainOffer(t *testing.T) {
+	simulate(t, func(l *lab) {
+		backup := l.provider("192.0.2.11:5060")
+		l.srv["_sip._udp.pbx.example"] = []*net.SRV{{Target: "pbx.example", Port: 5060, Priority: 1}, {Target: "other.example", Port: 5060, Priority: 2}}
+		c, invite := l.callSecurely(AllowEncryption)
+		l.Reply(invite, "503 Service Unavailable", "")
+		backup.Reply(l.has(backup.Expect("INVITE"), "RTP/SAVP"), "503 Service Unavailable", "")
+		l.Reply(l.has(l.Expect("INVITE"), "RTP/AVP"), "503 Service Unavailable", "")
+		backup.Reply(l.has(backup.Expect("INVITE"), "RTP/AVP"), "503 Service Unavailable", "")
+		c.reported("ended rejected 503")
 	})
 }
