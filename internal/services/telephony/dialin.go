@@ -280,10 +280,12 @@ func (c *caller) askPIN() (rule Rule, end *component.CallStatus) {
 			return rule, c.refuse(statusForbidden, "no PIN within "+pinLimit.String())
 		case key == 0: // the digits stay, because the caller may only be looking up the rest
 			rule, checked := c.tryPIN(pin)
+			incomplete := c.beginsPIN(pin)
 			if rule.ID == "" && sincePause != pin {
 				rule, checked = c.tryPIN(sincePause)
+				incomplete = incomplete || c.beginsPIN(sincePause)
 			}
-			if rule.ID != "" {
+			if rule.ID != "" && !incomplete {
 				return rule, nil
 			}
 			unchecked = !checked
@@ -325,6 +327,12 @@ func (c *caller) tryPIN(pin string) (rule Rule, checked bool) {
 		return rule.ID == ""
 	})
 	return rule, checked
+}
+
+// beginsPIN reports whether a longer PIN begins with the digits. A pause then chooses no rule, because the
+// caller may be on the way to that other room.
+func (c *caller) beginsPIN(digits string) bool {
+	return slices.ContainsFunc(c.service.rulesOf(c.trunk, c.invite), func(r Rule) bool { return r.PIN != digits && strings.HasPrefix(r.PIN, digits) })
 }
 
 // checkPIN waits until tryPIN has checked it.

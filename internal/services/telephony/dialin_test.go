@@ -50,6 +50,27 @@ func TestSecondPINAfterAPause(t *testing.T) {
 	}
 }
 
+func TestPINThatBeginsAnotherNeedsItsHash(t *testing.T) {
+	for keys, want := range map[string]string{"4711 22": "long", "4711 #": "short", "47 11 22": "long", "9 4711 *471122": "long", "11": "end"} {
+		simulate(t, 1, nil, func(l lab) {
+			l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+			for room, pin := range map[string]string{"short": "4711", "long": "471122", "end": "11"} {
+				l.create("rule", `{"roomId":%q,"createRoom":true,"pin":%q}`, room, pin)
+			}
+			c := l.dial("7", "200", 200)
+			for group := range strings.FieldsSeq(keys) {
+				l.inRooms(0)
+				c.Press(group)
+				time.Sleep(6 * time.Second)
+			}
+			got := l.inRooms(1)[0].Room
+			if string(got) != want {
+				t.Errorf("%q leads to %s, want %s", keys, got, want)
+			}
+		})
+	}
+}
+
 func TestPausesCountAsWrongPINs(t *testing.T) {
 	simulate(t, 1, map[string]string{"FJ_SIP_RTP_PORT_RANGE": "21000-21199"}, func(l lab) {
 		l.meetingWithPIN()
