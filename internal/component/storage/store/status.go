@@ -13,6 +13,7 @@ type Status struct {
 	Writing   bool  // its component is running
 	Failure   error // of the last attempt; nil: there has been none that failed
 	Refused   bool  // waiting does not fix Failure
+	OwnBucket bool  // it goes to the bucket of the node's environment
 }
 
 // Status lists the recordings that have not reached their destination, by directory.
@@ -21,7 +22,10 @@ func (u *Uploads) Status() []Status {
 	defer u.mu.Unlock()
 	list := make([]Status, 0, len(u.open))
 	for _, up := range u.open {
-		list = append(list, Status{Room: up.entry.Room, Component: up.entry.Component, Folder: up.Folder(), Writing: up.writing, Failure: up.failure, Refused: up.refused})
+		list = append(list, Status{
+			Room: up.entry.Room, Component: up.entry.Component, Folder: up.Folder(), Writing: up.writing, Failure: up.failure, Refused: up.refused,
+			OwnBucket: up.invalid == nil && up.entry.Target == nil && !up.entry.Local,
+		})
 	}
 	slices.SortFunc(list, func(a, b Status) int { return strings.Compare(a.Folder, b.Folder) })
 	return list
