@@ -19,6 +19,8 @@ type progress struct {
 	Apart bool      `json:"apart,omitempty"`
 	Sent  int       `json:"sent"` // number of files, in the order of Upload.files
 	Parts multipart `json:"parts,omitzero"`
+	// Second says that the file goes to transfer.secondKey.
+	Second bool `json:"second,omitempty"`
 }
 
 // transfer copies the files of one recording to a bucket, over as many attempts as it takes.
@@ -76,10 +78,13 @@ func (x *transfer) prefix() string {
 func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.Apart }
 
 // spares reports whether the file must not replace an object, because it has an alternative key.
-func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart }
+func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart && !x.Second }
 
 func (x *transfer) key(name string) (key string, replace bool) {
 	e := x.upload.entry
+	if x.Second {
+		return x.secondKey(), false
+	}
 	if e.Alternative != "" && x.Apart {
 		return e.Alternative, true
 	}
@@ -93,6 +98,9 @@ func (x *transfer) attempt(ctx context.Context) error {
 	for x.Sent < len(x.files) {
 		key, replace := x.key(x.files[x.Sent].name)
 		err := x.send(ctx, key, replace, x.files[x.Sent])
+		if refused(err) && x.mayUseSecondKey() {
+			err = x.sendToSecondKey(ctx, key, err)
+		}
 		switch {
 		case errors.Is(err, errTaken) && (x.shared() || x.spares()):
 			x.bucket.abort(ctx, key, &x.Parts)
@@ -111,7 +119,7 @@ func (x *transfer) attempt(ctx context.Context) error {
 	return nil
 }
 
-func (x *transfer) send(ctx context.Context, key string, replace bool, f file) error {
+func withContent(f file, use func(*io.SectionReader) error) error {
 	source, err := os.Open(f.path)
 	if err != nil {
 		return err
@@ -121,7 +129,14 @@ func (x *transfer) send(ctx context.Context, key string, replace bool, f file) e
 	if err != nil {
 		return err
 	}
-	data := io.NewSectionReader(source, 0, info.Size())
+	return use(io.NewSectionReader(source, 0, info.Size()))
+}
+
+func (x *transfer) send(ctx context.Context, key string, replace bool, f file) error {
+	return withContent(f, func(data *io.SectionReader) error { return x.sendContent(ctx, key, replace, f, data) })
+}
+
+func (x *transfer) sendContent(ctx context.Context, key string, replace bool, f file, data *io.SectionReader) error {
 	claim := x.shared() && x.Sent == 0
 
 	// Reading first protects earlier objects in a store that ignores If-None-Match.
