@@ -97,7 +97,7 @@ func Remove(name string) error {
 	return SyncFolder(filepath.Dir(name))
 }
 
-// RemoveAll deletes a file, or a folder with its content. A name that does not exist is no error.
+// RemoveAll deletes a file, or a folder with its content. It succeeds if the name does not exist.
 func RemoveAll(name string) error {
 	err := os.RemoveAll(name)
 	if err != nil {

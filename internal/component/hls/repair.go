@@ -1,6 +1,7 @@
 package hls
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io/fs"
@@ -57,6 +58,10 @@ func repairPlaylist(name, index string) (listed bool, _ error) {
 	text, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
+	}
+	summary, _ := os.ReadFile(index) // it may not have been written yet
+	if len(text) > 0 && !bytes.Contains(text, []byte(versionMark)) || len(summary) > 0 && !bytes.Contains(summary, []byte(mediaName)) {
+		return true, nil // another server has written it, and the interrupted stream had not begun to continue it
 	}
 	segments, err := readPlaylist(string(text))
 	if err != nil {

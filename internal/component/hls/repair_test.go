@@ -1,6 +1,7 @@
 package hls
 
 import (
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -105,6 +106,24 @@ func TestRepairOfATornEnd(t *testing.T) {
 		got := playsAfterRepair(t, image, "", "")
 		if err != nil || got != c.seconds {
 			t.Errorf("%+v: %v s play: %v", c, got, err)
+		}
+	}
+}
+
+func TestRepairLeavesTheStreamOfAnotherServer(t *testing.T) {
+	for _, playlist := range []string{mediaName, "video.m3u8"} {
+		folder := t.TempDir()
+		want := map[string]string{indexName: "#EXTM3U\n" + playlist, playlist: "#EXTM3U\n#EXTINF:6,\n" + segmentName(0), segmentName(0): "media"}
+		for name, text := range want {
+			err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := Repair(folder)
+		got := powerloss.Files(t, folder)
+		if err != nil || !maps.Equal(got, want) {
+			t.Errorf("%q is left: %v", got, err)
 		}
 	}
 }

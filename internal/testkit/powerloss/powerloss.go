@@ -1,5 +1,5 @@
 // Package powerloss shows what a power loss may leave of a folder, from the syncs of package durable.
-// It takes POSIX at its word, so it loses more than ext4 and XFS usually do.
+// It keeps only what POSIX guarantees, so it loses more than ext4 and XFS usually do.
 package powerloss
 
 import (

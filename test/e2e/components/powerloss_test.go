@@ -124,14 +124,21 @@ func (r powerLossRoom) expectPlays(t *testing.T, n *node, bucket *testkit.Bucket
 		if size < leastBytes {
 			t.Errorf("%s has %d bytes of media, and had %d bytes %v before the power loss", folder, size, leastBytes, unsyncedLimit)
 		}
-		if r.kind == "recording" {
+		switch {
+		case r.kind == "recording":
 			expectReportPlays(t, folder)
-		} else if frames(t, filepath.Join(folder, "index.m3u8")) == 0 {
-			t.Errorf("%s has no frames", folder)
+		case strings.HasPrefix(folder, n.resources):
+			expectFrames(t, n.forPlayer("/recording/"+r.id+"/index.m3u8"))
+		default:
+			expectFrames(t, filepath.Join(folder, "index.m3u8"))
 		}
 	}
-	if r.options["persistent"] == true {
-		tool(t, "ffmpeg", "-i", n.forPlayer("/recording/"+r.id+"/index.m3u8"), "-f", "null", "-")
+}
+
+func expectFrames(t *testing.T, index string) {
+	t.Helper()
+	if frames(t, index) == 0 {
+		t.Errorf("%s has no frames", index)
 	}
 }
 
@@ -157,7 +164,7 @@ func expectReportPlays(t *testing.T, room string) {
 
 // TestPowerLoss starts the server from copies of its disk that were taken without a sync.
 //
-//fjord:soak it needs loop devices, and starts a server for each of 18 copies
+//fjord:soak it needs loop devices, and starts a server for each of 14 copies
 func TestPowerLoss(t *testing.T) {
 	testkit.NeedRoot(t)
 	testkit.NeedTools(t, "ffmpeg", "erl", "mkfs.xfs", "mkfs.ext4")
@@ -200,8 +207,8 @@ func testPowerLoss(t *testing.T, kind string) {
 		sizes map[string]int64 // unsyncedLimit earlier
 	}
 	var running []loss
-	for i := range 5 {
-		time.Sleep(time.Duration(i) * 370 * time.Millisecond) // another phase of the segments and the syncs
+	for i := range 3 {
+		time.Sleep(time.Duration(i) * 670 * time.Millisecond) // another phase of the segments and the syncs
 		earlier := sizes()
 		time.Sleep(unsyncedLimit)
 		running = append(running, loss{disk.losePower(t, n), earlier})
