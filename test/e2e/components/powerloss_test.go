@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -102,6 +105,23 @@ func (n *node) finished() map[string]int {
 	return counts
 }
 
+// replaceableBucket keeps the URL that the journals have, and passes the requests to its present store.
+type replaceableBucket struct {
+	atomic.Pointer[testkit.Bucket]
+	url string
+}
+
+func startReplaceableBucket(t *testing.T) *replaceableBucket {
+	b := &replaceableBucket{}
+	b.Store(testkit.StartBucket(t))
+	server := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", strings.TrimPrefix(b.Load().URL, "http://")
+	}})
+	t.Cleanup(server.Close)
+	b.url = server.URL
+	return b
+}
+
 // powerLossRoom has a camera, and a component that stores it.
 type powerLossRoom struct {
 	id, kind string
@@ -177,8 +197,8 @@ func testPowerLoss(t *testing.T, kind string) {
 	image := filepath.Join(t.TempDir(), "image")
 	mustRun(t, "truncate", "-s", "320M", image) // XFS needs 300 MB
 	mustRun(t, "mkfs."+kind, "-q", image)
-	disk, bucket := mountImage(t, kind, image), testkit.StartBucket(t)
-	cam, n, s3 := camera.Start(t, camera.Options{Sound: "libopus", GOP: 15}), disk.startNode(t), credentials(bucket, testkit.BucketSecret)
+	disk, bucket := mountImage(t, kind, image), startReplaceableBucket(t)
+	cam, n, s3 := camera.Start(t, camera.Options{Sound: "libopus", GOP: 15}), disk.startNode(t), credentials(&testkit.Bucket{URL: bucket.url}, testkit.BucketSecret)
 	rooms := []powerLossRoom{
 		{"stored", "hls", map[string]any{"persistent": true}, "recordings"},
 		{"uploaded", "hls", map[string]any{"s3": s3}, "temporary_hls"},
@@ -218,7 +238,7 @@ func testPowerLoss(t *testing.T, kind string) {
 		n.do(http.MethodDelete, "/room/"+r.id, "", http.StatusNoContent)
 	}
 	testkit.Within(t, limit, "all are reported", func() bool { return maps.Equal(n.finished(), once) })
-	ended, objects := disk.losePower(t, n), files(t, bucket.Folder)
+	ended, objects := disk.losePower(t, n), files(t, bucket.Load().Folder)
 
 	restart := func(name, image string, check func(t *testing.T, n *node)) {
 		t.Run(name, func(t *testing.T) {
@@ -229,7 +249,7 @@ func testPowerLoss(t *testing.T, kind string) {
 	}
 	play := func(t *testing.T, n *node, least map[string]int64) {
 		for _, r := range rooms {
-			t.Run(r.id, func(t *testing.T) { r.expectPlays(t, n, bucket, least[r.id]) })
+			t.Run(r.id, func(t *testing.T) { r.expectPlays(t, n, bucket.Load(), least[r.id]) })
 		}
 	}
 	mustRun(t, "env", "FJ_PORT="+n.API[strings.LastIndex(n.API, ":")+1:], "FJ_SERVER_API_TOKEN="+testkit.Token, testkit.Binary(t), "backup", filepath.Join(disk.folder, "backup.db"))
@@ -242,7 +262,7 @@ func testPowerLoss(t *testing.T, kind string) {
 
 	restart("after the end", ended, func(t *testing.T, n *node) {
 		play(t, n, last)
-		if len(n.Matches("Continuing with a recording")) > 0 || !maps.Equal(n.finished(), once) || !maps.Equal(files(t, bucket.Folder), objects) {
+		if len(n.Matches("Continuing with a recording")) > 0 || !maps.Equal(n.finished(), once) || !maps.Equal(files(t, bucket.Load().Folder), objects) {
 			t.Errorf("a finished recording is continued, and the reports are %v", n.finished())
 		}
 	})
@@ -263,9 +283,7 @@ func testPowerLoss(t *testing.T, kind string) {
 		n.do(http.MethodGet, "/recording/stored/index.m3u8", "", http.StatusNotFound)
 	})
 	for i, l := range running {
-		for _, r := range rooms {
-			mustRun(t, "rm", "-rf", filepath.Join(bucket.Folder, r.id)) // the bucket as it was at that power loss
-		}
+		bucket.Store(testkit.StartBucket(t)) // it was empty at that power loss
 		restart(fmt.Sprint("while running ", i+1), l.image, func(t *testing.T, n *node) {
 			testkit.Within(t, 2*limit, "all are reported once", func() bool { return maps.Equal(n.finished(), once) })
 			play(t, n, l.sizes)
