@@ -224,7 +224,7 @@ func finishSIPTLS(r *reader) {
 		r.keyPair(r.seen[certName], r.seen[keyName])
 	case s.TLSCertPath != "" || s.TLSKeyPath != "":
 		r.problem(certName, "Only one of the certificate and its key is set", "set both %s and %s", certName, keyName)
-	case r.c.Domain == "" && r.c.SSLCertPath == "":
+	case !r.c.TLS():
 		r.problem(portName, "SIP over TLS needs a certificate", "set FJ_DOMAIN, FJ_SSL_CERT_PATH or %s", certName)
 	}
 }

@@ -30,7 +30,9 @@ type Config struct {
 	SecretKeyBase  Secret     // key of peer tokens; never empty
 	CheckOrigin    OriginCheck
 
-	Domain       string // public name in lower-case ASCII; empty: none
+	Domain       string // public name in lower-case ASCII, or an IP address if HTTPS allows one; empty: none
+	HTTPS        string // HTTPSACME, HTTPSProxy or HTTPSSelfSigned; empty: not set
+	PublicHTTPS  bool   // clients use HTTPS whatever reaches this node, by FJ_HTTPS or the scheme in FJ_HOST
 	ACME         ACME
 	RedirectPort int // redirects HTTP to HTTPS; 0: none
 

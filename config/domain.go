@@ -38,14 +38,18 @@ func (a ACME) Used() bool { return a.Directory != "" }
 
 // MediaFollowsDomain reports whether the media address is the one that Domain resolves to.
 // Load then leaves WebRTC.TurnIP invalid, so that no command depends on a name server.
-func (c Config) MediaFollowsDomain() bool { return slices.Contains(c.derived, "FJ_WEBRTC_TURN_IP") }
+func (c Config) MediaFollowsDomain() bool {
+	_, isIP := parseIP(c.Domain)
+	return !isIP && slices.Contains(c.derived, "FJ_WEBRTC_TURN_IP")
+}
 
 func domainVariables() []Variable {
 	return []Variable{
+		httpsVariable(),
 		{
 			Name: "FJ_DOMAIN", Ancestor: noAncestor, Type: "domain name", Default: "unset",
 			Doc: "Public name of this node, which turns on [automatic HTTPS](../operate/https.md), and changes the defaults of addresses, ports and the resources folder. " +
-				"Unless `FJ_SSL_CERT_PATH` is set, Fjord obtains a certificate, and accepts the CA's terms for you.",
+				"Unless `FJ_HTTPS` or `FJ_SSL_CERT_PATH` says otherwise, Fjord obtains a certificate, and accepts the CA's terms for you.",
 			read: readDomain,
 			show: func(c Config) string { return c.Domain },
 		},
@@ -99,20 +103,25 @@ func readDomain(r *reader, v value) {
 	if host, number, err := net.SplitHostPort(name); err == nil {
 		name, port = host, number
 	}
-	_, isIP := parseIP(strings.Trim(strings.TrimSuffix(name, "."), "[]"))
+	addr, isIP := parseIP(strings.Trim(strings.TrimSuffix(name, "."), "[]"))
 	ascii, err := asciiDomain(name)
+	if isIP {
+		ascii, err = addr.Unmap().String(), nil
+	}
 	switch {
 	case strings.TrimSpace(v.text) == "":
 		r.problem(v.name, "The value is empty.", example+", or unset it", v.name)
-	case isIP:
-		refuse("is an IP address, not a domain name", example+"; without a name, set FJ_HOST and FJ_WEBRTC_TURN_IP instead", v.name)
+	case isIP && !r.c.withoutCA():
+		refuse("is an IP address, not a domain name", example+"; without a name, add FJ_HTTPS=self-signed, or set FJ_HOST and FJ_WEBRTC_TURN_IP instead", v.name)
+	case isIP && (!addr.IsGlobalUnicast() || addr.Zone() != ""):
+		refuse("is not an address at which clients reach this server", "set %s to its address on the network", v.name)
 	case strings.Contains(name, "*"):
 		refuse("is a wildcard", example, v.name)
 	case len(list(v.text)) > 1:
 		refuse("is more than one name", example, v.name)
-	case err != nil, endsInNumber(ascii), path != "" && !strings.Contains(ascii, "."): // the last is a mistyped scheme
+	case !isIP && (err != nil || endsInNumber(ascii) || path != "" && !strings.Contains(ascii, ".")): // the last is a mistyped scheme
 		refuse("is not a valid domain name", example, v.name)
-	case !strings.Contains(ascii, "."):
+	case !isIP && !strings.Contains(ascii, "."):
 		refuse("is not a fully qualified domain name", example+"; on localhost, browsers need no HTTPS", v.name)
 	case path != "":
 		refuse("has a path", "set %s to %s; a path prefix belongs in FJ_HOST", v.name, ascii)
@@ -189,19 +198,19 @@ func finishDomain(r *reader) {
 			c.derived = append(c.derived, variable)
 		}
 	}
-	derive("FJ_IP", func() { c.IP = netip.IPv4Unspecified() }) // a wildcard listener accepts IPv6 too
-	derive("FJ_PORT", func() { c.Port = httpsPort })
-	derive("FJ_HOST", func() {
-		if c.Host = c.Domain; c.Port != httpsPort {
-			c.Host += ":" + strconv.Itoa(c.Port)
+	publicPort := httpsPort
+	if c.HTTPS != HTTPSProxy {
+		derive("FJ_IP", func() { c.IP = netip.IPv4Unspecified() }) // a wildcard listener accepts IPv6 too
+		derive("FJ_PORT", func() { c.Port = httpsPort })
+		publicPort = c.Port
+		noteOtherHost(r)
+		if c.Port != httpPort {
+			derive("FJ_REDIRECT_PORT", func() { c.RedirectPort = httpPort })
 		}
-	})
-	noteOtherHost(r)
-	if c.Port != httpPort {
-		derive("FJ_REDIRECT_PORT", func() { c.RedirectPort = httpPort })
 	}
+	derive("FJ_HOST", func() { c.Host = strings.TrimSuffix(net.JoinHostPort(c.Domain, strconv.Itoa(publicPort)), ":443") })
 	if w := &c.WebRTC; w.Used {
-		derive("FJ_WEBRTC_TURN_IP", func() { w.TurnIP = netip.Addr{} })
+		derive("FJ_WEBRTC_TURN_IP", func() { w.TurnIP, _ = parseIP(c.Domain) }) // a name leaves it invalid
 		derive("FJ_WEBRTC_TURN_LISTEN_IP", func() { w.TurnListenIP = netip.IPv4Unspecified() })
 		derive("FJ_WEBRTC_TURN_PORT_RANGE", func() { w.TurnPortMax = w.TurnPortMin })
 	}
@@ -230,9 +239,9 @@ func noteOtherHost(r *reader) {
 
 func finishACME(r *reader) {
 	a := &r.c.ACME
-	if !r.set("FJ_DOMAIN") || r.set("FJ_SSL_CERT_PATH") || r.set("FJ_SSL_KEY_PATH") {
+	if !r.set("FJ_DOMAIN") || r.c.withoutCA() || r.set("FJ_SSL_CERT_PATH") || r.set("FJ_SSL_KEY_PATH") {
 		if *a != (ACME{}) {
-			r.note(slog.LevelWarn, "FJ_DOMAIN", "The FJ_ACME_ variables are ignored: Fjord obtains a certificate only with FJ_DOMAIN and without FJ_SSL_CERT_PATH")
+			r.note(slog.LevelWarn, "FJ_DOMAIN", "The FJ_ACME_ variables are ignored: Fjord obtains a certificate only with FJ_DOMAIN and without FJ_SSL_CERT_PATH or another FJ_HTTPS")
 		}
 		*a = ACME{}
 		return

@@ -23,7 +23,8 @@ func generalVariables() []Variable {
 			readAPIToken(func(c *Config) *Secret { return &c.OldAPIToken }), func(c *Config) *Secret { return &c.OldAPIToken }),
 		{
 			Name: "FJ_HOST", HasFile: true, Type: "host[:port][/path]", Default: "`<FJ_IP>:<FJ_PORT>`",
-			Doc:  "Address where clients reach this node. `POST /room` answers it as `fishjam_address`, and the origin of a web page is compared with its host.",
+			Doc: "Address where clients reach this node. `POST /room` answers it as `fishjam_address`, and the origin of a web page is compared with its host. " +
+				"If the value begins with `https://`, so do all links to this node.",
 			read: readHost,
 			show: func(c Config) string { return c.Host },
 		},
@@ -81,7 +82,7 @@ func generalVariables() []Variable {
 		},
 		{
 			Name: "FJ_PROXY_PROTOCOL_FROM", Ancestor: noAncestor, Type: "addresses or networks", Default: "unset",
-			Doc:  "Proxies that may send the client's address in a [PROXY protocol](../operate/reverse-proxy.md#pass-tcp-through) header, separated by spaces or commas.",
+			Doc:  "Proxies that may send the client's address in a [PROXY protocol](../operate/https.md#pass-tcp-through) header, separated by spaces or commas.",
 			read: readProxyProtocolFrom,
 			show: showProxyProtocolFrom,
 		},
@@ -144,7 +145,11 @@ const noAncestor = "-"
 
 // readHost takes a URL too: clients put the scheme before what they are told, and the
 // origins of web pages are compared with the host alone.
-func readHost(r *reader, v value) { readHostInto(r, v, &r.c.Host) }
+func readHost(r *reader, v value) {
+	scheme, _, _ := strings.Cut(strings.ToLower(trimPasted(v.text)), "://")
+	r.c.PublicHTTPS = scheme == "https" || scheme == "wss"
+	readHostInto(r, v, &r.c.Host)
+}
 
 func readHostInto(r *reader, v value, into *string) {
 	host := strings.TrimSpace(strings.TrimPrefix(v.text, byteOrderMark))

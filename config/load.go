@@ -41,7 +41,7 @@ func Load(sys System, args []string) (Config, []Note, error) {
 	r.applyPreset(table)
 	r.readAll(slices.DeleteFunc(slices.Clone(table), isClusterVariable))
 	for _, finish := range []func(*reader){
-		finishResources, finishDomain, finishListen, finishRedirect, finishSecrets, finishTLS,
+		finishResources, finishHTTPS, finishDomain, finishListen, finishRedirect, finishSecrets, finishTLS,
 		finishComponents, finishS3, finishWebRTC, finishPreset, finishDist, finishRouting, finishOldSecrets, finishJellyfish, noteUnknown,
 	} {
 		finish(r)

@@ -202,7 +202,7 @@ func (a *fileAPI) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string
 func (a *fileAPI) redirectViewer(c *gin.Context, v viewer, id room.ID, name, address string) {
 	switch {
 	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect
-		to := access.PublicScheme(c.Request) + "://" + address + a.urls.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
+		to := access.PublicURL(c.Request, address) + a.urls.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
 		if query := c.Request.URL.RawQuery; query != "" {
 			to += "?" + query
 		}
@@ -216,5 +216,5 @@ func (a *fileAPI) redirectViewer(c *gin.Context, v viewer, id room.ID, name, add
 // original loses that, and blocking playlist requests with it. Its status is
 // the original's 301, which caches do not keep since all answers say max-age=0.
 func elsewhereURL(r *http.Request, address string) string {
-	return access.PublicScheme(r) + "://" + address + r.URL.RequestURI()
+	return access.PublicURL(r, address) + r.URL.RequestURI()
 }

@@ -69,7 +69,7 @@ func (a *roomAPI) createInvitation(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
 	default:
 		writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
-			ExpiresAt: expiry, URL: access.PublicScheme(c.Request) + "://" + a.addresses.peerAddress(id) + "/call#" + invitation,
+			ExpiresAt: expiry, URL: access.PublicURL(c.Request, a.addresses.peerAddress(id)) + "/call#" + invitation,
 		}})
 	}
 }

@@ -72,7 +72,7 @@ type signedURLJSON struct {
 func (s urlSigner) writeSignedURL(c *gin.Context, address string, r resource, file string, until time.Time) {
 	path := s.signedPath(r, file, until)
 	writeJSON(c.Writer, http.StatusCreated, data{signedURLJSON{
-		URL: access.PublicScheme(c.Request) + "://" + address + path, Path: path, ExpiresAt: until, Required: !s.isPublic(r),
+		URL: access.PublicURL(c.Request, address) + path, Path: path, ExpiresAt: until, Required: !s.isPublic(r),
 	}})
 }
 

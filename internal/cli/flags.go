@@ -53,7 +53,7 @@ func someVariables(names ...string) func(config.Variable) bool {
 
 // localAPIVariables are those that locate the server on this machine, and the given ones.
 func localAPIVariables(more ...string) func(config.Variable) bool {
-	return someVariables(append(more, "FJ_SERVER_API_TOKEN", "FJ_SERVER_API_TOKEN_FILE", "FJ_DOMAIN", "FJ_IP", "FJ_PORT", "FJ_SSL_KEY_PATH", "FJ_SSL_CERT_PATH")...)
+	return someVariables(append(more, "FJ_SERVER_API_TOKEN", "FJ_SERVER_API_TOKEN_FILE", "FJ_DOMAIN", "FJ_HTTPS", "FJ_IP", "FJ_PORT", "FJ_SSL_KEY_PATH", "FJ_SSL_CERT_PATH")...)
 }
 
 // variableFlags declares a flag for each variable. All are strings, booleans too: package

@@ -47,7 +47,7 @@ func callServer(ctx context.Context, cfg config.Config, method, path string, bod
 // sendToServer returns the response of this machine's server, whatever its status.
 func sendToServer(cfg config.Config, request *http.Request) (*http.Response, error) {
 	transport := &http.Transport{DisableKeepAlives: true} // no proxy: it is ourselves
-	if cfg.ACME.Used() {
+	if cfg.ACME.Used() || cfg.HTTPS == config.HTTPSSelfSigned {
 		// The certificate may be missing, or readable only by the server's user. The connection
 		// does not leave this machine, so it is as safe as the one without TLS.
 		transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} //nolint:gosec // see above

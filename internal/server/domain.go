@@ -3,15 +3,19 @@ package server
 import (
 	"context"
 	"net/http"
+	"time"
 
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/publicurl"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/listener"
 )
 
-// publicName is what a node runs for FJ_DOMAIN. It is zero without one.
+// publicName is what a node runs to obtain the certificate for FJ_DOMAIN. It is zero if it obtains none.
 type publicName struct {
 	addresses   *domain.Addresses
-	certificate *domain.Manager // nil: the operator provides the certificate
+	certificate *domain.Manager
 }
 
 func (n publicName) ready() error {
@@ -23,12 +27,12 @@ func (n publicName) ready() error {
 
 // openDomain loads the certificate.
 func (s *server) openDomain(ctx context.Context) (err error) {
-	if s.cfg.Domain == "" {
-		return nil
-	}
 	log := s.log.Slog("domain")
-	s.domain.addresses = domain.Resolve(ctx, s.cfg, lookupRecords)
+	if s.cfg.HTTPS == config.HTTPSSelfSigned {
+		return domain.EnsureSelfSigned(s.cfg, time.Now(), log)
+	}
 	if s.cfg.ACME.Used() {
+		s.domain.addresses = domain.Resolve(ctx, s.cfg, lookupRecords)
 		s.domain.certificate, err = domain.NewManager(s.cfg, s.domain.addresses, log)
 	}
 	return err
@@ -42,7 +46,7 @@ func (s *server) serve(api, metrics http.Handler) {
 		// A proxy may redirect or forward an HTTP-01 request to HTTPS.
 		api, redirect = n.certificate.Challenges(api), n.certificate.Challenges(redirect)
 	}
-	s.listeners.Serve(api, metrics)
+	s.listeners.Serve(publicurl.Serve(diagnostics.URLPolicy(s.cfg), api), metrics)
 	redirecting := s.listeners.ServeRedirect(redirect)
 	if n.addresses != nil {
 		s.group.GoRestarting("domain", func(ctx context.Context) error {

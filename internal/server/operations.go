@@ -5,6 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/assets"
 	"github.com/fjord-media/fjord/internal/base/lazy"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 )
 
@@ -27,12 +28,7 @@ func (s *server) serveOperations(api http.Handler) error {
 	if err != nil {
 		return err
 	}
-	runner := operations.Runner{Catalog: catalog, Handler: api, Token: string(s.cfg.ServerAPIToken)}
-	if s.cfg.TLS() {
-		runner.Scheme = "https"
-	} else if s.cfg.Port == 80 {
-		runner.Scheme = "http"
-	}
+	runner := operations.Runner{Catalog: catalog, Handler: api, Token: string(s.cfg.ServerAPIToken), URLs: diagnostics.URLPolicy(s.cfg)}
 	s.cluster.ServeOperations(runner, s.ready)
 	return nil
 }

@@ -7,9 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -183,17 +181,6 @@ func socketPath(cfg room.PeerConfig) string {
 	return "/socket/peer/websocket"
 }
 
-// completeURL adds the scheme to a websocket's address. If the node has no TLS itself, an address
-// without a port is that of a proxy, and browsers need HTTPS for calls.
-func completeURL(scheme, address string) string {
-	host, _, _ := strings.Cut(address, "/")
-	_, port, _ := net.SplitHostPort(host) // it fails without a port
-	if scheme == "https" || port == "443" || port == "" && scheme == "" {
-		return "wss://" + address
-	}
-	return "ws://" + address
-}
-
 func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error) {
 	id, err := idOf(args[0], keyRoomID)
 	if err != nil {
@@ -209,7 +196,7 @@ func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error)
 	}
 	a, err := s.rooms.AddPeer(ctx, room.ID(id), cfg, retry)
 	socket := a.Address + socketPath(cfg)
-	peer := append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", socket), entry("url", completeURL(s.runner.Load().Scheme, socket)))
+	peer := append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", socket), entry("url", s.runner.Load().URLs.WebSocketURL(socket)))
 	return s.withRegionWarning(peer, cfg.Region), err
 }
 

@@ -161,18 +161,3 @@ func TestNotifications(t *testing.T) {
 		}
 	}
 }
-
-func TestCompleteURL(t *testing.T) {
-	for _, c := range [][3]string{
-		{"https", "a.example:8443/socket", "wss"},
-		{"", "a.example/media/socket", "wss"},
-		{"", "[2001:db8::1]/socket", "wss"},
-		{"http", "a.example:443/socket", "wss"},
-		{"http", "a.example/socket", "ws"},
-		{"", "localhost:5002/socket", "ws"},
-	} {
-		if got := completeURL(c[0], c[1]); got != c[2]+"://"+c[1] {
-			t.Errorf("%q: %s", c, got)
-		}
-	}
-}

@@ -3,6 +3,8 @@ package access
 import (
 	"net/http"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/publicurl"
 )
 
 // Forwarded is what the first proxy says of a request as the client made it: its "proto"
@@ -34,4 +36,9 @@ func PublicScheme(r *http.Request) string {
 		return "https"
 	}
 	return "http"
+}
+
+// PublicURL is the URL of host[:port][/path] for the client of a request.
+func PublicURL(r *http.Request, address string) string {
+	return publicurl.From(r.Context()).URL(PublicScheme(r), address)
 }

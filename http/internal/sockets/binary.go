@@ -38,20 +38,10 @@ func (s *Sockets) NewBinary(r *http.Request) (*Binary, error) {
 	return &Binary{sockets: s, out: newOutbox()}, nil
 }
 
-// asHTTP11 admits the handshakes of nginx without proxy_http_version, as livekit-server does.
-func asHTTP11(r *http.Request) *http.Request {
-	if r.ProtoMajor != 1 || r.ProtoMinor != 0 {
-		return r
-	}
-	upgraded := *r
-	upgraded.Proto, upgraded.ProtoMinor = "HTTP/1.1", 1
-	return &upgraded
-}
-
 // Accept responds to the request. If it reports true, the caller must Read and then call End.
 // Messages may have limit bytes.
 func (b *Binary) Accept(w http.ResponseWriter, r *http.Request, limit int64) bool {
-	ws, conn, ok := upgrade(w, asHTTP11(r), func(*http.Request) bool { return true }, websocket.CompressionDisabled)
+	ws, conn, ok := upgrade(w, r, func(*http.Request) bool { return true }, websocket.CompressionDisabled)
 	if !ok {
 		return false
 	}

@@ -36,6 +36,16 @@ func upgradeFault(r *http.Request) string {
 	return ""
 }
 
+// asHTTP11 admits the handshakes of nginx without proxy_http_version, as livekit-server does.
+func asHTTP11(r *http.Request) *http.Request {
+	if r.ProtoMajor != 1 || r.ProtoMinor != 0 {
+		return r
+	}
+	upgraded := *r
+	upgraded.Proto, upgraded.ProtoMinor = "HTTP/1.1", 1
+	return &upgraded
+}
+
 func containsWord(values []string, word string) bool {
 	for _, value := range values {
 		for part := range strings.SplitSeq(value, ",") {
@@ -85,6 +95,7 @@ func upgrade(w http.ResponseWriter, r *http.Request, allowed func(*http.Request)
 	if !allowed(r) {
 		return refuse(http.StatusForbidden, "")
 	}
+	r = asHTTP11(r)
 	if fault := upgradeFault(r); fault != "" {
 		return refuse(http.StatusBadRequest, fault)
 	}

@@ -54,10 +54,4 @@ func mediaProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 func named(p overview.Peer) string { return fmt.Sprintf("peer %s in room %s", p.Peer, p.Room) }
 
 // apiURL is where clients reach this server.
-func (s *Reporter) apiURL() string {
-	scheme := "http://"
-	if s.in.Config.TLS() {
-		scheme = "https://"
-	}
-	return scheme + s.in.Config.Host
-}
+func (s *Reporter) apiURL() string { return PublicURL(s.in.Config, s.in.Config.Host) }

@@ -1,11 +1,11 @@
 package diagnostics
 
 import (
-	"net"
 	"net/netip"
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/publicurl"
 )
 
 // ReachWarnings say why clients on other machines would not get through, though the
@@ -34,16 +34,14 @@ func DashboardLine(cfg config.Config) string {
 	return "Dashboard: " + PublicURL(cfg, cfg.Host) + "/dashboard (it asks for FJ_SERVER_API_TOKEN)"
 }
 
-// PublicURL adds the scheme to an address of this node. One without a port, or with 443, is taken
-// for that of a proxy with HTTPS.
+// URLPolicy says how the node builds its public URLs.
+func URLPolicy(cfg config.Config) publicurl.Policy {
+	return publicurl.Policy{HTTPS: cfg.PublicHTTPS, TLS: cfg.TLS(), Port: cfg.Port}
+}
+
+// PublicURL adds the scheme to an address of this node.
 func PublicURL(cfg config.Config, host string) string {
-	address, _, _ := strings.Cut(host, "/")
-	_, port, err := net.SplitHostPort(address)
-	scheme := "http"
-	if cfg.TLS() || port == "443" || err != nil && cfg.Port != 80 {
-		scheme = "https"
-	}
-	return scheme + "://" + strings.TrimRight(host, "/")
+	return URLPolicy(cfg).URL("", strings.TrimRight(host, "/"))
 }
 
 // WebhookWarning says that whoever has the API token can have this server send requests

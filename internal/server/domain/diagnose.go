@@ -99,7 +99,8 @@ func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 	connected := p.Type != acme.ProblemTypeConnection && !strings.HasPrefix(p.Detail, "Failed to connect")
 	open := "Open TCP port 443 to the whole Internet in every firewall, including your provider's."
 	if cfg.Port != 443 {
-		open = fmt.Sprintf("CAs validate on ports 443 and 80 only: forward TCP port 443 to FJ_PORT (%d), or open port 80 for FJ_REDIRECT_PORT.", cfg.Port)
+		open = fmt.Sprintf("CAs validate on ports 443 and 80 only: forward TCP port 443 to FJ_PORT (%d), or open port 80 for FJ_REDIRECT_PORT. "+
+			"If a web server such as nginx has those ports, set FJ_HTTPS=proxy instead.", cfg.Port)
 	}
 	if cfg.IP.IsLoopback() {
 		open = fmt.Sprintf("Unset FJ_IP: Fjord listens on %s only.", cfg.IP)
@@ -126,6 +127,8 @@ func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 			cause: fmt.Sprintf("Another server responds for %s at %s.", name, joinAddrs(v.records)),
 			fix:   "Point the DNS records at this machine, without a proxy or CDN that terminates TLS. " + open,
 		}
+	case cfg.Port != 443:
+		return &fault{cause: fmt.Sprintf("The CA does not reach Fjord through port 443 or 80 at %s, which %s resolves to.", joinAddrs(v.records), name), fix: open}
 	case len(foreign) > 0:
 		return &fault{
 			cause: fmt.Sprintf("Port 443 is closed at %s, which %s resolves to. This machine (%s) may be behind NAT.", joinAddrs(foreign), name, joinAddrs(v.own)),

@@ -31,11 +31,14 @@ func newRequest(name string) (*x509.CertificateRequest, []byte, error) {
 
 // selfSigned makes a certificate that is valid for no name.
 func selfSigned() (*tls.Certificate, error) {
+	return selfSign(&x509.Certificate{Subject: pkix.Name{CommonName: "Fjord has no certificate yet"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0)})
+}
+
+func selfSign(template *x509.Certificate) (*tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "Fjord has no certificate yet"}, NotBefore: time.Now(), NotAfter: time.Now().AddDate(1, 0, 0)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }

@@ -37,7 +37,7 @@ func adviseCA(err error, cfg config.Config) error {
 	if !cfg.ACME.Used() || errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return err
 	}
-	return fmt.Errorf("%w. With any FJ_PORT, the CA must reach Fjord through port 443 or 80", err)
+	return fmt.Errorf("%w. With any FJ_PORT, the CA must reach Fjord through port 443 or 80. To run behind a web server such as nginx, set FJ_HTTPS=proxy", err)
 }
 
 func bindPermission() string {

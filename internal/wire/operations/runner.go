@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/publicurl"
 )
 
 // Runner passes operations to the handlers of the REST API, so that all interfaces have the same
@@ -16,8 +18,7 @@ type Runner struct {
 	*Catalog
 	Handler http.Handler
 	Token   string
-	// Scheme is that of the node's public URLs. It is empty if a proxy may add TLS.
-	Scheme string
+	URLs    publicurl.Policy
 }
 
 // Request is one call of an operation.
@@ -70,7 +71,10 @@ func (r Runner) Run(ctx context.Context, request Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	in.Header = http.Header{"Authorization": {"Bearer " + r.Token}, "Content-Type": {"application/json"}, "X-Forwarded-Proto": {r.Scheme}}
+	in.Header = http.Header{"Authorization": {"Bearer " + r.Token}, "Content-Type": {"application/json"}}
+	if r.URLs.HTTPS || r.URLs.TLS {
+		in.Header.Set("X-Forwarded-Proto", "https")
+	}
 	r.Handler.ServeHTTP(w, in)
 	if w.status >= http.StatusMultipleChoices {
 		return nil, w.refusal()
