@@ -1,6 +1,7 @@
 # Fjord's image: one static binary on nothing.
 #
 #   docker build -t fjord .                        builds from source (default)
+#   docker build --build-arg FFMPEG=true -t fjord .  the same, with Debian's ffmpeg
 #   make image                                     from bin/fjord, without a network
 #   make image-ffmpeg                              the same, with this machine's ffmpeg
 #
@@ -32,7 +33,7 @@ CMD ["serve"]
 # From a binary that `make build` made. The patterns take what is there: the classic builder comes
 # through here on its way to the last stage, too, where nobody has run make.
 FROM base AS prebuilt
-COPY LICENSE bin/fjor[d] bin/ca-certificates.cr[t] /
+COPY LICENSE bin/fjor[d] bin/ca-certificates.cr[t] bin/THIRD_PARTY_LICENSE[S] /
 
 # With what scripts/ffmpeg.sh has copied, if anything.
 FROM prebuilt AS ffmpeg
@@ -45,8 +46,13 @@ RUN go mod download
 COPY . .
 ARG VERSION=
 RUN CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags "-s -w -X main.version=$VERSION" -o /fjord ./cmd/fjord
+ARG FFMPEG=false
+RUN mkdir /extra && if [ "$FFMPEG" != false ]; then \
+      apt-get update && apt-get install -y --no-install-recommends ffmpeg && scripts/ffmpeg.sh /extra; \
+    fi && scripts/licenses.sh >/extra/THIRD_PARTY_LICENSES
 
 FROM base
 ARG FJ_GIT_COMMIT=dev
 ENV FJORD_DEFAULT_GIT_COMMIT=$FJ_GIT_COMMIT
 COPY --from=build /src/LICENSE /fjord /etc/ssl/certs/ca-certificates.crt /
+COPY --from=build /extra/ /

@@ -26,6 +26,10 @@ var debianFiles = map[string]string{
 	"LICENSE":                    "/usr/share/doc/fjord/copyright",
 }
 
+// copyrightNote precedes Fjord's own license in the package's copyright file.
+const copyrightNote = "Fjord is under the Apache License 2.0, which follows. The program also contains go-aac, under the GNU LGPL 2.1,\n" +
+	"and other libraries. Their terms are in THIRD_PARTY_LICENSES in this folder.\n\n"
+
 // writeDebian makes the package for one architecture.
 func writeDebian(s source, b binary, texts map[string][]byte, out string) error {
 	dir, err := os.MkdirTemp("", "fjord-deb-")
@@ -35,7 +39,7 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 	defer os.RemoveAll(dir)
 	info := nfpm.WithDefaults(&nfpm.Info{
 		Name: "fjord", Arch: b.arch, Platform: "linux", Version: s.debian(), VersionSchema: "none", MTime: s.time,
-		Section: "net", Priority: "optional", Homepage: repository, License: "Apache-2.0",
+		Section: "net", Priority: "optional", Homepage: repository, License: licenceExpression,
 		Maintainer: "The Fjord project <https://github.com/fjord-media/fjord>",
 		Description: "WebRTC media server cluster over Erlang distribution\n" +
 			"Serves group calls, on one node or on a cluster that needs no database.\nTakes the place of Fishjam Media Server 0.6.",
@@ -59,6 +63,9 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 	add(b.path, "/usr/bin/fjord", files.TypeFile, 0o755)
 	for name, text := range texts {
 		to := cmp.Or(debianFiles[name], "/usr/share/doc/fjord/"+name)
+		if name == "LICENSE" {
+			text = append([]byte(copyrightNote), text...)
+		}
 		if filepath.Ext(to) == ".gz" {
 			var packed bytes.Buffer
 			z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)

@@ -144,7 +144,7 @@ func newImage(s source, p platform) (v1.Image, error) {
 	}
 	config.Config.Env = append(config.Config.Env, "FJORD_DEFAULT_GIT_COMMIT="+s.commit)
 	config.Config.Labels = map[string]string{
-		"org.opencontainers.image.version": s.version, "org.opencontainers.image.licenses": "Apache-2.0",
+		"org.opencontainers.image.version": s.version, "org.opencontainers.image.licenses": licenceExpression,
 		"org.opencontainers.image.source": "https://github.com/fjord-media/fjord",
 	}
 	content.add("fjord", program, 0o755, 0)

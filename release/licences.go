@@ -40,6 +40,9 @@ type listedModule struct {
 // licenceFile matches the names of licences and notices, not of sources.
 var licenceFile = regexp.MustCompile(`(?i)^(.*[._-])?(licen[cs]es?|copying|notice|patents)([._-].*)?$`)
 
+// licenceExpression names our own licence and the one copyleft licence of the binary, that of go-aac.
+const licenceExpression = "Apache-2.0 AND LGPL-2.1-or-later"
+
 // recognised is how much of a licence's text must be that of known licences.
 const recognised = 75 // per cent
 
