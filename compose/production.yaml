@@ -8,7 +8,7 @@ services:
     env_file: fjord.env
     environment:
       FJ_DRAIN_TIMEOUT: 10m
-      FJ_RESTART_IN_PLACE: "true" # the next container gets the same volume
+      FJORD_DEFAULT_RESTART_IN_PLACE: "true" # the next container gets the same volume; fjord.env may say `all`
     ports:
       - 80:80
       - 443:443

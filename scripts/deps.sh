@@ -228,7 +228,7 @@ npm_packages browser
 npm_packages serversdk
 bucket
 [ "$scope" = test ] || { npm_packages backends; npm_packages livekit; livekit_programs; generator; }
-[ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; encoder; player; }
+[ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; encoder; player; }
 [ "$scope" = test ] || newest_otp
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \

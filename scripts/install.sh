@@ -25,6 +25,10 @@ put() { mkdir -p "$(dirname "$1")"; cat >"$1"; chmod 644 "$1"; }
 "$fjord" completion zsh | put "$to/share/zsh/site-functions/_fjord"
 "$fjord" completion fish | put "$to/share/fish/vendor_completions.d/fjord.fish"
 echo "installed $("$fjord" version) in $to"
+# Without Go on the PATH, as under sudo, make install has not built the program.
+if [ -e .git ] && source=$(git describe --tags --always 2>/dev/null) && [[ $("$fjord" version) != *"$source"* ]]; then
+  echo "install: warning: that program was not built from this commit, $source. Run make build, and install again." >&2
+fi
 
 [ "$(uname)" = Linux ] || exit 0
 for unit in fjord fjord-epmd; do
@@ -58,11 +62,12 @@ if [ -d /run/systemd/system ]; then
     exit 0
   fi
 fi
+file_flag=
+[ "$settings" = /etc/fjord/fjord.env ] || file_flag=" --env-file=$settings"
 cat <<END
-To run it as a service, with your own DNS name:
+To run it as a service, with your application's site and your own DNS name:
 
-  echo FJ_DOMAIN=call.example.com >> $settings
-  echo FJ_SERVER_API_TOKEN=\$(openssl rand -hex 32) | tee -a $settings
+  fjord init$file_flag --app=https://app.example.com call.example.com
 END
 case $prefix in
   /usr | /usr/local) ;;

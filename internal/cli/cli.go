@@ -22,6 +22,7 @@ const (
 type call struct {
 	args     []string // the positional arguments of the subcommand
 	settings []string // its flags that override variables
+	envFiles []string // its --env-file flags
 	root     *urfave.Command
 	stdin    io.Reader
 	stdout   io.Writer

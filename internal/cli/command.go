@@ -22,12 +22,15 @@ type command struct {
 	// flags of all variables, so that the server's command line works for the tools too.
 	uses func(config.Variable) bool
 	run  func(c call) int
+	// writesEnvFile says that --env-file names its output.
+	writesEnvFile bool
 }
 
 // commands is the table of subcommands. The flags hold state: use a table for one run only.
 func commands() []command {
 	return []command{
 		{name: "serve", args: "[flags]", summary: "run the media server (the default)", uses: allVariables, run: runServe},
+		initCommand(),
 		{name: "config", args: "[flags]", summary: "validate the configuration and print the effective values, with secrets hidden", uses: allVariables, run: runConfig},
 		{name: "health", args: "[flags]", summary: "check whether the server on this machine is up: status 0 or 1", uses: localAPIVariables(), run: runHealth},
 		inviteCommand(),

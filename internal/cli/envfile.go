@@ -25,7 +25,9 @@ var runtimeVariables = []string{"GOGC", "GOMEMLIMIT", "GOMAXPROCS"}
 
 func envFileFlag(cmd command) urfave.Flag {
 	usage := "read variables from a file with the syntax of systemd's EnvironmentFile"
-	if cmd.defaultsToInstalled() {
+	if cmd.writesEnvFile {
+		usage = "the file to write (default " + installedEnvFile + " if the service is installed, else ./fjord.env)"
+	} else if cmd.defaultsToInstalled() {
 		usage += " (default " + installedEnvFile + ")"
 	}
 	f := &urfave.StringSliceFlag{Name: envFileFlagName, Usage: usage, TakesFile: true}
@@ -53,12 +55,16 @@ func cutEnvFiles(args []string) (paths, rest []string) {
 // defaultsToInstalled is true of the commands that talk to the local server or describe it.
 // The server itself is not among them: a bare fjord must stay a development server.
 func (cmd command) defaultsToInstalled() bool {
-	return cmd.name == "credentials" || cmd.name != "serve" && cmd.uses != nil && cmd.uses(config.Variable{Name: "FJ_PORT"})
+	return cmd.name == "credentials" || cmd.name == "token" || cmd.name != "serve" && cmd.uses != nil && cmd.uses(config.Variable{Name: "FJ_PORT"})
 }
 
 // runWithEnvFiles runs a command after it has added the files' variables to the environment,
 // where the libraries find theirs too, such as HTTPS_PROXY.
 func runWithEnvFiles(c call, cmd command, paths []string) int {
+	if cmd.writesEnvFile {
+		c.envFiles = paths
+		return cmd.run(c)
+	}
 	implicit := len(paths) == 0 && c.installed != "" && cmd.defaultsToInstalled() && !namesAnotherServer(c, cmd)
 	if implicit {
 		paths = []string{c.installed}
@@ -88,8 +94,8 @@ func runWithEnvFiles(c call, cmd command, paths []string) int {
 // service's, they would describe neither.
 func namesAnotherServer(c call, cmd command) bool {
 	locates := localAPIVariables()
-	if cmd.name == "config" {
-		locates = allVariables
+	if cmd.name == "config" || cmd.name == "token" {
+		locates = cmd.uses
 	}
 	return slices.ContainsFunc(config.Variables(), func(v config.Variable) bool {
 		flagged := slices.ContainsFunc(c.settings, func(s string) bool { return strings.HasPrefix(s, "--"+v.Flag()+"=") })

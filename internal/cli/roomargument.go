@@ -125,8 +125,8 @@ func noteIfLocal(c call, link string) {
 	case err != nil:
 	case withoutWildcard(link) != link:
 		_, _ = fmt.Fprintln(c.stderr, "note: the server does not know its public address, so this output has localhost, which only this machine can reach. "+
-			"For other devices, set FJ_HOST on the server. Their browsers allow the camera and the microphone only over HTTPS: see FJ_DOMAIN, or docs/start/phone.md in the manual.")
+			"For other devices, set FJ_HOST on the server. Their browsers allow the camera and the microphone only over HTTPS: see FJ_DOMAIN, or docs/start/install.md in the manual.")
 	case diagnostics.IsLoopback(u.Hostname()):
-		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, follow \"Try it from your phone\" in the manual (docs/start/phone.md).\n", u.Hostname())
+		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, follow \"Try it from your phone\" in the manual (docs/start/install.md).\n", u.Hostname())
 	}
 }

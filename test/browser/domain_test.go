@@ -26,7 +26,7 @@ func TestServerRecipe(t *testing.T) {
 	firewalled.SetHosts("127.0.0.1 localhost", "192.0.2.1 call.example.com") // the firewall blocks DNS too
 	lab.Point("call.example.com", "192.0.2.1")
 	terminal := lab.Server(server)
-	command := lab.Follow(terminal, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
+	command := lab.Follow(terminal, testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3))
 	if os.Getenv("FJORD_SOAK") == "" {
 		terminal.Type(t, command)
 	} else {

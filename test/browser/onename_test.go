@@ -61,12 +61,12 @@ func startNamedCluster(t *testing.T) *namedCluster {
 	c.capture = testkit.CaptureBetween(t, hosts...)
 	first := c.servers[0]
 	c.Point(clusterName, records[:2]...)
-	c.command = c.Follow(first.Terminal, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
+	c.command = c.Follow(first.Terminal, testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3))
 	c.start(first)
 	c.WaitReady(c.CAHost, "https://"+clusterName)
 	c.invite(first)
 
-	c.Follow(first.Terminal, testkit.Doc(t, "README.md", "Add more servers", 3))
+	c.Follow(first.Terminal, testkit.Doc(t, "docs/cluster/one-name.md", "Set the variables yourself", 3))
 	c.stop(first)
 	c.start(first)
 	for _, s := range c.servers[1:] {

@@ -14,20 +14,19 @@ import (
 // TestDocsFromAPhone follows the guide, and then uses the dashboard and the call page from another machine.
 func TestDocsFromAPhone(t *testing.T) {
 	overlap(t, light)
-	testkit.NeedTools(t, "openssl")
 	lab := testkit.NewLab(t)
 	computer, phone := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")
 	terminal := testkit.Terminal{Host: computer, Dir: t.TempDir()}
-	start := testkit.Doc(t, "docs/start/phone.md", "Start a server", 5)
-	terminal.Run(t, strings.Join(start[:4], "\n"))
-	terminal.Serve(t, start[4], "192.0.2.1:8080").WaitLog(t, 5*time.Second, "https://192.0.2.1:8080/dashboard")
-	printed := terminal.Run(t, testkit.Doc(t, "docs/start/phone.md", "Join the call", 1)[0])
-	links := regexp.MustCompile(`https://192\.0\.2\.1:8080/call#\S+`).FindAllString(printed, -1)
+	start := testkit.Doc(t, "docs/start/install.md", "Try it from your phone", 2)
+	terminal.Run(t, start[0])
+	terminal.Serve(t, start[1], "192.0.2.1:443").WaitLog(t, 5*time.Second, "https://192.0.2.1/dashboard")
+	printed := terminal.Run(t, testkit.Doc(t, "docs/start/install.md", "Join from the phone", 1)[0])
+	links := regexp.MustCompile(`https://192\.0\.2\.1/call#\S+`).FindAllString(printed, -1)
 	if len(links) != 2 {
 		t.Fatal(printed)
 	}
 
-	board := openOn(t, "chromium", phone, "https://192.0.2.1:8080/dashboard")
+	board := openOn(t, "chromium", phone, "https://192.0.2.1/dashboard")
 	ana, ben := board.visit("Ana", links[0], 390, 664), board.visit("Ben", links[1], 800, 600)
 	ana.join("camera")
 	ben.join("")
@@ -59,7 +58,7 @@ func TestDocsFromAPhone(t *testing.T) {
 	board.do("evaluate", map[string]any{"code": `import(document.querySelector("script[src$='app.js']").src.replace("app.js", "invite.js")).then(({ publicURL }) => [
 		publicURL(location.host, { port: 8080 }), publicURL("a.test/media", { port: 8080 }), publicURL("a.test", { port: 80 }),
 		publicURL("a.test:443", { port: 80 }), publicURL("[::1]:8080", { port: 8080 }), publicURL("a.test:8443", { port: 8443, tls: true })].join(" "))`}, &urls)
-	if urls != "https://192.0.2.1:8080 https://a.test/media http://a.test https://a.test:443 http://[::1]:8080 https://a.test:8443" {
+	if urls != "https://192.0.2.1 https://a.test/media http://a.test https://a.test:443 http://[::1]:8080 https://a.test:8443" {
 		t.Error(urls)
 	}
 }

@@ -102,7 +102,7 @@ func readmeServer(t *testing.T, lab *acmelab.Lab, host *testkit.Host) (start fun
 	t.Helper()
 	lab.Point("call.example.com", host.Addr())
 	terminal := lab.Server(host)
-	command := lab.Follow(terminal, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
+	command := lab.Follow(terminal, testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3))
 	trust := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "call.example.com"}
 	root, err := os.ReadFile(lab.Root)
 	if err != nil || !trust.RootCAs.AppendCertsFromPEM(root) {

@@ -26,7 +26,7 @@ type screen struct {
 	encoder  encoder
 	last     millis // when the last frame was captured
 	slideAt  millis
-	size     float64 // of a keyframe of the current picture
+	size     float64 // of a keyframe of the current content
 }
 
 // capture returns the payloads of a frame, or none.

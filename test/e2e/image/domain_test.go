@@ -42,17 +42,16 @@ func TestProductionCompose(t *testing.T) {
 	lab, addresses := acmelab.New(t, acmelab.Options{}), []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
 	client, first := lab.AddHost("192.0.2.9/24"), newDockerServer(t, lab, addresses[0])
 	lab.Point(name, addresses[0])
-	commands := testkit.Doc(t, "docs/start/install.md", "Docker", 3)
+	commands := testkit.Doc(t, "docs/start/install.md", "Docker", 2)
 	up := func(s *dockerServer) {
-		file := filepath.Join(s.Dir, strings.Fields(commands[2])[3])
+		file := filepath.Join(s.Dir, strings.Fields(commands[1])[3])
 		if _, err := os.Stat(file); err != nil {
 			t.Fatal(err)
 		}
 		s.Compose = s.engine.Up(t, file)
 	}
-	first.SaveSettings(t, "FJ_ACME_DIRECTORY="+acmelab.Directory+"\n")
-	first.Run(t, commands[0])
-	first.Run(t, commands[1])
+	first.Run(t, strings.Replace(commands[0], "docker run --rm fjord", "fjord", 1)) // the image has the same program
+	first.SaveSettings(t, first.Settings(t)+"FJ_ACME_DIRECTORY="+acmelab.Directory+"\n")
 	lab.Token = first.Setting(t, "FJ_SERVER_API_TOKEN")
 	up(first)
 	drains(t, first.Compose, "fjord")
@@ -69,8 +68,8 @@ func TestProductionCompose(t *testing.T) {
 	post(addresses[0], "/room", `{"roomId":"weekly"}`)
 	invitation := regexp.MustCompile(`#([\w-]+)`).FindStringSubmatch(post(addresses[0], "/room/weekly/invitation", "{}"))[1]
 
-	lab.Follow(first.Terminal, testkit.Doc(t, "README.md", "Add more servers", 3))
-	first.Compose.Type(t, commands[2])
+	lab.Follow(first.Terminal, testkit.Doc(t, "docs/cluster/one-name.md", "Set the variables yourself", 3))
+	first.Compose.Type(t, commands[1])
 	servers := []*dockerServer{first}
 	for _, address := range addresses[1:] {
 		s := newDockerServer(t, lab, address)

@@ -93,10 +93,9 @@ func TestDomainFromTheREADME(t *testing.T) {
 	s := newSite(t, acmelab.Options{})
 	s.Point(domain, "192.0.2.1")
 	s.server.Host.SetHosts("127.0.0.1 localhost", "127.0.1.1 "+domain) // as cloud-init writes it
-	recipe := testkit.Doc(t, "README.md", "Run it on a server", 4)
-	first := s.server.Type(t, s.Follow(s.server, recipe[:3]))
+	first := s.server.Type(t, s.Follow(s.server, testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3)))
 	s.WaitReady(s.client, domainURL)
-	post := recipe[3]
+	post := testkit.Doc(t, "README.md", "Run it on a server", 3)[2]
 	if answer := s.Client(s.client, "FJ_SERVER_API_TOKEN="+s.Token).Run(t, post); !strings.Contains(answer, `"fishjam_address":"call.example.com"`) {
 		t.Errorf("%s: %s", post, answer)
 	}
@@ -210,7 +209,7 @@ func TestDomainSecondServer(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, acmelab.Options{})
 	second := s.Server(s.AddHost("192.0.2.2/24"))
-	command := s.Follow(s.server, testkit.Doc(t, "README.md", "Run it on a server", 4)[:3])
+	command := s.Follow(s.server, testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3))
 	s.server.SaveSettings(t, s.server.Settings(t)+`FJ_SECRET_KEY_BASE=`+rand.Text()+`
 FJ_CHECK_ORIGIN="call.example.com n2.example.com"
 FJ_ROOM_ROUTING=spanning

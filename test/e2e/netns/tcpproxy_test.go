@@ -22,8 +22,8 @@ func TestDomainBehindTCPProxy(t *testing.T) {
 	lab := acmelab.New(t, acmelab.Options{})
 	server, client := lab.Server(lab.AddHost("192.0.2.1/24"), "FJ_SERVER_API_TOKEN="+lab.Token), lab.AddHost("192.0.2.10/24")
 	lab.Point("call.example.com", "192.0.2.1")
-	server.SaveSettings(t, testkit.Block(t, "docs/operate/reverse-proxy.md", "Pass TCP through", "env"))
-	proxy := testkit.Block(t, "docs/operate/reverse-proxy.md", "Pass TCP through", "text")
+	server.SaveSettings(t, testkit.Block(t, "docs/operate/https.md", "Pass TCP through", "env"))
+	proxy := testkit.Block(t, "docs/operate/https.md", "Pass TCP through", "text")
 	if err := os.WriteFile(filepath.Join(server.Dir, "haproxy.cfg"), []byte(proxy), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ package release
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -61,10 +60,7 @@ func (b booted) shell(t *testing.T, line string) string {
 // The README's recipe, as typed, leaves a service that binds ports 443 and 80 with the unit's user
 // and sandbox, and stores its certificate.
 func TestUnitWithDomain(t *testing.T) {
-	recipe := testkit.Doc(t, "README.md", "Run it on a server", 4)[:3]
-	if guide := testkit.Doc(t, "docs/operate/https.md", "Get a certificate automatically", 3); !slices.Equal(guide, recipe) {
-		t.Errorf("the guide has %q, the README %q", guide, recipe)
-	}
+	recipe := testkit.Doc(t, "README.md", "Run it on a server", 3)[:2]
 	lab := acmelab.New(t, acmelab.Options{})
 	d := &debian{root: testkit.DebianRoot(t), host: lab.AddHost("192.0.2.1/24")}
 	client := lab.AddHost("192.0.2.9/24")
@@ -84,6 +80,9 @@ func TestUnitWithDomain(t *testing.T) {
 	}
 	if out := system.shell(t, "fjord check; systemctl is-enabled fjord"); strings.Contains(out, "FJ_SERVER_API_TOKEN") || !strings.HasSuffix(out, "\nenabled\n") {
 		t.Errorf("fjord check: %s", out)
+	}
+	if out := system.shell(t, "stat -c '%a %U %G' /etc/fjord/fjord.env; fjord token weekly ana"); !strings.HasPrefix(out, "640 root fjord\neyJ") {
+		t.Errorf("the settings' mode and owner, and a join token: %s", out)
 	}
 	if out := system.shell(t, "stat -c '%a %U' /var/lib/fjord/fishjam_resources/certificates/*/call.example.com.pem"); out != "600 fjord\n" {
 		t.Errorf("the certificate has mode and owner %s", out)
@@ -124,7 +123,7 @@ func TestMakeInstallAsRoot(t *testing.T) {
 	command(t, testkit.Root(t), "sh", "-ec", `mkdir -p "$0/bin"; cp --parents -r scripts/install.sh release/systemd "$0"; cp "$1" "$0/bin/fjord"`,
 		filepath.Join(d.root, "clone"), testkit.Binary(t))
 	out := d.run(t, "unset FJORD_BIN; /clone/scripts/install.sh && /clone/scripts/install.sh")
-	for _, line := range testkit.Doc(t, "README.md", "Run it on a server", 4)[:3] {
+	for _, line := range testkit.Doc(t, "README.md", "Run it on a server", 3)[:2] {
 		if !strings.Contains(out, line) {
 			t.Errorf("it does not print %s:\n%s", line, out)
 		}

@@ -89,12 +89,12 @@ func (l *life) install() {
 	m.download(releasedPackage(t, "24202af3"))
 	m.run("dpkg -i fjord_*.deb")
 	m.set(m.labOnly...)
-	features := section(t, "docs/guides/features.md", "Change the settings")
+	features := section(t, "docs/start/install.md", "Change the settings")
 	m.set(strings.TrimSpace(strings.TrimPrefix(features.steps(3)[1].quoted("env\n")[0], "env")), "FJ_JOIN_KEY="+joinKey)
 	if !testkit.Soak() {
 		m.set("FJ_DRAIN_TIMEOUT=1s") // release 0.4.0 waits 25 s for an idle room
 	}
-	m.run(testkit.Doc(t, "README.md", "Run it on a server", 4)[:3]...)
+	m.run(testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3)...)
 	l.Token = m.settings().Setting(t, "FJ_SERVER_API_TOKEN")
 	m.waitReady()
 	m.unset("FJ_DRAIN_TIMEOUT")
@@ -151,7 +151,7 @@ func (l *life) harden() {
 	if l.keyBase {
 		m.set("FJ_SECRET_KEY_BASE=" + rand.Text() + rand.Text())
 	}
-	apply := section(l.t, "docs/guides/features.md", "Change the settings").steps(3)[3].commands()
+	apply := section(l.t, "docs/start/install.md", "Change the settings").steps(3)[3].commands()
 	m.run(apply[0])
 	m.await(apply[1])
 	l.passesChecklist()
@@ -161,7 +161,7 @@ func (l *life) grow() {
 	readme := section(l.t, "README.md", "Add more servers")
 	added := []*machine{l.addMachine("192.0.2.1"), l.addMachine("192.0.2.2")}
 	l.checklist(l.first, "A cluster")
-	l.first.run(testkit.Doc(l.t, "README.md", "Add more servers", 3)...)
+	l.first.run(testkit.Doc(l.t, "README.md", "Add more servers", 2)...)
 	for _, m := range added {
 		m.download(l.current)
 		m.run("dpkg -i fjord_*.deb")

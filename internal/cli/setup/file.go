@@ -1,0 +1,89 @@
+package setup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"strconv"
+	"syscall"
+
+	"github.com/fjord-media/fjord/internal/cli/envfile"
+)
+
+// Header begins a new file.
+const Header = "# The settings of a Fjord server. `man fjord` describes all variables. Restart the server after a change.\n"
+
+// templateSum is the SHA-256 of the packaged fjord.env. That has only comments, which the new ones replace.
+const templateSum = "cef84d391a2103c14ca775855a9a4b87ee91fe094e07afb6243b7646a37ce040"
+
+// File is an environment file, which need not exist yet.
+type File struct {
+	Path      string
+	Variables map[string]string
+
+	blank bool // it has nothing of the user's
+}
+
+// ReadFile refuses a file that could not be extended safely.
+func ReadFile(path string) (File, error) {
+	f := File{Path: path, Variables: map[string]string{}}
+	data, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return f, err
+	}
+	if bytes.IndexByte(data, 0) >= 0 {
+		return f, fmt.Errorf("%s is not UTF-8. Save it as UTF-8 first", path)
+	}
+	parsed, err := envfile.Parse(data)
+	if err != nil {
+		return f, fmt.Errorf("%s, %w", path, err)
+	}
+	for _, v := range parsed.Variables {
+		f.Variables[v.Name] = v.Value
+	}
+	sum := sha256.Sum256(data)
+	f.blank = len(data) == 0 || hex.EncodeToString(sum[:]) == templateSum
+	return f, nil
+}
+
+// Add appends text in place, which keeps the file's owner and any link to it. It restricts the file first.
+func (f File) Add(text string) error {
+	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	if f.blank {
+		flags, text = flags|os.O_TRUNC, Header+text
+	}
+	file, err := os.OpenFile(f.Path, flags, 0o600)
+	if err != nil {
+		return err
+	}
+	err = restrict(file)
+	if err == nil {
+		_, err = file.WriteString(text)
+	}
+	if err == nil {
+		err = file.Sync()
+	}
+	return errors.Join(err, file.Close())
+}
+
+// restrict leaves access to the owner, and to the group if that is the service's.
+func restrict(file *os.File) error {
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file; --print writes the settings to standard output", file.Name())
+	}
+	allowed := fs.FileMode(0o600)
+	stat, known := info.Sys().(*syscall.Stat_t)
+	if service, err := user.LookupGroup("fjord"); err == nil && known && service.Gid == strconv.Itoa(int(stat.Gid)) {
+		allowed = 0o640
+	}
+	return file.Chmod(info.Mode().Perm() & allowed)
+}

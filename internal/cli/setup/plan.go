@@ -1,0 +1,252 @@
+package setup
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// Request is what the user has typed.
+type Request struct {
+	Name    string // of the server; it may be empty if the file has one
+	HTTPS   string
+	Apps    []string // origins
+	Servers string
+}
+
+// Machine is what a plan depends on besides the request.
+type Machine struct {
+	// PortTaken reports whether another program listens on a TCP port.
+	PortTaken func(port int) bool
+	// LowPorts says that the server will be allowed to open port 443.
+	LowPorts bool
+	ReadFile func(path string) ([]byte, error)
+}
+
+// Plan is what to add to a file.
+type Plan struct {
+	// Text has the new lines, with their comments. It is empty if the file needs none.
+	Text string
+	// Config is what the server will make of the whole file.
+	Config config.Config
+	// Fresh says that the file had no API token, so no backend depends on it yet.
+	Fresh bool
+	// TookProxy says that the proxy was chosen because port 443 is taken.
+	TookProxy bool
+	// Omitted are the recommended variables that a file which is in use lacks.
+	Omitted []string
+}
+
+// planner collects the additions.
+type planner struct {
+	Plan
+	machine Machine
+	env     map[string]string
+}
+
+// New plans the additions to a file with the given variables. It changes none of them.
+func New(r Request, existing map[string]string, m Machine) (Plan, error) {
+	p := &planner{machine: m, env: maps.Clone(existing)}
+	p.Fresh = !p.has("FJ_SERVER_API_TOKEN")
+	name, err := p.setName(r.Name)
+	if err == nil {
+		err = p.setHTTPS(r.HTTPS, name)
+	}
+	if err != nil {
+		return Plan{}, err
+	}
+	p.add("FJ_SERVER_API_TOKEN", randomHex(), "Your backend sends this secret with its requests, and the dashboard asks for it.")
+	if err := errors.Join(p.setApps(r.Apps), p.setServers(r.Servers)); err != nil {
+		return Plan{}, err
+	}
+	for _, s := range recommended() {
+		if p.Fresh {
+			p.add(s.name, s.value, s.comment)
+		} else if !p.has(s.name) {
+			p.Omitted = append(p.Omitted, s.name)
+		}
+	}
+	if p.Config, err = p.load(p.env); err != nil {
+		return Plan{}, fmt.Errorf("the server would refuse these settings:\n%w", err)
+	}
+	if p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0 {
+		return Plan{}, errors.New("a cluster needs a DNS name, because browsers would refuse each further server's self-signed certificate")
+	}
+	return p.Plan, nil
+}
+
+type setting struct{ name, value, comment string }
+
+// recommended are the settings that are opt-in only because released installations rely on the defaults.
+func recommended() []setting {
+	return []setting{
+		{"FJ_JOIN_KEY", randomHex(), "Your backend signs join tokens with this secret."},
+		{"FJ_COMPONENTS_USED", "recording,hls", "Calls can be recorded and streamed. The other components are rtsp, file, sip and rtmp."},
+		{"FJ_REQUIRE_SIGNED_URLS", "true", "A room's id alone does not open its HLS stream."},
+		{"FJ_WEBHOOK_FORMAT", "json", "Webhooks are JSON. Remove this setting and the next if your backend uses one of Fishjam's SDKs."},
+		{"FJ_WEBHOOK_TOPICS", "recording", "Webhooks also report finished recordings."},
+		{"FJ_WEBHOOK_SECRET", "whsec_" + base64.StdEncoding.EncodeToString(randomBytes()), "Your backend verifies webhooks with this secret."},
+		{"FJ_RESTART_IN_PLACE", "all", "A single server restarts at once, and its calls continue."},
+		{"FJ_MAX_PLAYOUT_DELAY", "400", "Under packet loss, video waits up to 400 ms for retransmissions instead of freezing."},
+	}
+}
+
+func randomBytes() []byte {
+	b := make([]byte, 32)
+	_, _ = rand.Read(b) // it never fails
+	return b
+}
+
+func randomHex() string { return hex.EncodeToString(randomBytes()) }
+
+// has reports whether the file sets a variable in any of its spellings.
+func (p *planner) has(name string) bool {
+	return slices.ContainsFunc([]string{name, "JF_" + strings.TrimPrefix(name, "FJ_"), name + "_FILE"}, func(spelling string) bool {
+		_, ok := p.env[spelling]
+		return ok
+	})
+}
+
+// add leaves a variable that the file sets as it is. No value needs quotes, which Docker would keep.
+func (p *planner) add(name, value, comment string) {
+	if !p.has(name) {
+		p.env[name] = value
+		p.Text += "\n# " + comment + "\n" + name + "=" + value + "\n"
+	}
+}
+
+func (p *planner) load(env map[string]string) (config.Config, error) {
+	sys := config.Env(env)
+	sys.ReadFile = p.machine.ReadFile
+	c, _, err := config.Load(sys, nil)
+	return c, err
+}
+
+// read interprets one variable as the server does. Its error lacks the advice, which would name the variable.
+func (p *planner) read(name, text string) (config.Config, error) {
+	c, err := p.load(map[string]string{
+		"FJ_DOMAIN": "call.example.com", "FJ_HTTPS": config.HTTPSProxy, "FJ_SERVER_API_TOKEN": "token", "FJ_CLUSTER_SECRET": randomHex(), name: text,
+	})
+	if problems, ok := errors.AsType[config.Problems](err); ok {
+		return c, errors.New(strings.TrimSuffix(problems[0].Message, "."))
+	}
+	return c, err
+}
+
+func conflict(name, has, wanted string) error {
+	return fmt.Errorf("the file already has %s=%s, and fjord init changes no setting. Edit that line to use %s", name, has, wanted)
+}
+
+func (p *planner) setName(typed string) (string, error) {
+	stored, has := p.env["FJ_DOMAIN"]
+	switch {
+	case !has && !p.Fresh:
+		return "", errors.New("the file describes a server without FJ_DOMAIN, which a name would change. Edit it yourself, or write a new one with --env-file")
+	case !has && strings.TrimSpace(typed) == "":
+		return "", errors.New("the server's DNS name or IP address is missing, as in: fjord init call.example.com")
+	}
+	c, err := p.read("FJ_DOMAIN", cmp.Or(typed, stored))
+	if err != nil {
+		return "", fmt.Errorf("%w. Give the server's DNS name or IP address, such as call.example.com", err)
+	}
+	if old, _ := p.read("FJ_DOMAIN", stored); has && old.Domain != c.Domain {
+		return "", conflict("FJ_DOMAIN", stored, c.Domain)
+	}
+	p.add("FJ_DOMAIN", c.Domain, "Clients reach this server at this name or address.")
+	return c.Domain, nil
+}
+
+func (p *planner) setHTTPS(typed, name string) error {
+	var mode string
+	if typed != "" {
+		c, err := p.read("FJ_HTTPS", typed)
+		if err != nil {
+			return fmt.Errorf("--https: %w", err)
+		}
+		mode = c.HTTPS
+	}
+	if !p.Fresh || p.has("FJ_HTTPS") {
+		stored := cmp.Or(p.env["FJ_HTTPS"], config.HTTPSACME)
+		if old, _ := p.read("FJ_HTTPS", stored); mode != "" && mode != old.HTTPS {
+			return conflict("FJ_HTTPS", stored, mode)
+		}
+		return nil
+	}
+	_, notAddress := netip.ParseAddr(name)
+	switch {
+	case mode != "", p.has("FJ_SSL_CERT_PATH"):
+	case notAddress == nil:
+		mode = config.HTTPSSelfSigned
+	case !p.has("FJ_PORT") && p.machine.PortTaken(443):
+		mode, p.TookProxy = config.HTTPSProxy, true
+	}
+	switch mode {
+	case config.HTTPSProxy:
+		p.add("FJ_HTTPS", mode, "A reverse proxy on this machine provides HTTPS.")
+		p.add("FJ_PORT", p.freePort(8080), "The proxy passes requests to this port.")
+	case config.HTTPSSelfSigned:
+		p.add("FJ_HTTPS", mode, "Fjord signs its own certificate, of which browsers warn.")
+		if !p.machine.LowPorts || p.machine.PortTaken(443) {
+			p.add("FJ_PORT", p.freePort(8443), "Port 443 is taken, or needs root.")
+			p.add("FJ_REDIRECT_PORT", "0", "Port 80 is not used.")
+		}
+	default:
+		return nil
+	}
+	// Not 50000 as for UDP: an outgoing connection could have that port when the server starts.
+	p.add("FJ_WEBRTC_TURN_TCP_PORT", p.freePort(3478), "This port carries the media of clients whose network blocks UDP.")
+	return nil
+}
+
+func (p *planner) freePort(first int) string {
+	port := first
+	for port < first+100 && p.machine.PortTaken(port) {
+		port++
+	}
+	return strconv.Itoa(port)
+}
+
+func (p *planner) setApps(typed []string) error {
+	origins, err := parseOrigins(typed)
+	if err != nil || len(origins) == 0 {
+		return err
+	}
+	value := strings.Join(origins, ",")
+	if stored := cmp.Or(p.env["FJ_CHECK_ORIGIN"], p.env["JF_CHECK_ORIGIN"]); p.has("FJ_CHECK_ORIGIN") {
+		listed := splitList(stored)
+		if slices.ContainsFunc(origins, func(origin string) bool { return !slices.Contains(listed, origin) }) {
+			return conflict("FJ_CHECK_ORIGIN", stored, value)
+		}
+	}
+	p.add("FJ_CHECK_ORIGIN", value, "The pages of these sites may join calls, besides Fjord's own.")
+	return nil
+}
+
+func (p *planner) setServers(typed string) error {
+	if typed == "" {
+		return nil
+	}
+	c, err := p.read("FJ_CLUSTER_SERVERS", typed)
+	if err != nil {
+		return fmt.Errorf("--servers: %w", err)
+	}
+	value := strings.Join(c.Dist.Servers, ",")
+	if stored, has := p.env["FJ_CLUSTER_SERVERS"]; has {
+		if old, _ := p.read("FJ_CLUSTER_SERVERS", stored); !slices.Equal(old.Dist.Servers, c.Dist.Servers) {
+			return conflict("FJ_CLUSTER_SERVERS", stored, value)
+		}
+	}
+	p.add("FJ_CLUSTER_SERVERS", value, "These servers form a cluster. Each gets a copy of this file.")
+	p.add("FJ_CLUSTER_SECRET", randomHex(), "The servers authenticate each other and encrypt their connections with this secret.")
+	return nil
+}

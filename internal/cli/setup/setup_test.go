@@ -1,0 +1,167 @@
+package setup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+func machine(taken ...int) Machine {
+	return Machine{PortTaken: func(port int) bool { return slices.Contains(taken, port) }, LowPorts: true, ReadFile: os.ReadFile}
+}
+
+// initialize runs the command's steps on a file, and returns its text afterwards.
+func initialize(t *testing.T, path string, r Request, m Machine) (Plan, string, error) {
+	t.Helper()
+	file, err := ReadFile(path)
+	var plan Plan
+	if err == nil {
+		plan, err = New(r, file.Variables, m)
+	}
+	if err == nil {
+		err = file.Add(plan.Text)
+	}
+	text, _ := os.ReadFile(path)
+	return plan, string(text), err
+}
+
+func fileWith(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "fjord.env")
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestNewFile(t *testing.T) {
+	template, err := os.ReadFile("../../../release/systemd/fjord.env")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{filepath.Join(t.TempDir(), "new.env"), fileWith(t, string(template))} {
+		plan, text, err := initialize(t, path, Request{Name: " HTTPS://Call.Example.com/ ", Apps: []string{"https://App.example.com/rooms?a=1"}}, machine())
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := plan.Config
+		if c.Host != "call.example.com" || !c.ACME.Used() || c.CheckOrigin.String() != "https://app.example.com" || !c.RestartKeepsRooms || !c.RequireSignedURLs ||
+			c.WebRTC.MaxPlayoutDelay == 0 || !c.WebhookJSON || len(c.JoinKey) != 64 || c.JoinKey == c.ServerAPIToken || !slices.Contains(c.ComponentsUsed, "recording") {
+			t.Errorf("the settings:\n%s", text)
+		}
+		if text != Header+plan.Text || strings.Count(text, "\n") > 40 {
+			t.Errorf("the file keeps the template, or is long:\n%s", text)
+		}
+		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+			t.Errorf("the mode: %v, %v", info, err)
+		}
+		if again, _, err := initialize(t, path, Request{Name: "call.example.com", Apps: []string{"https://app.example.com"}}, machine(443)); err != nil || again.Text != "" {
+			t.Errorf("a second run adds %q: %v", again.Text, err)
+		}
+	}
+}
+
+func TestChoiceOfHTTPS(t *testing.T) {
+	unprivileged := machine()
+	unprivileged.LowPorts = false
+	for _, c := range []struct {
+		r          Request
+		m          Machine
+		mode, host string
+		prints     string
+	}{
+		{Request{Name: "a.example"}, machine(80), "", "a.example", "Open TCP ports 443 and 80 and UDP port 50000"},
+		{Request{Name: "a.example"}, machine(443, 8080), config.HTTPSProxy, "a.example", "proxy_pass http://127.0.0.1:8081;"},
+		{Request{Name: "a.example", HTTPS: "Proxy"}, machine(), config.HTTPSProxy, "a.example", "reverse_proxy 127.0.0.1:8080"},
+		{Request{Name: "http://192.0.2.1/"}, machine(), config.HTTPSSelfSigned, "192.0.2.1", "open https://192.0.2.1 once"},
+		{Request{Name: "2001:db8::1"}, machine(443), config.HTTPSSelfSigned, "[2001:db8::1]:8443", "Open TCP ports 8443 and 3478"},
+		{Request{Name: "192.0.2.1"}, unprivileged, config.HTTPSSelfSigned, "192.0.2.1:8443", "https://192.0.2.1:8443/dashboard"},
+		{Request{Name: "a.example", Servers: "192.0.2.1, 192.0.2.2"}, machine(), "", "a.example", "4369 and 9000"},
+	} {
+		plan, err := New(c.r, map[string]string{}, c.m)
+		if err != nil {
+			t.Errorf("%+v: %v", c.r, err)
+			continue
+		}
+		var out strings.Builder
+		Summary{Plan: plan}.Print(&out)
+		if plan.Config.HTTPS != c.mode || plan.Config.Host != c.host || !strings.Contains(out.String(), c.prints) || !strings.Contains(out.String(), string(plan.Config.ServerAPIToken)) {
+			t.Errorf("%+v:\n%s\n%s", c.r, plan.Text, &out)
+		}
+	}
+}
+
+// A backend may depend on a file with a token, so that gets only what the flags ask for.
+func TestFileInUse(t *testing.T) {
+	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=secret\r\nFJ_WEBHOOK_FORMAT=protobuf"
+	plan, text, err := initialize(t, fileWith(t, before), Request{Servers: "192.0.2.1,192.0.2.2"}, machine(443))
+	added, kept := strings.CutPrefix(text, before+"\n")
+	if err != nil || !kept || strings.Count(added, "=") != 2 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Used() {
+		t.Errorf("%v:\n%s", err, text)
+	}
+	if !slices.Contains(plan.Omitted, "FJ_JOIN_KEY") || slices.Contains(plan.Omitted, "FJ_WEBHOOK_FORMAT") {
+		t.Errorf("it names %q as not added", plan.Omitted)
+	}
+	plan, text, err = initialize(t, fileWith(t, "FJ_COMPONENTS_USED=rtsp\n"), Request{Name: "a.example"}, machine())
+	if err != nil || !slices.Equal(plan.Config.ComponentsUsed, []string{"rtsp"}) || strings.Count(text, "FJ_COMPONENTS_USED") != 1 {
+		t.Errorf("%v:\n%s", err, text)
+	}
+}
+
+func TestRefusalsLeaveTheFile(t *testing.T) {
+	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
+	for _, c := range []struct {
+		file string
+		r    Request
+		want string
+	}{
+		{"", Request{}, "DNS name or IP address is missing"},
+		{"", Request{Name: "localhost"}, "not a fully qualified"},
+		{"", Request{Name: "127.0.0.1"}, "not an address at which clients reach"},
+		{"", Request{Name: "a.example/calls"}, "has a path"},
+		{"", Request{Name: "*.example.com"}, "wildcard"},
+		{"", Request{Name: "a.example\nFJ_IP=1"}, "Give the server's DNS name"},
+		{"", Request{Name: "a.example", HTTPS: "yes"}, "--https: Expected acme"},
+		{"", Request{Name: "192.0.2.1", HTTPS: "acme"}, "is an IP address"},
+		{"", Request{Name: "192.0.2.1", Servers: "192.0.2.1,192.0.2.2"}, "a cluster needs a DNS name"},
+		{"", Request{Name: "a.example", Servers: "192.0.2.1:9000"}, "--servers: "},
+		{"", Request{Name: "a.example", Apps: []string{"ftp://a.example"}}, "--app: "},
+		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
+		{inUse, Request{HTTPS: "proxy"}, "FJ_HTTPS"},
+		{inUse + "FJ_CHECK_ORIGIN=b.example\n", Request{Apps: []string{"c.example"}}, "already has FJ_CHECK_ORIGIN"},
+		{inUse + "FJ_CLUSTER_SERVERS=192.0.2.1\n", Request{Servers: "192.0.2.2"}, "already has FJ_CLUSTER_SERVERS"},
+		{inUse + "FJ_PORT=x\n", Request{Apps: []string{"c.example"}}, "FJ_PORT"},
+		{"FJ_SERVER_API_TOKEN=secret\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},
+		{"\xff\xfeA\x00=\x001\x00", Request{Name: "a.example"}, "not UTF-8"},
+	} {
+		_, text, err := initialize(t, fileWith(t, c.file), c.r, machine())
+		if err == nil || !strings.Contains(err.Error(), c.want) || text != c.file {
+			t.Errorf("%+v: %v, want %q; the file has %q", c.r, err, c.want, text)
+		}
+	}
+}
+
+func TestOrigins(t *testing.T) {
+	for typed, want := range map[string]string{
+		"HTTPS://App.Example.com/call#x": "https://app.example.com",
+		"http://localhost:3000/":         "http://localhost:3000",
+		"app.example.com, b.example":     "app.example.com b.example",
+		"localhost:5173":                 "//localhost:5173",
+		"*.example.com":                  "//*.example.com",
+		"“https://bücher.example”":       "https://xn--bcher-kva.example",
+		"http://[2001:db8::1]":           "http://[2001:db8::1]",
+		"https:/a.example":               "",
+		"https://":                       "",
+		"a.example:99999":                "",
+		"*":                              "",
+	} {
+		origins, err := parseOrigins([]string{typed})
+		if got := strings.Join(origins, " "); got != want || (err == nil) != (want != "") {
+			t.Errorf("%s: %q, %v", typed, got, err)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package setup
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/fjord-media/fjord/config"
+)
+
+// Summary is what the user must know and do after the file is written.
+type Summary struct {
+	Plan
+	Start         string // the command that applies the settings
+	MissingFFmpeg bool
+}
+
+// Print writes the steps in the order in which the user takes them.
+func (s Summary) Print(w io.Writer) {
+	say := func(format string, args ...any) { _, _ = fmt.Fprintf(w, "\n"+format+"\n", args...) }
+	c := s.Config
+	if s.Fresh {
+		say("Your backend and the dashboard need this token:\n\n    FJ_SERVER_API_TOKEN=%s", string(c.ServerAPIToken))
+	}
+	say("Open TCP %s and UDP port %d to your clients.", ports(clientPorts(c)), c.WebRTC.TurnPortMin)
+	if len(c.Dist.Servers) > 0 {
+		say("Open TCP ports 4369 and %d between the servers. Install Fjord on the others, and copy the file to them unchanged.", c.Dist.MinPort)
+	}
+	switch {
+	case !s.Fresh:
+	case c.ACME.Used():
+		say("Point %s at this server. Fjord then obtains a certificate, and accepts the CA's terms for you.", c.Domain)
+	case c.HTTPS == config.HTTPSSelfSigned:
+		say("Each browser must open https://%s once, and accept the self-signed certificate.", c.Host)
+	case c.HTTPS == config.HTTPSProxy:
+		if s.TookProxy {
+			say("Another program has port 443, so Fjord will run behind it.")
+		}
+		say("%s", proxyBlocks(c))
+	}
+	if c.CheckOrigin.Mode == config.OriginHost {
+		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com.")
+	}
+	if len(s.Omitted) > 0 {
+		say("Your backend may rely on the present behavior, so these recommended settings were not added: %s. `fjord init --print %s` shows them.",
+			strings.Join(s.Omitted, ", "), c.Domain)
+	}
+	if s.MissingFFmpeg {
+		say("ffmpeg is not installed. Without it, a recording has no video of the whole meeting, and a stream shows one participant.")
+	}
+	say("Then run this command, and open https://%s/dashboard:\n\n    %s", c.Host, s.Start)
+}
+
+func clientPorts(c config.Config) (list []string) {
+	first := c.Port
+	if c.HTTPS == config.HTTPSProxy {
+		first = 443
+	}
+	for _, port := range []int{first, c.RedirectPort, c.WebRTC.TurnTCPPort, c.WebRTC.TurnTLSPort} {
+		if port != 0 {
+			list = append(list, strconv.Itoa(port))
+		}
+	}
+	return list
+}
+
+func ports(list []string) string {
+	if last := len(list) - 1; last > 0 {
+		return "ports " + strings.Join(list[:last], ", ") + " and " + list[last]
+	}
+	return "port " + list[0]
+}
+
+func proxyBlocks(c config.Config) string {
+	return fmt.Sprintf(`For nginx, save this as /etc/nginx/conf.d/fjord.conf with the paths of your certificate, and reload nginx:
+
+    server {
+        listen 443 ssl;
+        listen [::]:443 ssl;
+        server_name %[1]s;
+        ssl_certificate /etc/letsencrypt/live/%[1]s/fullchain.pem;
+        ssl_certificate_key /etc/letsencrypt/live/%[1]s/privkey.pem;
+        location / {
+            proxy_pass http://%[2]s;
+            proxy_http_version 1.1;
+            proxy_set_header Host $host;
+            proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+            proxy_set_header Upgrade $http_upgrade;
+            proxy_set_header Connection "upgrade";
+            proxy_read_timeout 1h;
+        }
+    }
+
+For Caddy, add this to the Caddyfile instead:
+
+    %[3]s {
+        reverse_proxy %[2]s
+    }`, c.Domain, net.JoinHostPort(c.IP.String(), strconv.Itoa(c.Port)), c.Host)
+}
