@@ -226,8 +226,7 @@ fi
 npm_packages browser
 [ "$scope" != compat ] || exit 0
 npm_packages serversdk
-bucket
-[ "$scope" = test ] || { npm_packages backends; npm_packages livekit; livekit_programs; generator; }
+[ "$scope" = test ] || { bucket; npm_packages backends; npm_packages livekit; livekit_programs; generator; }
 [ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; encoder; player; }
 [ "$scope" = test ] || newest_otp
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'

@@ -21,7 +21,7 @@ var notRun = []struct {
 	command *regexp.Regexp
 	why     string
 }{
-	{regexp.MustCompile(`^((FJORD_\w+=\S+ )*(make (test|verify|interop|soak-previous|soak .*)|go test .*)|go run \./internal/testkit/suites .*)$`), "runs the tests themselves"},
+	{regexp.MustCompile(`^((FJORD_\w+=\S+ )*(make (test|verify|interop|soak-previous)|go test .*)|go run \./internal/testkit/suites .*)$`), "runs the tests themselves"},
 	{regexp.MustCompile(`^(make bench(-quality|-latency)?|.*/run\.sh)( .*)?$`), "prints figures, and takes minutes of a quiet machine"},
 	{regexp.MustCompile(`^eval .*/otp/trees\.sh `), "fetches other releases of OTP"},
 }

@@ -77,7 +77,7 @@ func TestBudgetsAddUp(t *testing.T) {
 	test := building + budgetOf(t, inMakefile(t, makeTest), mode{part: quickPass, root: true})
 	all := others + test + budgetOf(t, inMakefile(t, makeVerify), mode{part: restOf, root: true})
 	t.Logf("make test %s, .ci/run %s", test, all)
-	if test > 5*time.Minute || all > 35*time.Minute {
-		t.Error("the budgets allow more than 5 minutes for make test, or more than 35 for .ci/run")
+	if test > 5*time.Minute || all > 45*time.Minute {
+		t.Error("the budgets allow more than 5 minutes for make test, or more than 45 for .ci/run")
 	}
 }

@@ -245,3 +245,26 @@ func TestLanes(t *testing.T) {
 	}
 	contains(t, out.String(), "6 passed, 0 failed")
 }
+
+func TestReleaseCheckFailsForAFlakyTest(t *testing.T) {
+	p := newProject(t)
+	p.add("real", "e2e", "// TestA is slow.; //; //fjord:soak slow; func TestA(t *testing.T) { if first(t) { t.Error() } }")
+	contains(t, p.run(mode{part: beyondCI}, 1, "real"), "FLAKY: TestA", "accepts no test that passes only in a rerun")
+}
+
+func TestBriefReportShowsOnlyFailures(t *testing.T) {
+	var out strings.Builder
+	r, state := &report{out: &out, brief: true}, newReading(nil)
+	for _, e := range []event{
+		{Action: "pass", Package: "good", Test: "TestSlow", Elapsed: 9},
+		{Action: "output", Package: "good", Output: "ok  \tgood\t9s\n"},
+		{Action: "output", Package: "bad", Output: "FAIL\tbad\t1s\n"},
+	} {
+		r.handle(e, state)
+	}
+	r.sum(false)
+	if text := out.String(); strings.Contains(text, "good") || strings.Contains(text, "TestSlow") {
+		t.Errorf("it lists what has passed:\n%s", text)
+	}
+	contains(t, out.String(), "FAIL\tbad", "1 passed")
+}
