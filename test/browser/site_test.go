@@ -52,7 +52,7 @@ func TestSite(t *testing.T) {
 		"503":      "reference/rest",
 		"CORS":     "operate/troubleshooting",
 		"no video": "operate/troubleshooting",
-		"Caddy":    "operate/reverse-proxy",
+		"Caddy":    "operate/https",
 	} {
 		if first := firstResult(reader, query); !regexp.MustCompile("^" + siteBase + "docs/(" + page + `)\.html`).MatchString(first) {
 			t.Errorf("the search for %s finds %s first, want %s", query, first, page)

@@ -143,7 +143,7 @@ func (p *process) ProcessTerminate(reason error) {
 }
 
 // cleanUp runs the bookkeeping after the end of a process. A panic there ends the node, because a
-// supervisor would wait for that process for ever. Ergo's own recovery does not always report it.
+// supervisor would wait for that process forever. Ergo's own recovery does not always report it.
 func cleanUp(fn func()) {
 	err := run.Try("actor system", func() error { fn(); return nil })
 	if err != nil {
