@@ -1,9 +1,14 @@
 import { FjordError } from "./errors.js";
+import { isFirefox } from "./platform.js";
 
 export const SOCKET_PATH = "/socket/peer/websocket";
 const OPEN_TIMEOUT_MS = 10_000;
 const DISMISS_MS = 1000; // short, because Firefox opens one websocket per host at a time
 const NEXT_ADDRESS_MS = 2000; // instead, while there are addresses that have not been tried
+const HANG_MS = 500; // an attempt that is replaced earlier says nothing about its address
+// Chromium connects one websocket to an address at a time, so a kept attempt blocks later ones. Behind a
+// load balancer those can reach another node, so an attempt is kept only after this many timeouts.
+const KEEP_AFTER_TIMEOUTS = 2;
 
 /** The peer websocket of a server: takes `peer_websocket_url`, a host, or an http(s) or ws(s) address. */
 export function socketUrl(address: string): string {
@@ -26,6 +31,14 @@ export function abandon(socket?: WebSocket, code?: number): void {
   socket.close(code);
 }
 
+/** The same URL with a dot after its host, if that is a fully qualified DNS name. */
+function withTrailingDot(url: string): string | undefined {
+  const dotted = new URL(url);
+  if (!/\.[a-z][a-z0-9-]*$/.test(dotted.hostname)) return undefined;
+  dotted.hostname += ".";
+  return dotted.href;
+}
+
 interface Hooks {
   /** The clock of the timeouts, in milliseconds. */
   now(): number;
@@ -42,9 +55,17 @@ interface DialOptions {
   beforeHandover?: () => Promise<void>;
   /** Shortens the timeout, because the attempt may begin before the network carries packets. */
   newNetwork?: boolean;
+  /** Shortens the timeout, because the caller still has a websocket. */
+  brief?: boolean;
 }
 
-/** Opens one websocket at a time, to the next address after each failure. */
+/**
+ * Opens one websocket at a time, to the next address after each failure.
+ *
+ * A single name may have several IP addresses. Chromium caches their order, and tries the second only when
+ * TCP gives up on the first. So after an attempt that hangs, the next adds a dot to the name, which
+ * causes a new lookup. If attempts keep timing out, one stays open until the browser ends it.
+ */
 export class Dialer {
   failures = 0;
   private failuresAtOpen = 0;
@@ -53,6 +74,12 @@ export class Dialer {
   private timer?: number;
   private attempt?: AbortController;
   private readonly blocked = new Set<string>(); // by the page's Content-Security-Policy
+  private options: DialOptions = {};
+  private startedAt = 0; // of the attempt under way
+  private everOpened = false;
+  private dot: "off" | "on" | "refused" = "off";
+  private timeouts = 0; // since a websocket last opened or failed by itself
+  private kept?: WebSocket;
 
   constructor(
     public urls: string[],
@@ -70,8 +97,13 @@ export class Dialer {
 
   /** Replaces what is planned or under way. */
   dial(delayMs: number, options: DialOptions = {}): void {
-    this.cancel();
-    this.timer = setTimeout(() => this.open(options), delayMs);
+    this.endAttempt();
+    if (options.newNetwork) {
+      this.dropKept();
+      this.dot = "off";
+    }
+    this.options = options;
+    this.timer = setTimeout(() => this.open(), delayMs);
   }
 
   /** Makes the address after the one in use the next, unless an attempt is under way. */
@@ -89,10 +121,8 @@ export class Dialer {
   }
 
   cancel(): void {
-    clearTimeout(this.timer);
-    this.attempt?.abort();
-    abandon(this.socket);
-    this.socket = this.timer = undefined;
+    this.dropKept();
+    this.dropAttempt();
   }
 
   /**
@@ -119,17 +149,71 @@ export class Dialer {
     }, ms);
   }
 
-  private open({ holdMs = 0, beforeHandover, newNetwork }: DialOptions): void {
-    const url = this.nextUrl;
-    const fail = (event?: CloseEvent) => {
-      this.cancel();
-      this.failures++;
-      this.hooks.failed(event);
+  /** At the start of a call, an address that hangs is more likely a mistake than a silent machine. */
+  private get hasOnlyOneName(): boolean {
+    return this.everOpened && this.urls.every((url) => url === this.urls[0]);
+  }
+
+  private dropAttempt(): void {
+    clearTimeout(this.timer);
+    this.attempt?.abort();
+    abandon(this.socket);
+    this.socket = this.timer = undefined;
+  }
+
+  /** `dropAttempt` for one that another follows. */
+  private endAttempt(): void {
+    const hangs = this.socket?.readyState === WebSocket.CONNECTING && this.hooks.now() - this.startedAt >= HANG_MS;
+    // Firefox tries a name's next address by itself.
+    if (hangs && this.dot !== "refused" && !isFirefox()) this.dot = this.dot === "on" ? "off" : "on";
+    this.dropAttempt();
+  }
+
+  private fail(event?: CloseEvent): void {
+    this.endAttempt();
+    this.failures++;
+    this.hooks.failed(event);
+  }
+
+  private timedOut(): void {
+    const { socket } = this;
+    if (socket && ++this.timeouts >= KEEP_AFTER_TIMEOUTS && !this.kept && this.hasOnlyOneName) {
+      this.socket = undefined;
+      this.kept = socket;
+      socket.onerror = null;
+      socket.onclose = () => this.dropKept();
+      socket.onopen = (event) => {
+        if (!this.busy) return this.dropKept();
+        this.kept = undefined;
+        this.dropAttempt();
+        this.socket = socket;
+        this.opened(socket, event);
+      };
+    }
+    this.fail();
+  }
+
+  private dropKept(): void {
+    abandon(this.kept);
+    this.kept = undefined;
+    this.timeouts = 0;
+  }
+
+  private open(): void {
+    const dotted = this.dot === "on" && this.hasOnlyOneName ? withTrailingDot(this.nextUrl) : undefined;
+    const url = dotted && !this.blocked.has(dotted) ? dotted : this.nextUrl;
+    const refused = (event?: CloseEvent) => {
+      this.timeouts = 0;
+      if (url !== dotted) return this.fail(event);
+      // A proxy may not know the name with a dot. The application did not name it, so this is not its failure.
+      this.dropAttempt();
+      this.dot = "refused";
+      this.open();
     };
     const { origin } = new URL(url);
     const blockedByPolicy = () => {
       this.blocked.add(url);
-      if (!this.urls.every((each) => this.blocked.has(each))) fail();
+      if (!this.urls.every((each) => this.blocked.has(each))) refused();
       else this.hooks.forbidden(new FjordError("blocked-by-csp", `The Content-Security-Policy of this page does not allow ${origin}.`));
     };
     try {
@@ -140,8 +224,10 @@ export class Dialer {
       return;
     }
     const { socket } = this;
+    this.startedAt = this.hooks.now();
     const hasUntried = this.failures - this.failuresAtOpen < this.urls.length - 1;
-    this.wait(hasUntried || newNetwork ? NEXT_ADDRESS_MS : OPEN_TIMEOUT_MS, fail);
+    if (hasUntried || this.options.newNetwork || this.options.brief) this.wait(NEXT_ADDRESS_MS, () => this.fail());
+    else this.wait(OPEN_TIMEOUT_MS, () => this.timedOut());
     // Where Firefox throws, Chromium returns a websocket that never closes.
     this.attempt = new AbortController();
     const violated = ({ blockedURI, disposition }: SecurityPolicyViolationEvent) => {
@@ -149,19 +235,27 @@ export class Dialer {
     };
     addEventListener("securitypolicyviolation", violated, { signal: this.attempt.signal });
     socket.binaryType = "arraybuffer";
+    socket.onerror = url === dotted ? null : this.hooks.error;
+    socket.onclose = refused;
+    socket.onopen = (event) => this.opened(socket, event);
+  }
+
+  private opened(socket: WebSocket, event: Event): void {
+    const { holdMs = 0, beforeHandover } = this.options;
+    this.attempt?.abort();
+    this.dropKept();
+    this.everOpened = true;
+    this.dot = socket.url === withTrailingDot(this.nextUrl) ? "on" : "off"; // the browser remembers that lookup
+    this.failuresAtOpen = this.failures;
     socket.onerror = this.hooks.error;
-    socket.onclose = fail;
-    socket.onopen = (event) => {
-      this.attempt?.abort();
-      this.failuresAtOpen = this.failures;
-      clearTimeout(this.timer);
-      this.wait(holdMs, async () => {
-        if (beforeHandover) await beforeHandover();
-        if (this.socket !== socket) return; // it has cancelled the attempt
-        this.socket = this.timer = undefined;
-        this.inUse = this.failures;
-        this.hooks.opened(socket, event);
-      });
-    };
+    socket.onclose = (closed) => this.fail(closed);
+    clearTimeout(this.timer);
+    this.wait(holdMs, async () => {
+      if (beforeHandover) await beforeHandover();
+      if (this.socket !== socket) return; // it has cancelled the attempt
+      this.socket = this.timer = undefined;
+      this.inUse = this.failures;
+      this.hooks.opened(socket, event);
+    });
   }
 }

@@ -34,6 +34,7 @@ const WAITING_RETRY_MS = 2000;
 const TICK_MS = 200;
 const PING_AFTER_MS = 5000;
 const ANSWER_TIMEOUT_MS = 12_000; // above the 10 s that a server may hold an authentication
+const OVERDUE_MS = 3000; // for a ping while media flow, and between the attempts that follow
 const STALLED_TIMEOUT_MS = 2500; // from then on, joining anew is quicker than the old connection recovers
 const SERVER_TIMEOUT_MS = 60_000;
 const NO_MEDIA_MS = 8000;
@@ -84,6 +85,7 @@ export class Session<P, T> {
   private askedAt?: number; // of the ping or authentication that waits for its answer
   private stall?: Stall;
   private pingedAt = 0;
+  private checkedAt = 0;
   private movingUntil = 0;
   private log?: EventLog;
   /** From when a media connection is given up until the next join succeeds. */
@@ -369,9 +371,10 @@ export class Session<P, T> {
     this.turnServers = negotiation?.turnServers ?? this.turnServers;
     void negotiation?.liveness.poll().then(() => this.checkEarly(negotiation.liveness));
     const health = negotiation?.liveness.health() ?? (this.endpoint.getLocalEndpoint().tracks.size ? "starting" : "alive");
+    this.checkOverdue(now);
     if (this.resuming) this.awaitResume(now, this.resuming.since, health === "stalled" || health === "blocked");
     else if (health === "stalled" || health === "blocked") this.stalled(now, health === "blocked");
-    else if (health === "alive" && !negotiation?.liveness.missedPolls) this.recovered();
+    else if (health === "alive" && !negotiation?.liveness.missedPolls && !this.replacing(now)) this.recovered();
   }
 
   /**
@@ -389,6 +392,20 @@ export class Session<P, T> {
       if (!liveness.missedPolls) this.dialer.cancel();
     };
     this.dialer.dial(0, { holdMs: EARLY_HOLD_MS, beforeHandover });
+  }
+
+  /** Whether the websocket seems silent although media flow. A resume then loses nothing. */
+  private replacing(now: number): boolean {
+    if (this.askedAt === undefined || now - Math.max(this.askedAt, this.movingUntil) <= OVERDUE_MS) return false;
+    return !this.resuming && !this.stall && this.canResume();
+  }
+
+  /** Opens a second websocket, which replaces the first unless that responds meanwhile. */
+  private checkOverdue(now: number): void {
+    if (!this.replacing(now) || this.dialer.busy || now - this.checkedAt < OVERDUE_MS) return;
+    if (this.checkedAt < this.pingedAt) this.dialer.skipAddressInUse();
+    this.checkedAt = now;
+    this.dialer.dial(0, { holdMs: HOLD_MS, brief: true });
   }
 
   private awaitResume(now: number, since: number, stalled: boolean): void {

@@ -117,10 +117,15 @@ const socketClass = (world) =>
     address = world.address;
 
     constructor(url) {
+      this.url = url;
       world.dials.push({ host: new URL(url).host, at: world.clock.now });
+      world.sockets.push(this);
       const outcome = world.address ? world.dial(url) : "fails";
       if (outcome === "fails") this.drop();
-      if (outcome !== "opens") return;
+      if (outcome === "opens") this.open();
+    }
+
+    open() {
       world.clock.arrive(() => {
         if (this.readyState !== 0) return;
         this.readyState = 1;
@@ -129,7 +134,7 @@ const socketClass = (world) =>
     }
 
     carry(arrive) {
-      world.clock.arrive(() => !this.dropped && this.address === world.address && arrive(), RTT_MS / 2);
+      world.clock.arrive(() => !this.dropped && !this.silent && this.address === world.address && arrive(), RTT_MS / 2);
     }
 
     send(frame) {
@@ -191,6 +196,7 @@ const connectionClass = (world) =>
 
     gather() {
       for (const [type, delay] of world.address ? Object.entries({ host: 1, relay: RTT_MS }) : []) {
+        if (type === "relay" && world.silentTurn) continue;
         const candidate = { candidate: `candidate:1 1 udp 1 192.0.2.2 9 typ ${type}` };
         setTimeout(() => this.signalingState === "closed" || this.onicecandidate({ candidate }), delay);
       }
@@ -223,7 +229,17 @@ const connectionClass = (world) =>
 export function simulate(t, userAgent = "Chrome/1") {
   const clock = new Clock();
   // `address` is the device's, and 0 without a network. `dial` returns "opens", "fails" or "hangs".
-  const world = { clock, server: new Server(), address: 1, dial: () => "opens", dials: [], probes: [], warnings: [] };
+  const world = {
+    clock,
+    server: new Server(),
+    address: 1,
+    dial: () => "opens",
+    dials: [],
+    sockets: [],
+    probes: [],
+    warnings: [],
+    listeners: {},
+  };
   t.mock.method(globalThis, "setTimeout", (run, delay) => clock.set(run, delay));
   t.mock.method(globalThis, "setInterval", (run, period) => clock.set(run, period, period));
   for (const name of ["clearTimeout", "clearInterval"]) t.mock.method(globalThis, name, (id) => clock.timers.delete(id));
@@ -233,7 +249,7 @@ export function simulate(t, userAgent = "Chrome/1") {
     performance: { now: () => clock.now },
     navigator: { userAgent },
     location: { protocol: "http:", hostname: "app.test" },
-    addEventListener() {},
+    addEventListener: (name, listener) => Object.assign(world.listeners, { [name]: listener }),
     removeEventListener() {},
     CloseEvent: class extends Event {
       code = 1006;

@@ -47,7 +47,8 @@ func addRouted(lab *acmelab.Lab, addresses ...string) *testkit.Host {
 }
 
 // startNamedCluster follows the README from one server to three. The link is made on the first alone.
-func startNamedCluster(t *testing.T) *namedCluster {
+// Each of own is a variable whose value is a server's address.
+func startNamedCluster(t *testing.T, own ...string) *namedCluster {
 	t.Helper()
 	c := &namedCluster{Lab: acmelab.New(t, acmelab.Options{}), t: t}
 	c.CAHost.Run("ip", "addr", "replace", "2001:db8::53/64", "dev", "eth0", "nodad")
@@ -56,7 +57,11 @@ func startNamedCluster(t *testing.T) *namedCluster {
 	for i := 1; i <= 3; i++ {
 		h := addRouted(c.Lab, fmt.Sprintf("192.0.2.%d/24", i), fmt.Sprintf("2001:db8::%d/64", i))
 		hosts, records = append(hosts, h), append(records, h.Addr(), h.Addresses[1].String())
-		c.servers = append(c.servers, &namedServer{Terminal: c.Server(h)})
+		s := &namedServer{Terminal: c.Server(h)}
+		for _, variable := range own {
+			s.Env = append(s.Env, variable+"="+h.Addr())
+		}
+		c.servers = append(c.servers, s)
 	}
 	c.capture = testkit.CaptureBetween(t, hosts...)
 	first := c.servers[0]

@@ -23,20 +23,11 @@ func TestBenchOneName(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed, networkLost)
 	for event, hit := range map[string]func(*namedCluster, *namedServer){
 		"killed": func(c *namedCluster, s *namedServer) { s.process.Kill(c.t) },
-		"silent": func(_ *namedCluster, s *namedServer) {
-			s.Host.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; policy drop; }\n" +
-				"add chain inet cut out { type filter hook output priority 0; policy drop; }\n")
-		},
+		"silent": func(_ *namedCluster, s *namedServer) { s.goSilent() },
 	} {
 		for _, browser := range bothBrowsers {
 			t.Run(event+"/"+browser, func(t *testing.T) {
-				c := startNamedCluster(t)
-				for _, s := range c.servers { // a peer's media then stay on its signaling node
-					c.stop(s)
-					s.Env = append(s.Env, "FJ_REGION="+s.Host.Addr())
-					c.start(s)
-					c.waitComplete()
-				}
+				c := startNamedCluster(t, "FJ_REGION") // a peer's media then stay on its signaling node
 				h := addRouted(c.Lab, "192.0.2.11/24")
 				c.ana = c.join("Ana", browser, h)
 				affected := c.signalingNode()
