@@ -42,7 +42,11 @@ func newClient(rule AddressRule, on machine.Machine) *client {
 }
 
 func newTransport(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
-	return &http.Transport{DialContext: dial, MaxIdleConnsPerHost: perHost, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true}
+	return &http.Transport{
+		DialContext: dial, MaxIdleConnsPerHost: perHost, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true,
+		// An attempt that times out closes a connection of HTTP/1.1, but only its stream in HTTP/2.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: usualTimeout},
+	}
 }
 
 // RoundTrip implements http.RoundTripper.
