@@ -97,10 +97,12 @@ func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch
 	stall := b.stall
 	timer := run.Timer(stall, run.EndNode, func() { cancel(errStalled) })
 	defer timer.Stop()
-	err := do(ctx, func(r io.Reader) io.Reader {
+	var used usedConnection
+	err := do(used.trace(ctx), func(r io.Reader) io.Reader {
 		return watchedReader{r, func() { timer.Reset(stall) }}
 	})
 	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
+		used.abandon()
 		b.stall = min(2*stall, maxStallTimeout)
 		return fmt.Errorf("%w for %s", errStalled, stall)
 	}
