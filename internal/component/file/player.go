@@ -12,6 +12,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -98,8 +99,16 @@ func (p *player) unplayable(obstacle string) {
 // play publishes what read finds, and returns when the last frame is over. played is false if
 // that took no time, so that repeating it would spin.
 func (p *player) play(ctx context.Context, read func(from time.Duration, out sink) error) (played bool, err error) {
-	p.frames, p.converter = 0, audioConverter{}
-	err = read(p.skip, sink{skipped: p.skipped, frame: func(f frame) error { return p.take(ctx, f) }})
+	for {
+		p.frames, p.converter = 0, audioConverter{}
+		err = read(p.skip, sink{skipped: p.skipped, frame: func(f frame) error { return p.take(ctx, f) }})
+		if !errors.Is(err, ffmpeg.ErrStuck) {
+			break
+		}
+		p.seat.Log().Warn("restarting the transcoder of a file", "reason", err)
+		p.problems.Report(partTranscoder, err)
+		p.skip, p.played = p.skip+p.played, 0
+	}
 	if p.skip > 0 && p.frames == 0 && ctx.Err() == nil { // the earlier run had reached the end
 		p.skip = 0
 		return true, nil

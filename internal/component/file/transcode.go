@@ -61,13 +61,18 @@ func (k Kind) tryTranscoder(file *os.File, p *plan) error {
 
 // transcode plays a file once through ffmpeg, which the pipe slows down to the pace of the sink.
 // Tracks without an obstacle are copied through it, so that one demuxer times them all.
-func transcode(ctx context.Context, program string, file *os.File, p *plan, from time.Duration, out sink) error {
+func transcode(ctx context.Context, program string, file *os.File, p *plan, from time.Duration, out sink) (err error) {
 	// On macOS, /dev/fd shares the position with the previous process.
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer func() {
+		if errors.Is(context.Cause(ctx), ffmpeg.ErrStuck) {
+			err = ffmpeg.ErrStuck
+		}
+	}()
 	// The descriptor and the forced format keep ffmpeg from opening what a playlist or a name refers to.
 	input := []string{"-protocol_whitelist", "file", "-threads", "2", "-f", p.format, "-i", "file:/dev/fd/3"}
 	output := []string{"-map_metadata", "-1", "-map_chapters", "-1", "-cluster_time_limit", "100", "-f", "matroska", "pipe:1"}
@@ -87,7 +92,14 @@ func transcode(ctx context.Context, program string, file *os.File, p *plan, from
 	if err := process.Start(); err != nil {
 		return err
 	}
-	m, err := newMatroska(pipe)
+	// To reach a position in a long raw stream can take minutes.
+	limited := &ffmpeg.LimitedOutput{Pipe: pipe, Kill: cancel, Unlimited: from > 0 && p.raw}
+	take := out.frame
+	out.frame = func(f frame) error {
+		limited.Unlimited = false
+		return take(f)
+	}
+	m, err := newMatroska(limited)
 	if err != nil {
 		_ = pipe.Close() // ends a process that still writes
 		return cmp.Or(process.Wait(), err)
@@ -97,7 +109,7 @@ func transcode(ctx context.Context, program string, file *os.File, p *plan, from
 		tracks[e.TrackNumber] = e.track()
 	}
 	if err := m.read(tracks, out); err != nil {
-		cancel()
+		cancel(nil)
 		_ = process.Wait() // it was killed
 		return err
 	}

@@ -42,10 +42,11 @@ type slot struct {
 type process struct {
 	slot   atomic.Pointer[slot] // nil once it is released or kept
 	ctx    context.Context
-	cancel func()
+	cancel context.CancelCauseFunc
 	queue  chan []byte
 	queued atomic.Int64 // bytes
 	rest   []byte
+	taken  func() // stops the limit for the input that Read has returned last
 	done   chan struct{}
 	err    error // valid once done is closed
 }
@@ -75,9 +76,9 @@ func (t *transcoder) start(ctx context.Context, input, output []string, read fun
 	if err != nil {
 		return err
 	}
-	p := &process{queue: make(chan []byte, maxQueued), done: make(chan struct{})}
+	p := &process{queue: make(chan []byte, maxQueued), done: make(chan struct{}), taken: func() {}}
 	p.slot.Store(reserved)
-	p.ctx, p.cancel = context.WithCancel(ctx)
+	p.ctx, p.cancel = context.WithCancelCause(ctx)
 	command := ffmpeg.Command(p.ctx, reserved.program, slices.Concat(
 		[]string{"-probesize", "32", "-analyzeduration", "1", "-protocol_whitelist", "pipe"}, input, []string{"-i", "pipe:0"},
 		output, []string{"-flush_packets", "1", "pipe:1"})...)
@@ -85,13 +86,13 @@ func (t *transcoder) start(ctx context.Context, input, output []string, read fun
 	if !c.seat.Go("transcoder", func(context.Context) error {
 		defer close(p.done)
 		defer p.release()
-		defer p.cancel()
+		defer p.cancel(nil)
 		c.countTranscoder(1)
 		defer c.countTranscoder(-1)
 		p.err = p.run(command, read)
 		return nil
 	}) {
-		p.cancel()
+		p.cancel(nil)
 		p.release()
 		return context.Canceled
 	}
@@ -123,15 +124,21 @@ func (p *process) run(command *ffmpeg.Process, read func(io.Reader) error) error
 		return fmt.Errorf("ffmpeg: %w", err)
 	}
 	err = read(bufio.NewReader(output))
-	p.cancel()
-	if exit := command.Wait(); exit != nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+	p.cancel(nil)
+	exit := command.Wait()
+	p.taken()
+	if errors.Is(context.Cause(p.ctx), ffmpeg.ErrStuck) {
+		return ffmpeg.ErrStuck
+	}
+	if exit != nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 		return exit
 	}
 	return fmt.Errorf("ffmpeg's output: %w", err)
 }
 
-// Read is ffmpeg's standard input.
+// Read is ffmpeg's standard input. The next call shows that the pipe has taken the bytes.
 func (p *process) Read(b []byte) (int, error) {
+	p.taken()
 	if len(p.rest) == 0 {
 		select {
 		case <-p.ctx.Done():
@@ -141,7 +148,7 @@ func (p *process) Read(b []byte) (int, error) {
 		}
 	}
 	n := copy(b, p.rest)
-	p.rest = p.rest[n:]
+	p.rest, p.taken = p.rest[n:], ffmpeg.Limit(p.cancel)
 	return n, nil
 }
 
@@ -165,7 +172,7 @@ func (t *transcoder) interrupt() {
 
 func (t *transcoder) stop() {
 	if t.process != nil {
-		t.process.cancel()
+		t.process.cancel(nil)
 		<-t.process.done
 		t.process = nil
 	}

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -16,11 +15,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 )
-
-// encodeTimeout is how long the encoder may take to accept a frame, or to exit.
-const encodeTimeout = 30 * time.Second
-
-var errEncoderStuck = errors.New("ffmpeg does not respond")
 
 // encoder is an ffmpeg that encodes images of one size as Constrained Baseline.
 type encoder struct {
@@ -78,7 +72,7 @@ func (e *encoder) read(r *bufio.Reader, emit func([][]byte, int64)) error {
 
 // encode blocks while ffmpeg is busy. After an error, the process has ended.
 func (e *encoder) encode(m *image, at int64) error {
-	defer run.Timer(encodeTimeout, run.EndNode, func() { e.kill(errEncoderStuck) }).Stop()
+	defer ffmpeg.Limit(e.kill)()
 	for _, data := range [][]byte{ffmpeg.AppendIVFFrameHeader(nil, len(m.pixels), ivfTime(at-e.zero)), m.pixels} {
 		if _, err := e.in.Write(data); err != nil {
 			return e.failure()
@@ -89,6 +83,6 @@ func (e *encoder) encode(m *image, at int64) error {
 
 // close returns when all frames have been emitted.
 func (e *encoder) close() error {
-	defer run.Timer(encodeTimeout, run.EndNode, func() { e.kill(errEncoderStuck) }).Stop()
+	defer ffmpeg.Limit(e.kill)()
 	return e.finish()
 }

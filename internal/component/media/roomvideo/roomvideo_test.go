@@ -100,7 +100,12 @@ func TestScreenAfterSixteenCameras(t *testing.T) {
 	out.awaitProblem("only 16 of the room's 17 videos")
 }
 
-func TestProcessesThatDieAreRestarted(t *testing.T) {
+func TestProcessesThatDieAreRestarted(t *testing.T) { restartsAfter(t, syscall.SIGKILL) }
+
+//fjord:soak waits for two timeouts in real time
+func TestProcessesThatHangAreRestarted(t *testing.T) { restartsAfter(t, syscall.SIGSTOP) }
+
+func restartsAfter(t *testing.T, signal syscall.Signal) {
 	t.Parallel()
 	room, dir := seatlab.NewRoom(t), t.TempDir()
 	program := script(t, `case "$*" in *libx264*) role=encoder;; *) role=decoder;; esac; echo $$ >> `+dir+`/$role; exec ffmpeg "$@"`)
@@ -119,7 +124,7 @@ func TestProcessesThatDieAreRestarted(t *testing.T) {
 				text, _ = os.ReadFile(dir + "/" + role)
 				pids := strings.Fields(string(text))
 				if pid, err := strconv.Atoi(pids[len(pids)-1]); err == nil {
-					_ = syscall.Kill(pid, syscall.SIGKILL)
+					_ = syscall.Kill(pid, signal)
 				}
 				killed = string(text)
 			}
