@@ -100,7 +100,7 @@ func (l *Local) endIfExpired(ctx context.Context, r *roomrecord.Stored) bool {
 		err = l.delete(ctx, r.ID)
 	}
 	if err != nil {
-		l.logger.Warn("cannot delete a room whose invitations have expired", "room_id", r.ID, "error", err)
+		l.logger.Warn("cannot delete a room that is no longer persistent", "room_id", r.ID, "error", err)
 	}
 	return true
 }

@@ -75,6 +75,8 @@ type server struct {
 	disk      diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
 
 	forced <-chan struct{} // closed by a second signal
+
+	quickRestart bool // the rooms are stored, and their calls wait for the next start
 }
 
 // Serve runs the server until signals stop it, a listener fails or the
@@ -120,7 +122,8 @@ func (s *server) wait(signals Shutdown) error {
 	for {
 		select {
 		case <-stop:
-			if s.drain.StoreRoomsForRestart(signals.Force) {
+			s.quickRestart = s.drain.StoreRoomsForRestart(signals.Force)
+			if s.quickRestart {
 				return nil
 			}
 			if s.cfg.DrainTimeout <= 0 {
@@ -272,6 +275,11 @@ func (s *server) stop(ctx context.Context) error {
 			s.listeners.RefuseConnections() // uploads may take longer than a client has to resume
 		}
 	}
+	var uploadLimit time.Duration
+	hookTime := delivery.HookTime
+	if s.quickRestart {
+		uploadLimit, hookTime = drain.QuickDeliveryTime, drain.QuickDeliveryTime
+	}
 	left := drain.StopTime
 	var errs []error
 	try := func(started bool, stop func(context.Context) error) {
@@ -287,12 +295,12 @@ func (s *server) stop(ctx context.Context) error {
 		rooms, cancel := context.WithTimeout(ctx, drain.StopShare+drain.ComponentTime)
 		errs = append(errs, s.rooms.StopAll(rooms, !s.drain.Drained()))
 		cancel()
-		s.recordings.FlushUploads(ctx, recordings.Ending{Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced})
+		s.recordings.FlushUploads(ctx, recordings.Ending{Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced, Limit: uploadLimit})
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })
 	if s.frontend != nil {
-		errs = append(errs, s.delivery.EndEvents(ctx, drain.StopShare))
+		errs = append(errs, s.delivery.EndEvents(ctx, hookTime, drain.StopShare))
 	}
 	try(s.cluster != nil, func(ctx context.Context) error { return s.cluster.Stop(ctx) })
 	try(s.drain != nil, func(ctx context.Context) error { return s.drain.Stop(ctx) })

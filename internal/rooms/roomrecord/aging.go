@@ -23,6 +23,6 @@ func (e *Edit) outlivedInvitations() bool {
 	if e.lapsed = false; e.InUse() {
 		return false
 	}
-	e.log(slog.LevelInfo, "", "Removing room because its invitations expired while the server was stopped")
+	e.log(slog.LevelInfo, "", "Removing room because the time for which it was stored ended while the server was stopped")
 	return true
 }

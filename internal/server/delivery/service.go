@@ -183,17 +183,17 @@ func (s *Service) exchangeEvents() {
 }
 
 // EndEvents sends the last webhooks, and then hands over the log, within HookTime. closeTime bounds the
-// wait for the senders to end.
-func (s *Service) EndEvents(ctx context.Context, closeTime time.Duration) error {
+// wait for the senders to end, and sendTime the webhooks.
+func (s *Service) EndEvents(ctx context.Context, sendTime, closeTime time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, HookTime)
 	defer cancel()
 	if s.opts.Cluster() != nil {
 		defer s.handOverEvents(ctx)
 	}
 	if s.opts.distributed() {
-		return s.endWebhooks(ctx, HookTime-minHandOver, closeTime)
+		return s.endWebhooks(ctx, min(sendTime, HookTime-minHandOver), closeTime)
 	}
-	return s.endWebhooks(ctx, HookTime, closeTime)
+	return s.endWebhooks(ctx, sendTime, closeTime)
 }
 
 // handOverEvents follows the last webhook, so that the other nodes learn which ones are left to them.

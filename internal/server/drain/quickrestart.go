@@ -11,8 +11,12 @@ import (
 )
 
 // restartRetention is how long a quick restart makes rooms persistent. It covers a reboot. A room that has
-// returned continues in memory afterwards, and a later start ends the room as if its invitations had expired.
+// returned continues in memory afterwards, and a later start ends the room as any whose persistence has expired.
 const restartRetention = 15 * time.Minute
+
+// QuickDeliveryTime is how long a quick restart waits for uploads, and then for webhooks. Calls are interrupted
+// meanwhile, and the next start delivers the rest. It lets a healthy receiver respond, which avoids duplicates.
+const QuickDeliveryTime = 500 * time.Millisecond
 
 // retainBatch is how many rooms wait for the disk at once, and so share one write.
 const retainBatch = 256

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // meetingTime is the least time that a stop has for uploads and unfinished meeting files together.
@@ -32,6 +33,19 @@ type Ending struct {
 	// Unused is the time that the drain had left. Meeting files may take it, until Forced is closed.
 	Unused time.Duration
 	Forced <-chan struct{}
+	// Limit, if set, replaces all of these times, because calls wait for the next start.
+	Limit time.Duration
+}
+
+// uploadTimes returns the time for uploads, and the least time for them and the meeting files together.
+func (e Ending) uploadTimes() (uploads, meetings time.Duration) {
+	switch {
+	case e.Limit > 0:
+		return e.Limit, e.Limit
+	case e.Drained:
+		return DrainedUploadTime, DrainedUploadTime
+	}
+	return store.FlushIdle, meetingTime
 }
 
 // meetingContext ends after least, and after the drain's unused time or a second signal.

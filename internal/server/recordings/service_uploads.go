@@ -62,13 +62,10 @@ func (s *Service) resumeUploads() {
 func (s *Service) FlushUploads(ctx context.Context, e Ending) {
 	s.Ledger.BeginStop()
 	s.served.handOver(ctx)
-	limit := store.FlushIdle
-	if e.Drained {
-		limit = DrainedUploadTime
-	}
+	limit, least := e.uploadTimes()
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	meetings, cancel := e.meetingContext(ctx, max(limit, meetingTime))
+	meetings, cancel := e.meetingContext(ctx, least)
 	defer cancel()
 	s.Uploads.Flush(flush)
 	if s.Ledger.Joining() > 0 {
