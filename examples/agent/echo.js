@@ -1,5 +1,6 @@
 // An agent that repeats each speaker of a room on a track of its own: npm start -- ROOM_ID
 import { randomUUID } from "node:crypto";
+import { subscribe } from "node:diagnostics_channel";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FishjamClient } from "@fishjam-cloud/js-server-sdk";
 import { MovingAgent, rotateAddresses } from "./moving-agent.js";
@@ -11,12 +12,16 @@ const config = {
 };
 const sampleRate = 24000;
 const maxTracks = 8;
-const retryCodes = [1001, 1006, 1012]; // the node has stopped, failed or is draining
+const retryCodes = [1001, 1006, 1012, 1013]; // the node has stopped, failed or is draining, or this process has paused
 const fjord = new FishjamClient(config);
 const echoes = new Map(); // by the speaker's peer and track
 let current; // the agent with the newest websocket
 let suggestedUrl;
 let connecting = false;
+
+// Fjord pings every 30 s. Without pings the connection is dead, although no close may ever arrive.
+const silence = setTimeout(() => current && connect(), 40_000).unref();
+subscribe("undici:websocket:ping", () => silence.refresh());
 
 function echo({ peerId, track, data }) {
   const key = `${peerId} ${track.id}`;
@@ -45,6 +50,7 @@ function open(url) {
     const agent = new MovingAgent({ ...config, fishjamId: url }, token, { onClose, onError: () => resolve(true) });
     agent.on("authenticated", () => {
       current = agent; // Fjord closes the previous websocket
+      silence.refresh();
       for (const { id, peerId } of echoes.values()) agent.addTrack(id, sampleRate, { echoOf: peerId });
       console.log(`agent ${peer.id} is in room ${room}`);
       resolve(false);

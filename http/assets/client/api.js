@@ -51,13 +51,31 @@ export async function ask(token, method, path, body, warned) {
   throw Object.assign(new Error(typeof errors === "string" ? errors : errors.detail), { status: answer.status });
 }
 
-// listen opens the server websocket, and opens it again when it closes. It asks for
+const checkInterval = 15_000; // ms; a page does not see the node's pings, so it repeats a subscription
+
+// listen opens the server websocket, and opens it again when it closes or goes silent. It asks for
 // notifications and reports if somebody takes them, and returns what ends it.
 export function listen(token, { notification, report, state = () => {} }) {
   const url = here("/socket/server/websocket").replace(/^http/, "ws");
   let opened = false;
-  let ws, timer;
+  let ws, timer, checks;
+  const subscribe = () => {
+    if (notification) ws.send(field(8, number(1, 1)));
+    if (report) ws.send(field(8, number(1, 2)));
+  };
   const open = () => {
+    let heard = false;
+    checks = setInterval(() => {
+      if (!heard) {
+        const closed = ws.onclose;
+        ws.onopen = ws.onclose = ws.onmessage = null;
+        ws.close(); // its event would wait for the node's response
+        return closed({ reason: "no response, reconnecting" });
+      }
+      if (!notification && !report) return;
+      heard = false;
+      subscribe();
+    }, checkInterval);
     ws = new WebSocket(url);
     ws.binaryType = "arraybuffer";
     ws.onopen = () => {
@@ -66,10 +84,10 @@ export function listen(token, { notification, report, state = () => {} }) {
     };
     ws.onmessage = ({ data }) => {
       const [[kind, content]] = fields(new Uint8Array(data));
+      heard = true;
       if (kind === 6) {
         state("live");
-        if (notification) ws.send(field(8, number(1, 1)));
-        if (report) ws.send(field(8, number(1, 2)));
+        subscribe();
       } else if (kind === 12) {
         const text = string(content, 1);
         report(JSON.parse(text), text.length);
@@ -78,6 +96,7 @@ export function listen(token, { notification, report, state = () => {} }) {
       }
     };
     ws.onclose = ({ reason }) => {
+      clearInterval(checks);
       state(reason || (opened ? "connection lost, reconnecting" : `websocket refused: does FJ_CHECK_ORIGIN of ${location.host} allow this page, ${location.host}?`));
       if (reason !== "invalid token") timer = setTimeout(open, 2000);
     };
@@ -85,6 +104,7 @@ export function listen(token, { notification, report, state = () => {} }) {
   open();
   return () => {
     clearTimeout(timer);
+    clearInterval(checks);
     ws.onclose = ws.onmessage = null;
     // Browsers log an error for a websocket that is closed while it connects.
     if (ws.readyState === WebSocket.CONNECTING) ws.onopen = () => ws.close();
