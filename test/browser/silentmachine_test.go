@@ -45,6 +45,8 @@ func (c *namedCluster) joinThrough(b *bridge, name string, addresses ...string) 
 
 // A client that has a name for each node returns within 5 s over TLS, whether its node is killed or its machine
 // goes silent. The node has the client's websocket and its media.
+//
+//fjord:soak its limit needs an idle machine; client/test has the same cases on simulated time
 func TestClientLeavesALostMachine(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed)
 	c := startNamedCluster(t, "FJ_REGION") // a peer's media then stay on its signaling node
