@@ -32,6 +32,7 @@ func (c *session) unregister(r *registration) {
 
 // waitForEnd returns when the client closes the connection or sends anything.
 func (c *session) waitForEnd() {
+	keepAlive(c.conn)
 	if c.conn.SetReadDeadline(time.Time{}) == nil {
 		_, _ = c.conn.Read(make([]byte, 1)) // both outcomes mean the end
 	}

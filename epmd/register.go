@@ -71,6 +71,7 @@ func (c *Client) register(ctx context.Context, r Registration) (*Held, error) {
 		conn.Close()
 		return nil, classify(ctx.Err())
 	}
+	keepAlive(free)
 	return hold(free, creation, logger(c.Logger)), nil
 }
 
