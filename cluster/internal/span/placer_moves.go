@@ -10,12 +10,13 @@ import (
 // trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
 const trunkWait = 10 * time.Second
 
-// expectsTarget reports whether a node has just connected that can take a connection once its trunks
+// expectsTarget reports whether a node has just connected or paused that can take a connection once its trunks
 // are up. It is ready before that, and a rolling restart then stops the next node. s.mu is held.
 func (s *placer) expectsTarget(c *connection) bool {
 	unfit := s.unfitTargetsFor(c)
 	for _, m := range s.members.byName {
-		if time.Since(m.helloAt) < trunkWait && s.isTarget(m.node, unfit) {
+		recent := time.Since(m.helloAt) < trunkWait || time.Since(m.quietAt) < trunkWait
+		if recent && m.mayRun() && !m.Draining && !s.Ended(m.node) && !slices.Contains(unfit, m.node) {
 			return true
 		}
 	}

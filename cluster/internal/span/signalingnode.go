@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -104,14 +103,14 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 }
 
 // sessionWait is how long a media node may be silent before the clients that can only resume give up their sessions.
-// LiveKit's SDKs wait 5 s for a resume.
-const sessionWait = 4500 * time.Millisecond
+// It covers a pause of 5 s, the heartbeat before it, and a distant node's response.
+const sessionWait = 5*time.Second + 2*beatPeriod
 
 // mayHaveSession reports whether a peer's media are on another node that runs, or may be only paused. s.mu is held.
 func (s *signalingNode) mayHaveSession(p replica.Peer) bool {
 	seat := p.Presence.Seat
 	m := s.members.byName[seat.Name()]
-	return p.Presence.Connected && !p.Presence.Interrupted && m != nil && m.node == seat && !s.Ended(seat) && time.Since(m.heardAt) < sessionWait
+	return p.Presence.Connected && !p.Presence.Interrupted && m != nil && m.node == seat && !s.Ended(seat) && m.mayRun()
 }
 
 // refuses is true for a client that does not retry only if its websocket cannot be passed on, because such
@@ -148,8 +147,11 @@ func (s *signalingNode) hasSuccessor() bool {
 // s.mu is held.
 func (s *signalingNode) leaveSilentNodes(now time.Time) {
 	for name, m := range s.members.byName {
-		if run.Silence(m.heardAt) >= sessionWait {
+		if !m.mayRun() {
 			s.websockets.endWaits(name)
+		}
+		if s.members.isQuiet(m.node, now) {
+			m.quietAt = now
 		}
 	}
 	for n := range s.members.heard {

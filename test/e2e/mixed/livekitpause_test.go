@@ -84,7 +84,7 @@ func (l *pauseLab) keepsSession(lasts time.Duration) {
 
 func TestLiveKitResumeWaitsForAPausedMediaNode(t *testing.T) {
 	const ms = time.Millisecond
-	for _, c := range []struct{ pause, resumeAt time.Duration }{{900 * ms, 0}, {1500 * ms, 0}, {1500 * ms, 1000 * ms}, {3000 * ms, 0}, {3000 * ms, 2950 * ms}} {
+	for _, c := range []struct{ pause, resumeAt time.Duration }{{900 * ms, 0}, {1500 * ms, 0}, {1500 * ms, 1000 * ms}, {3000 * ms, 0}, {3000 * ms, 2950 * ms}, {5000 * ms, 0}} {
 		inPauseLab(t, fmt.Sprint(c.pause, " at ", c.resumeAt), func(t *testing.T, l *pauseLab) {
 			l.Freeze(l.far, c.pause)
 			time.Sleep(c.resumeAt)
@@ -103,7 +103,7 @@ func TestLiveKitResumeWaitsForAPausedMediaNode(t *testing.T) {
 }
 
 func TestLiveKitClientOfALostMediaNodeJoinsAgain(t *testing.T) {
-	for fault, limit := range map[string]time.Duration{"crash": time.Second, "power loss": 5 * time.Second} {
+	for fault, limit := range map[string]time.Duration{"crash": time.Second, "power loss": 6 * time.Second} {
 		for _, state := range []string{"resumes", "is open"} {
 			inPauseLab(t, fault+" "+state, func(t *testing.T, l *pauseLab) {
 				if state == "is open" {

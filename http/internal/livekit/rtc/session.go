@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -52,7 +51,7 @@ type session struct {
 	settled   time.Time   // see admit.ResumeTime
 	dismissed atomic.Bool // the client has been sent a leave
 
-	mu        sync.Mutex // held during a join, so that requests wait for it
+	mu        joinLock // held during a join, so that requests wait for it
 	join      *join
 	sid       string
 	sink      *sink
@@ -63,9 +62,15 @@ type session struct {
 	finishing bool // see finishRequests
 }
 
+// joinLock is a mutex that is held while other nodes respond. A wait for a sync.Mutex would stop simulated time.
+type joinLock chan struct{}
+
+func (l joinLock) Lock()   { l <- struct{}{} }
+func (l joinLock) Unlock() { <-l }
+
 func newSession(h *Handler, j *join, c client) *session {
 	log := h.Log.With("room_id", j.room, "identity", j.claims.Subject)
-	s := &session{handler: h, client: c, log: log, join: j, tokens: newRefresher(h, j, c.Send, log)}
+	s := &session{handler: h, client: c, log: log, mu: make(joinLock, 1), join: j, tokens: newRefresher(h, j, c.Send, log)}
 	s.tokens.failed = s.crash
 	return s
 }
@@ -93,8 +98,13 @@ func (s *session) open(ctx context.Context) error {
 			}
 			s.sid = sid
 		}
-		return s.resume(ctx)
+		return outlastPause(ctx, s.resume)
 	}
+	return outlastPause(ctx, s.start)
+}
+
+// start begins a session. s.mu is held.
+func (s *session) start(ctx context.Context) error {
 	peer, err := s.handler.Admission.admit(ctx, s.join)
 	if err != nil {
 		return err
@@ -236,7 +246,7 @@ func (s *session) rejoin() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), rejoinLimit)
 	defer cancel()
-	return s.resume(ctx)
+	return outlastPause(ctx, s.resume)
 }
 
 func (s *session) dismiss(l leave, cause string) {
