@@ -16,7 +16,7 @@ import (
 
 // syncAfter is how many seconds of a stored segment may be unsynced while it grows. A segment can last
 // for over 6 s, and a power loss also costs the media that has not been cut into a part yet.
-const syncAfter = 3
+const syncAfter = 2
 
 // archive writes the files of a stream. Only the disk's goroutine uses it.
 //

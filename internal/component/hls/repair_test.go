@@ -72,7 +72,7 @@ func TestStoredStreamSurvivesAPowerLoss(t *testing.T) {
 			settle(s)
 			for _, image := range []string{disk.Synced(), disk.Named()} {
 				lost := s.elapsed - playsAfterRepair(t, image, prefix, suffix)
-				if lost > 3 {
+				if lost > 2 {
 					t.Fatalf("a power loss after %v s costs %v s", s.elapsed, lost)
 				}
 			}

@@ -36,11 +36,11 @@ func mustRun(t *testing.T, name string, args ...string) string {
 }
 
 // loopDisk is a mounted image. The image has what the file system has written to its device, and none of its cache.
-type loopDisk struct{ kind, image, device, folder string }
+type loopDisk struct{ image, device, folder string }
 
 func mountImage(t *testing.T, kind, image string) loopDisk {
 	t.Helper()
-	d := loopDisk{kind: kind, image: image, folder: t.TempDir()}
+	d := loopDisk{image: image, folder: t.TempDir()}
 	options := map[string]string{"xfs": "loop,nouuid", "ext4": "loop"}[kind] // a copy has the UUID of its original
 	mustRun(t, "mount", "-t", kind, "-o", options, image, d.folder)
 	t.Cleanup(func() { mustRun(t, "umount", "-l", d.folder) })
