@@ -23,7 +23,23 @@ type library struct {
 
 const timedPart = "part_2026-12-26 01:02:03.000000Z"
 
-func (l *library) List() ([]archive.Recording, error) { return slices.Clone(l.list), nil }
+func (l *library) Names(room string) (names []archive.Recording, _ error) {
+	for _, r := range l.list {
+		if room == "" || r.Room == room {
+			names = append(names, archive.Recording{Room: r.Room, Part: r.Part, Started: r.Started})
+		}
+	}
+	return names, nil
+}
+
+func (l *library) Describe(room, part string) (archive.Recording, error) {
+	for _, r := range l.list {
+		if r.Room == room && r.Part == part {
+			return r, nil
+		}
+	}
+	return archive.Recording{}, fs.ErrNotExist
+}
 
 func (l *library) Open(room, _, name string) (*os.File, error) {
 	if room != "r" {

@@ -146,28 +146,71 @@ func listed(name string) bool {
 	return plain(name) && (name == reportName || slices.Contains([]string{".mp4", ".webm", ".msr", ".ogg", ".jpeg"}, filepath.Ext(name)))
 }
 
-// List returns the recordings, the newest first.
+// List returns the recordings with their files, the newest first.
 func (l *Library) List() ([]Stored, error) {
+	names, err := l.Names("")
+	if err != nil {
+		return nil, err
+	}
 	list := []Stored{}
-	seen := map[[2]string]bool{}
-	for _, top := range []string{KeptFolder, Folder} {
-		rooms, err := os.ReadDir(filepath.Join(l.Root, top))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
-		for _, room := range rooms {
-			parts, _ := os.ReadDir(filepath.Join(l.Root, top, room.Name())) // an upload may just have removed it
-			for _, part := range parts {
-				key := [2]string{room.Name(), part.Name()}
-				if dirs := l.find(key[0], key[1]); len(dirs) > 0 && !seen[key] {
-					seen[key] = true
-					list = append(list, l.describe(key[0], key[1], dirs[0]))
-				}
-			}
+	for _, name := range names {
+		if dirs := l.find(name.Room, name.Part); len(dirs) > 0 {
+			list = append(list, l.describe(name.Room, name.Part, dirs[0]))
 		}
 	}
 	slices.SortFunc(list, func(a, b Stored) int { return cmp.Or(b.Started.Compare(a.Started), strings.Compare(a.Room, b.Room)) })
 	return list, nil
+}
+
+// Names returns the recordings of a room, or of all if room is "", in no order. They have no State and no Files.
+func (l *Library) Names(room string) (list []Stored, _ error) {
+	seen := map[[2]string]bool{}
+	for _, top := range []string{KeptFolder, Folder} {
+		rooms, err := l.rooms(top, room)
+		if err != nil {
+			return nil, err
+		}
+		for _, room := range rooms {
+			parts, _ := os.ReadDir(filepath.Join(l.Root, top, room)) // an upload may just have removed it
+			for _, part := range parts {
+				key := [2]string{room, part.Name()}
+				if part.IsDir() && strings.HasPrefix(part.Name(), partPrefix) && !seen[key] {
+					seen[key] = true
+					list = append(list, Stored{Room: room, Part: part.Name(), Started: Started(part.Name())})
+				}
+			}
+		}
+	}
+	return list, nil
+}
+
+// rooms lists the names in KeptFolder or Folder. With a wanted one, it only checks that the folder is readable.
+func (l *Library) rooms(top, wanted string) ([]string, error) {
+	dir, err := os.Open(filepath.Join(l.Root, top))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	if info, err := dir.Stat(); wanted == "" || err != nil || !info.IsDir() {
+		return dir.Readdirnames(0)
+	}
+	if !plain(wanted) {
+		return nil, nil
+	}
+	return []string{wanted}, nil
+}
+
+// Describe returns one recording with its files. fs.ErrNotExist.
+func (l *Library) Describe(room, part string) (Stored, error) {
+	if dirs := l.find(room, part); len(dirs) > 0 {
+		return l.describe(room, part, dirs[0]), nil
+	}
+	_, kept := l.rooms(KeptFolder, ".")
+	_, raw := l.rooms(Folder, ".")
+	return Stored{}, cmp.Or(kept, raw, fs.ErrNotExist)
 }
 
 func (l *Library) describe(room, part, dir string) Stored {

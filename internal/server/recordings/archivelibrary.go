@@ -10,16 +10,26 @@ import (
 // archiveLibrary implements archive.Library.
 type archiveLibrary struct{ *recording.Library }
 
-func (l archiveLibrary) List() ([]archive.Recording, error) {
-	stored, err := l.Library.List()
+func (l archiveLibrary) Names(room string) ([]archive.Recording, error) {
+	stored, err := l.Library.Names(room)
 	list := make([]archive.Recording, len(stored))
 	for i, s := range stored {
-		list[i] = archive.Recording{Room: s.Room, Part: s.Part, Started: s.Started, State: archive.State(s.State)}
-		for _, f := range s.Files {
-			list[i].Files = append(list[i].Files, archive.File(f))
-		}
+		list[i] = archived(s)
 	}
 	return list, err
+}
+
+func (l archiveLibrary) Describe(room, part string) (archive.Recording, error) {
+	stored, err := l.Library.Describe(room, part)
+	return archived(stored), err
+}
+
+func archived(s recording.Stored) archive.Recording {
+	r := archive.Recording{Room: s.Room, Part: s.Part, Started: s.Started, State: archive.State(s.State)}
+	for _, f := range s.Files {
+		r.Files = append(r.Files, archive.File(f))
+	}
+	return r
 }
 
 func (l archiveLibrary) Delete(room, part string) error {

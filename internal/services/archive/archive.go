@@ -99,7 +99,7 @@ type Page struct {
 
 // List returns limit recordings from offset on: those of a room, or of all if room is "".
 func (a *Archive) List(ctx context.Context, room string, offset, limit int) Page {
-	page := a.list(ctx, request{Room: room, Limit: offset + limit, Whole: true})
+	page := a.list(ctx, request{Room: room, Limit: offset + limit, Whole: true}, offset)
 	all := page.Recordings
 	page.Recordings = all[min(offset, len(all)):min(offset+limit, len(all))]
 	page.Missing = a.withDown(page.Missing)
@@ -118,9 +118,13 @@ func (a *Archive) withDown(missing []Failure) []Failure {
 	return missing
 }
 
-func (a *Archive) list(ctx context.Context, r request) Page {
+// list may leave out the state and the files of the recordings before offset.
+func (a *Archive) list(ctx context.Context, r request, offset int) Page {
 	lists, missing := askOthers[listing](ctx, a, questionList, r)
-	if own, err := a.Own.list(r); err != nil {
+	if slices.ContainsFunc(lists, func(l answer[listing]) bool { return len(l.value.Recordings) > 0 }) {
+		offset = 0 // any of this node's may be on the page
+	}
+	if own, err := a.Own.listFrom(r, offset); err != nil {
 		missing = append(missing, Failure{a.Own.Name, err})
 	} else {
 		lists = append(lists, answer[listing]{a.Own.Name, own})

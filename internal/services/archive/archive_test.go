@@ -28,9 +28,29 @@ type testNode struct {
 	live    bool
 	pending bool
 	err     error // of every request to it
+
+	named, described int // how many recordings were read
 }
 
-func (n *testNode) List() ([]Recording, error) { return slices.Clone(n.stored), nil }
+func (n *testNode) Names(room string) (names []Recording, _ error) {
+	for _, r := range n.stored {
+		if room == "" || r.Room == room {
+			names = append(names, Recording{Room: r.Room, Part: r.Part, Started: r.Started})
+		}
+	}
+	n.named += len(names)
+	return names, nil
+}
+
+func (n *testNode) Describe(room, part string) (Recording, error) {
+	n.described++
+	for _, r := range n.stored {
+		if r.Room == room && r.Part == part {
+			return r, nil
+		}
+	}
+	return Recording{}, fs.ErrNotExist
+}
 
 func (n *testNode) Open(_, _, name string) (*os.File, error) { return os.OpenInRoot(n.files, name) }
 

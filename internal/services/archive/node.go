@@ -7,15 +7,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Library is the output of this node's recording components.
 type Library interface {
-	// List returns all recordings, without their Node.
-	List() ([]Recording, error)
+	// Names returns the recordings of a room, or of all if room is "". They have only Room, Part and Started.
+	Names(room string) ([]Recording, error)
+	// Describe returns one recording, without its Node. fs.ErrNotExist.
+	Describe(room, part string) (Recording, error)
 	// Open opens a file of a recording. fs.ErrNotExist.
 	Open(room, part, name string) (*os.File, error)
 	// Delete deletes a recording, and cancels its upload. fs.ErrNotExist, ErrRunning.
@@ -60,6 +61,9 @@ type request struct {
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
+	// Only limits a list to these directories of Room, and to the recording that Part names. Releases up
+	// to 0.6.0 ignore it.
+	Only []string `json:"only,omitempty"`
 }
 
 func (r request) encode() []byte {
@@ -99,38 +103,6 @@ func inJSON[T any](handle func(request) (T, error)) func(request) ([]byte, error
 	}
 }
 
-// listing is the newest recordings of a node, and how many it has.
-type listing struct {
-	Recordings []Recording `json:"recordings"`
-	Total      int         `json:"total"`
-	// Continued are the components of those in Total that other nodes may count too.
-	Continued []string `json:"continued,omitempty"`
-}
-
-func (n *Node) list(r request) (listing, error) {
-	all, err := n.recordings(r.Room)
-	if r.Whole {
-		all = n.whole(r.Room, r.Part, all)
-	}
-	slices.SortFunc(all, newestFirst)
-	l := listing{Recordings: all[:min(max(r.Limit, 0), len(all))], Total: len(all)}
-	for _, found := range all {
-		if found.Component != "" {
-			l.Continued = append(l.Continued, found.Component)
-		}
-	}
-	return l, err
-}
-
-// recordings are those of a room, or of all if room is "".
-func (n *Node) recordings(room string) ([]Recording, error) {
-	if n.Library == nil {
-		return nil, nil
-	}
-	all, err := n.Library.List()
-	return slices.DeleteFunc(all, func(r Recording) bool { return room != "" && r.Room != room }), err
-}
-
 // status is what a node has of a recording or a persistent stream.
 type status struct {
 	State   State  `json:"state"` // "": nothing
@@ -156,13 +128,11 @@ func (n *Node) status(r request) (status, error) {
 	if r.Part == "" {
 		return status{n.streamState(r.Room), n.Address, n.Earlier != nil && n.Earlier(r.Room)}, nil
 	}
-	all, err := n.recordings(r.Room)
-	for _, found := range all {
-		if found.Room == r.Room && found.Part == r.Part {
-			return status{State: found.State, Address: n.Address}, nil
-		}
+	found, err := n.describe(r.Room, r.Part)
+	if err != nil || found.State == "" {
+		return status{}, err
 	}
-	return status{}, err
+	return status{State: found.State, Address: n.Address}, nil
 }
 
 func (n *Node) streamState(room string) State {

@@ -41,12 +41,24 @@ func (r Recording) named(name string) bool {
 	return r.Part == name || r.Component == name || slices.ContainsFunc(r.Parts, func(p Part) bool { return p.Name == name })
 }
 
-// whole replaces the directories that are parts by their recordings. The recording with a name is
-// included even if the node has none of its parts.
-func (n *Node) whole(room, name string, directories []Recording) (list []Recording) {
-	if n.Continued != nil {
-		list = n.Continued(room)
+func (r Recording) partNames() (names []string) {
+	for _, p := range r.Parts {
+		names = append(names, p.Name)
 	}
+	return names
+}
+
+// continued returns the recordings with several parts that a request is about.
+func (n *Node) continued(r request) []Recording {
+	if n.Continued == nil || !r.Whole {
+		return nil
+	}
+	return slices.DeleteFunc(n.Continued(r.Room), func(found Recording) bool { return len(r.Only) > 0 && !found.named(r.Part) })
+}
+
+// whole replaces the directories that are parts by their recordings, which list has. The recording with
+// a name is included even if the node has none of its parts.
+func (n *Node) whole(list []Recording, name string, directories []Recording) []Recording {
 	parts := map[[2]string]*Part{}
 	for _, r := range list {
 		for i, p := range r.Parts {
@@ -148,7 +160,16 @@ func (a *Archive) Get(ctx context.Context, room, part string) (Recording, error)
 	if room == "" || part == "" {
 		return Recording{}, fs.ErrNotExist
 	}
-	page := a.list(ctx, request{Room: room, Part: part, Limit: math.MaxInt32, Whole: true})
+	wanted := request{Room: room, Part: part, Only: []string{part}, Limit: math.MaxInt32, Whole: true}
+	page := a.list(ctx, wanted, 0)
+	for _, r := range page.Recordings {
+		if r.named(part) && slices.ContainsFunc(r.Parts, func(p Part) bool { return !p.onDisk() }) {
+			wanted.Only = append(wanted.Only, r.partNames()...)
+		}
+	}
+	if len(wanted.Only) > 1 { // a node may have a part without knowing yet which recording it belongs to
+		page = a.list(ctx, wanted, 0)
+	}
 	for _, r := range page.Recordings {
 		if r.named(part) && (r.Component == "" || slices.ContainsFunc(r.Parts, func(p Part) bool { return p.State != Deleted })) {
 			return r, nil

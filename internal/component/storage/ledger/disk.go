@@ -39,6 +39,7 @@ func (l *Ledger) Open(o Options) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.options, l.wake, l.entries = o, make(chan struct{}, 1), map[string]*entry{}
+	l.byRoom = map[string][]*entry{}
 	var adopted []string
 	dirs, _ := os.ReadDir(filepath.Join(o.Root, Folder)) // most nodes have none
 	for _, d := range dirs {
@@ -143,6 +144,7 @@ func (l *Ledger) expire(now time.Time) {
 			e.Changed = now
 		default:
 			delete(l.entries, id)
+			l.unindex(e)
 			_ = os.Remove(l.file(e))
 		}
 	}

@@ -9,6 +9,7 @@ package ledger
 import (
 	"errors"
 	"log/slog"
+	"maps"
 	"reflect"
 	"slices"
 	"sync"
@@ -47,6 +48,7 @@ type Ledger struct {
 
 	mu      sync.Mutex
 	entries map[string]*entry // by component
+	byRoom map[string][]*entry
 	joins   *run.Group        // nil before Run
 
 	leaving  bool // see BeginStop
@@ -79,6 +81,10 @@ func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
 		e = &entry{Version: version}
 		l.entries[m.Component] = e
 	}
+	if e.Component == "" || e.Room != m.Room {
+		l.unindex(e)
+		l.byRoom[m.Room] = append(l.byRoom[m.Room], e)
+	}
 	m = e.merged(m)
 	if len(m.Joined) > len(e.Joined) {
 		l.releaseJoined(m)
@@ -87,6 +93,14 @@ func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
 		e.Manifest, e.Changed = m, time.Now()
 	}
 	return e, changed
+}
+
+// unindex removes an entry from l.byRoom. l.mu is held.
+func (l *Ledger) unindex(e *entry) {
+	l.byRoom[e.Room] = slices.DeleteFunc(l.byRoom[e.Room], func(other *entry) bool { return other == e })
+	if len(l.byRoom[e.Room]) == 0 {
+		delete(l.byRoom, e.Room)
+	}
 }
 
 // publish stores a change of this node, and has it sent. l.mu is held.
@@ -158,8 +172,12 @@ func (l *Ledger) Settle(o store.Outcome) {
 func (l *Ledger) Manifests(room string) (list []Manifest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
-		if len(e.Parts) > 1 && (room == "" || e.Room == room) {
+	entries := l.byRoom[room]
+	if room == "" {
+		entries = slices.Collect(maps.Values(l.entries))
+	}
+	for _, e := range entries {
+		if len(e.Parts) > 1 {
 			list = append(list, e.Manifest)
 		}
 	}

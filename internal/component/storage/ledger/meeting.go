@@ -81,8 +81,8 @@ func (l *Ledger) Expect(room, component string, parts []Part, order string) {
 func (l *Ledger) AwaitsJoin(room, part string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
-		if e.Meeting != nil && e.Room == room && slices.ContainsFunc(e.Parts, func(p Part) bool { return p.Name == part }) {
+	for _, e := range l.byRoom[room] {
+		if e.Meeting != nil && slices.ContainsFunc(e.Parts, func(p Part) bool { return p.Name == part }) {
 			return true
 		}
 	}

@@ -6,9 +6,9 @@ import "slices"
 func (l *Ledger) Relocate(room, part, node, address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
+	for _, e := range l.byRoom[room] {
 		at := slices.IndexFunc(e.Parts, func(p Part) bool { return p.Name == part })
-		if e.Room != room || at < 0 || e.ordinary() || e.Parts[at].Node == node {
+		if at < 0 || e.ordinary() || e.Parts[at].Node == node {
 			continue
 		}
 		p := e.Parts[at]
