@@ -26,7 +26,8 @@ WORKDIR /app
 USER 10001:10001
 # REST and sockets, metrics, EPMD, distribution, media (the first of its range)
 EXPOSE 8080 9568 4369 9000 50000/udp
-HEALTHCHECK --interval=2s --start-period=2s --timeout=4s --retries=3 CMD ["/fjord", "health"]
+# The start grows with the state file. The first successful check ends the start period.
+HEALTHCHECK --interval=2s --start-period=24h --timeout=4s --retries=3 CMD ["/fjord", "health"]
 ENTRYPOINT ["/fjord"]
 CMD ["serve"]
 

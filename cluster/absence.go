@@ -15,6 +15,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -293,11 +294,20 @@ func endsAtOnce(entry tombstoneEntry, h room.Holding) bool {
 // so the member is removed in either order.
 func (a *absence) enforce(ctx context.Context, entry tombstoneEntry) error {
 	id, member := tombstone.Split(entry.Key)
-	h, held := a.rooms.Holding(id)
-	if member == "" || !held {
+	if member == "" {
 		return nil
 	}
-	if !h.Suspended { // it keeps its components, because the request may have named one as a peer
+	// Holding lists all members, which only a suspended room needs. A running room keeps its components,
+	// because the request may have named one as a peer.
+	_, err := a.rooms.Get(roomtype.WithAttendingPeers(ctx), id)
+	h, held := room.Holding{}, err == nil
+	if !held {
+		h, held = a.rooms.Holding(id)
+	}
+	if !held {
+		return nil
+	}
+	if !h.Suspended {
 		err := a.rooms.RemovePeer(ctx, id, member, "")
 		if errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrPeerNotFound) {
 			return nil

@@ -100,6 +100,9 @@ env: {FJ_PORT: 443, FJ_WEBRTC_TURN_TCP_PORT: 3478, FJ_SSL_CERT_PATH: /cert, FJ_D
 	if c.LivenessProbe.HTTPGet.Scheme != corev1.URISchemeHTTPS || c.ReadinessProbe.HTTPGet.Scheme != corev1.URISchemeHTTPS {
 		t.Errorf("probes: %v, %v", c.LivenessProbe, c.ReadinessProbe)
 	}
+	if p := c.StartupProbe; p == nil || p.HTTPGet.Scheme != corev1.URISchemeHTTPS || int64(p.FailureThreshold)*int64(p.PeriodSeconds) < 24*60*60 {
+		t.Errorf("the probes would end a long start: %v", p)
+	}
 	if grace := *spec.TerminationGracePeriodSeconds; grace < 7200+60 {
 		t.Errorf("a grace period of %d s", grace)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -81,7 +82,7 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 		}
 		return
 	}
-	r, err := a.Admission.Rooms().Get(c.Request.Context(), request.room)
+	r, err := a.Admission.Rooms().Get(roomtype.WithAttendingPeers(c.Request.Context()), request.room)
 	missing := errors.Is(err, room.ErrNotFound)
 	switch {
 	case missing && request.create == nil:
@@ -132,7 +133,7 @@ func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 		return invited, room.Room{}, token.ErrExpired
 	}
 	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}
-	r, err := a.invitedRoom(c, invited)
+	r, err := a.invitedRoom(c, invited, peer.Peer)
 	present := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer })
 	if err == nil && !present && !r.Meeting.HasSession(peer.Peer, time.Now().UnixMicro()) {
 		err = token.ErrExpired
@@ -140,10 +141,10 @@ func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 	return invited, r, err
 }
 
-// invitedRoom is the room of an invitation. A later room with its id is ErrNotFound.
-func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation) (room.Room, error) {
+// invitedRoom is the room of an invitation, with its attending and the named peers. A later room with its id is ErrNotFound.
+func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation, peers ...string) (room.Room, error) {
 	ctx, id := c.Request.Context(), room.ID(invited.Room)
-	r, err := a.Rooms.Get(ctx, id)
+	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(ctx, peers...), id)
 	if err != nil || invited.Life == 0 {
 		return r, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/room"
@@ -35,7 +36,7 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid component type")
 		return
 	}
-	r, err := a.Rooms.Get(c.Request.Context(), id)
+	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
 	if err != nil {
 		a.errors.roomFailed(c, id, err)
 		return

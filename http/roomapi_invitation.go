@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -39,7 +40,7 @@ func (a *roomAPI) createInvitation(c *gin.Context) {
 		return
 	}
 	id := room.ID(c.Param("room_id"))
-	if _, err := a.Rooms.Get(c.Request.Context(), id); err != nil {
+	if _, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id); err != nil {
 		a.errors.roomFailed(c, id, err)
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
@@ -53,7 +54,7 @@ func (a *roomAPI) warnOfAbsent(c *gin.Context, except []string) {
 
 func (a *roomAPI) showMeeting(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
-	r, err := a.Rooms.Get(c.Request.Context(), id)
+	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
 	if err != nil {
 		a.errors.roomFailed(c, id, err)
 		return

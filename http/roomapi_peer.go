@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/room"
@@ -111,7 +112,7 @@ func (a *roomAPI) peerToken(id room.ID, p room.Peer) string {
 // findPeer responds and reports false unless the peer of the request's path exists.
 func (a *roomAPI) findPeer(c *gin.Context) (room.Room, token.Claims, bool) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
-	r, err := a.Rooms.Get(c.Request.Context(), id)
+	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context(), peer), id)
 	if err == nil && !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer }) {
 		err = room.ErrPeerNotFound
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -95,7 +96,7 @@ func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
 	if r.CreateRoom {
 		return
 	}
-	_, err := a.Rooms.Get(c.Request.Context(), id)
+	_, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
 	if !errors.Is(err, room.ErrNotFound) {
 		return
 	}

@@ -17,6 +17,7 @@ type roomActor struct {
 	members    members
 	components []*seated // in the order of their creation
 	unsaved    roomrecord.Effects
+	departures int // peers that entry.peers counts until their removal is saved
 	timer      timer
 	config     *Config            // until Init, for a new room
 	stored     *roomrecord.Stored // until it is restored
@@ -81,6 +82,8 @@ func (r *roomActor) Handle(self *actor.Self, msg any) error {
 		r.observe(self, m.member, PeerDisconnected{Reason: m.reason})
 	case replaced:
 		r.peerReplaced(self, m)
+	case peerIdle:
+		r.peerIdle(self, m.member)
 	case peerEnded:
 		r.peerEnded(self, m)
 	case componentSet:
@@ -123,12 +126,14 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 	case restoreMembers:
 		a.err = r.restore(self, m)
 	case findPeer:
-		a.value, a.err = r.findPeer(m)
+		a.value, a.err = r.findPeer(self, m)
 	default:
 		req.Reply(nil, ErrUnsupported)
 		return nil
 	}
-	r.save()
+	if !r.save() && a.err == nil { // the caller must not acknowledge a change that the next start lacks
+		a = reply{err: ErrSuspended}
+	}
 	req.Reply(a, nil)
 	return nil
 }
@@ -139,7 +144,7 @@ func (r *roomActor) Terminate(self *actor.Self, reason error) {
 	defer r.timer.stop()
 	r.endComponents(self, r.entry.suspends(reason))
 	switch {
-	case len(r.members.list) == 0:
+	case r.members.shown.byAge.size == 0:
 	case r.entry.suspends(reason):
 		r.suspendPeers(self, reason)
 	case r.entry.replaced.Load(): // their tokens may admit them to the newer room
@@ -160,7 +165,7 @@ func (r *roomActor) endPeers(self *actor.Self, reason Disconnect) {
 	for event := range events(e.Effects) {
 		r.entry.local.dispatch(event)
 	}
-	for _, m := range r.members.list {
+	for _, m := range r.members.byID {
 		m.stop(self, reason, closeNormal, reasonStopped)
 	}
 }

@@ -116,9 +116,13 @@ func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 }
 
 // startComponent starts the actor and watches it.
-func (r *roomActor) startComponent(self *actor.Self, m *seated) error {
+func (r *roomActor) startComponent(self *actor.Self, m *seated, restored bool) error {
 	sys, room := self.System(), self.PID()
-	pid, err := sys.StartChild(componentSupervisorName, m)
+	startChild := sys.StartChild
+	if restored {
+		startChild = sys.RestoreChild
+	}
+	pid, err := startChild(componentSupervisorName, m)
 	if err != nil {
 		return fmt.Errorf("start component: %w", err)
 	}

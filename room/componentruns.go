@@ -20,7 +20,7 @@ func (l *Local) ComponentTypes() []string { return slices.Sorted(maps.Keys(l.kin
 // RestoreComponent continues a component under its id. If its previous run is still active,
 // predecessor must suspend that run, and return ErrComponentNotFound if it has ended by itself.
 func (l *Local) RestoreComponent(ctx context.Context, id ID, c StoredComponent, predecessor func() (StoredComponent, error)) error {
-	r, err := l.Get(ctx, id)
+	r, err := l.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
 		return err
 	}

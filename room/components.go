@@ -11,7 +11,7 @@ import (
 
 // AddComponent implements ComponentService.
 func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (Component, error) {
-	r, err := l.Get(ctx, id)
+	r, err := l.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
 		return Component{}, err
 	}

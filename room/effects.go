@@ -27,7 +27,7 @@ func (r *roomActor) edit(self *actor.Self, run rule) error {
 }
 
 // carryOut publishes a change before it dispatches its events, and those before it closes a websocket.
-// It fails if the actor of a new peer cannot start.
+// It fails if the room has ended before a new peer was shown.
 func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 	for _, line := range e.Effects.Log {
 		r.entry.logLine(line)
@@ -35,16 +35,16 @@ func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 	if r.plan(self, e.Effects); len(e.Effects.Updates) == 0 {
 		return nil
 	}
-	gone, err := r.updateMembers(self, e)
+	gone, err := r.updateMembers(e)
 	r.entry.snap.Store(r.snapshot())
 	for event := range events(e.Effects) {
-		if added, ok := event.(PeerAdded); !ok || r.members.byID[added.Peer] != nil {
+		if added, ok := event.(PeerAdded); !ok || r.members.shows(added.Peer) {
 			r.logEvent(event)
 			r.entry.local.dispatch(event)
 		}
 	}
-	for _, m := range gone {
-		r.dismiss(self, m)
+	for _, peer := range gone {
+		r.dismiss(self, peer)
 	}
 	return err
 }

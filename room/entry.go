@@ -35,6 +35,7 @@ type entry struct {
 	announced bool  // RoomCreated was dispatched
 	ended     bool
 	tracks    int // forwarded tracks, this room's part of the counter
+	peers     int // with or without a member
 	members   map[*member]struct{}
 	seats     map[*seated]struct{} // components
 
@@ -112,7 +113,7 @@ func (e *entry) stopReason(reason error) error {
 // endIdle ends a room that nobody is in without waiting for its actor, which
 // only ends itself from now on.
 func (e *entry) endIdle(reason error) bool {
-	return e.endIf(func() bool { return e.announced && len(e.members)+len(e.seats) == 0 }, reason)
+	return e.endIf(func() bool { return e.announced && e.peers+len(e.members)+len(e.seats) == 0 }, reason)
 }
 
 // endIf reports false, and does nothing, when the room has ended or must not;
@@ -192,6 +193,14 @@ func (e *entry) announceEnd(reason error) {
 	}
 	e.log(level, "Process %s is down with reason: %s", e.id, reason)
 	e.local.dispatch(RoomCrashed{ID: e.id, Reason: reason})
+}
+
+// countPeers reports false when the room has ended already.
+func (e *entry) countPeers(delta int) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.peers += delta
+	return !e.ended
 }
 
 // join and part keep the members that must be let go when the room is killed.

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -227,7 +228,11 @@ func (l *Local) admit(e *entry) error {
 
 func (l *Local) start(n newcomer) error {
 	e := n.entry
-	pid, err := l.system.StartChild(supervisorName, n)
+	startChild := l.system.StartChild
+	if n.stored != nil {
+		startChild = l.system.RestoreChild
+	}
+	pid, err := startChild(supervisorName, n)
 	if err != nil {
 		e.end(err)
 		if errors.Is(err, actor.ErrStartTimeout) { // the node is overloaded, so a retry may succeed
@@ -246,10 +251,13 @@ func (l *Local) start(n newcomer) error {
 
 // Get returns the room's latest snapshot; it never waits for the room.
 // ErrNotFound, ErrSuspended. The snapshot must not be changed.
-func (l *Local) Get(_ context.Context, id ID) (Room, error) {
+func (l *Local) Get(ctx context.Context, id ID) (Room, error) {
 	e, r, err := l.running(id)
 	if err != nil {
 		return Room{}, fmt.Errorf("room %s: %w", id, err)
+	}
+	if also, only := roomtype.AttendingPeers(ctx); only {
+		return e.withSpeech(r.attending(also)), nil
 	}
 	return e.withSpeech(r.room()), nil
 }

@@ -46,13 +46,13 @@ type member struct {
 	room      *entry
 	id        string
 	simulcast bool
-	agentRate int // 0: it is no agent
-	metadata  any // from the backend
-	added     roomrecord.Stamp
+	agentRate int       // 0: it is no agent
+	metadata  any       // from the backend
 	pid       actor.PID // set by the room before anybody else sees the member
 
 	mu         sync.Mutex
 	ended      bool
+	joins      int // that have found the member, and have not returned
 	session    *session
 	media      MediaPeer
 	rules      sfu.Rules
@@ -61,7 +61,7 @@ type member struct {
 
 func newMember(room *entry, p *roomrecord.Peer) *member {
 	cfg := p.Config()
-	return &member{room: room, id: p.ID, added: p.Added, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata}
+	return &member{room: room, id: p.ID, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata}
 }
 
 // rulesOf is what a peer's media obey.

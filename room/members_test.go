@@ -3,24 +3,20 @@ package room
 import (
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 func TestSnapshotsKeepTheirPeers(t *testing.T) {
 	var ms members
-	all := map[string]*member{}
-	put := func(id, status string) {
-		if all[id] == nil {
-			all[id] = &member{id: id}
-		}
-		ms.put(all[id], Peer{ID: id, Status: status})
-	}
+	put := func(id, status string) { ms.put(roomrecord.Stamp{}, Peer{ID: id, Status: status}) }
 	var snapshots []*snapshot
 	for _, change := range []func(){
 		func() { put("b", "new") },
 		func() { put("d", "new") },
 		func() { put("b", "changed") },
 		func() { put("c", "returned") },
-		func() { ms.remove(all["d"]); put("e", "new") },
+		func() { ms.remove("d"); put("e", "new") },
 	} {
 		change()
 		snapshots = append(snapshots, ms.snapshot(Room{}))
@@ -34,7 +30,7 @@ func TestSnapshotsKeepTheirPeers(t *testing.T) {
 			t.Errorf("snapshot %d has %v, want %s", i, got, want)
 		}
 	}
-	if snapshots[0].copies != snapshots[1].copies || snapshots[1].peers[1] != snapshots[2].peers[1] {
+	if snapshots[0].copies != snapshots[1].copies || snapshots[1].peers.find("d") != snapshots[2].peers.find("d") {
 		t.Error("a change has copied other peers")
 	}
 }

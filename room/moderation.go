@@ -96,7 +96,7 @@ func (r *roomActor) sendMessage(a SendMessage) error {
 		return nil
 	case a.Peer == "":
 		return ErrMessageBacklog
-	case r.members.byID[a.Peer] == nil:
+	case !r.members.shows(a.Peer):
 		return ErrPeerNotFound
 	}
 	return ErrPeerNotConnected

@@ -50,9 +50,14 @@ func (p *peerActor) Handle(self *actor.Self, msg any) error {
 	case clientSilent:
 		p.disconnectSilent(m.session)
 	case mediaFailed:
-		return p.mediaFailed(m.err)
+		if err := p.mediaFailed(m.err); err != nil {
+			return err
+		}
 	case *actor.Request:
 		p.handleRequest(m)
+	}
+	if p.session == nil {
+		p.member.reportIfIdle()
 	}
 	return nil
 }

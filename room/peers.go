@@ -73,9 +73,11 @@ func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (Pe
 	if err != nil {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
 	}
-	s, err := l.join(ctx, v.(*member).pid, sink, nil)
+	m := v.(*member)
+	defer m.endJoin()
+	s, err := l.join(ctx, m.pid, sink, nil)
 	for errors.Is(err, ErrPeerConnected) && s.yieldsTo(ctx, sink) { // s is another one each time: whoever replaced the last one
-		s, err = l.join(ctx, v.(*member).pid, sink, s)
+		s, err = l.join(ctx, m.pid, sink, s)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, l.unlessSuspended(id, err))
@@ -110,6 +112,10 @@ func (l *Local) ask(ctx context.Context, id ID, msg any) (any, error) {
 func (l *Local) call(ctx context.Context, to actor.PID, msg any, ended error) (any, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	return l.callWithoutLimit(ctx, to, msg, ended)
+}
+
+func (l *Local) callWithoutLimit(ctx context.Context, to actor.PID, msg any, ended error) (any, error) {
 	v, err := l.system.Call(ctx, to, msg)
 	if err == nil {
 		a := v.(reply)

@@ -54,12 +54,21 @@ func (r *roomActor) recreate(self *actor.Self, a Recreate) error {
 }
 
 // save queues the changes of one message together. It comes before the message's reply, so that the
-// caller can wait for them.
-func (r *roomActor) save() {
+// caller can wait for them. It reports false if a stop has suspended the room before it could queue them.
+func (r *roomActor) save() (queued bool) {
+	queued = r.queueChanges()
+	if r.departures > 0 {
+		r.entry.countPeers(-r.departures)
+		r.departures = 0
+	}
+	return queued
+}
+
+func (r *roomActor) queueChanges() bool {
 	e, entry := r.begin(), r.entry
 	e.Effects, r.unsaved = r.unsaved, roomrecord.Effects{}
 	if entry.local.store == nil || entry.isPart || !e.Visible() {
-		return
+		return true
 	}
 	switch persistent := e.Persistent(e.ExpiryTime()); {
 	case persistent && e.Effects.Unsaved:
@@ -70,21 +79,24 @@ func (r *roomActor) save() {
 		}
 		entry.header.Store(new(e.Header))
 		entry.stored.Store(true)
-		entry.whileRunning(func() { e.Save(entry.local.disk()) })
+		return entry.whileRunning(func() { e.Save(entry.local.disk()) })
 	case !persistent && entry.stored.Swap(false):
 		entry.log(slog.LevelInfo, "The room is no longer stored, because all that was issued for it has expired")
 		entry.whileRunning(func() { entry.local.endStored(e.Header) })
 		e.Unsave()
 	}
+	return true
 }
 
 // whileRunning writes nothing after the room's end, because the id may belong to a new room by then.
-func (e *entry) whileRunning(write func()) {
+// It reports whether it has written.
+func (e *entry) whileRunning(write func()) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.ended {
 		write()
 	}
+	return !e.ended
 }
 
 func (l *Local) disk() roomstore.Rooms { return roomstore.Rooms{Store: l.store} }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
 // MaxDTMF is how many DTMF digits may wait to be sent in one call.
@@ -42,7 +43,7 @@ func (noPhones) SendDTMF(context.Context, ID, string, string) error { return Err
 
 // Call implements Phones.
 func (l *Local) Call(ctx context.Context, id ID, name string) (CallStatus, error) {
-	r, err := l.Get(ctx, id)
+	r, err := l.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
 		return CallStatus{}, err
 	}

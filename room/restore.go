@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime"
 	"slices"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -14,6 +15,9 @@ import (
 
 // restoreBatch is how many rooms one goroutine restores.
 const restoreBatch = 256
+
+// Restore logs each room with largeRoom peers, and its count after every progressRooms rooms.
+const largeRoom, progressRooms = 10_000, 10_000
 
 // Restore starts the rooms of LocalOptions.Store, and returns their ids. The supervisors must run.
 // After StopAll the rooms stay suspended. After Hold it starts only the rooms that are still held.
@@ -36,6 +40,7 @@ func (l *Local) restoreAll(ctx context.Context, wanted func(ID) bool) ([]ID, err
 	}
 	rooms = slices.DeleteFunc(rooms, func(r *roomrecord.Stored) bool { return l.endIfExpired(ctx, r) || l.suspended.hasYielded(r) })
 	var all run.Parallel
+	var done atomic.Int64
 	all.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for batch := range slices.Chunk(rooms, restoreBatch) {
 		all.Go(func() error {
@@ -43,6 +48,9 @@ func (l *Local) restoreAll(ctx context.Context, wanted func(ID) bool) ([]ID, err
 				err := errors.Join(ctx.Err(), l.restore(ctx, r))
 				if err != nil {
 					return err
+				}
+				if n := done.Add(1); n%progressRooms == 0 {
+					l.logger.Info("Restoring persistent rooms", "restored", n, "rooms", len(rooms))
 				}
 			}
 			return nil
@@ -67,6 +75,9 @@ func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
 		return nil
 	}
 	l.count.Add(1)
+	if len(r.Peers) >= largeRoom {
+		e.log(slog.LevelInfo, "Restoring a room with %d stored peers; delete those that will not return to shorten the start", len(r.Peers))
+	}
 	hasMembers, components := len(r.Members()) > 0, r.Running()
 	err := l.start(newcomer{entry: e, stored: r})
 	if err != nil || !hasMembers {
@@ -80,7 +91,7 @@ func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
 		add, err := l.checkStored(r.Config(), c.StoredComponent)
 		request = append(request, checkedComponent{add, err})
 	}
-	_, err = l.call(ctx, e.actor(), request, nil)
+	_, err = l.callWithoutLimit(ctx, e.actor(), request, nil) // its time grows with the room
 	return err
 }
 
@@ -142,7 +153,7 @@ func (r *roomActor) restore(self *actor.Self, components restoreMembers) error {
 	r.stored, stored.Components = nil, roomrecord.Register[roomrecord.Components]{} // they are recorded when they run
 	e.Restore(&stored)
 	r.since = e.Stamp().Time
-	if _, err := r.updateMembers(self, e); err != nil {
+	if _, err := r.updateMembers(e); err != nil {
 		return err
 	}
 	r.timer.set(self, e.Effects.Wake)
@@ -169,9 +180,15 @@ func (r *roomActor) restore(self *actor.Self, components restoreMembers) error {
 // suspendPeers is the end of a persistent room's peers when the node stops. Their clients reconnect.
 func (r *roomActor) suspendPeers(self *actor.Self, reason error) {
 	r.begin().Suspend()
-	for _, m := range r.members.list {
-		r.observe(self, m, PeerDisconnected{Reason: EndReason(reason)})
-		r.entry.local.quietEvents(PeerDeleted{ID: r.entry.id, Peer: m.id, Identity: r.record.Entry(m.id).Snapshot().Identity})
-		m.stop(self, EndReason(reason), closeRestart, reasonRestart)
+	all := r.members.shown.byAge.freeze()
+	for p := range all.from(0) {
+		m := r.members.byID[p.ID]
+		if m != nil {
+			r.observe(self, m, PeerDisconnected{Reason: EndReason(reason)})
+		}
+		r.entry.local.quietEvents(PeerDeleted{ID: r.entry.id, Peer: p.ID, Identity: p.Identity})
+		if m != nil {
+			m.stop(self, EndReason(reason), closeRestart, reasonRestart)
+		}
 	}
 }

@@ -4,19 +4,11 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
-
-// findPeer is the request for the member that a client is to join.
-type findPeer struct {
-	id     string
-	agent  bool
-	ticket admit.Ticket
-}
 
 // Messages of a peer's actor to its room.
 type (
@@ -51,80 +43,55 @@ type (
 
 func (r *roomActor) snapshot() *snapshot { return r.members.snapshot(r.record.WithoutPeers()) }
 
+// departed is a peer that is gone, with its member if it had one.
+type departed struct {
+	id     string
+	member *member
+}
+
 // updateMembers brings the members in line with the peers that an edit has changed, and returns those
-// whose peers are gone.
-func (r *roomActor) updateMembers(self *actor.Self, e *roomrecord.Edit) (gone []*member, err error) {
+// that are gone.
+func (r *roomActor) updateMembers(e *roomrecord.Edit) (gone []departed, err error) {
 	for _, id := range e.Effects.Peers {
-		p, m := r.record.Entry(id), r.members.byID[id]
-		switch {
-		case p != nil && p.Visible():
-			if m == nil {
-				m = newMember(r.entry, &p.Peer)
-				if failed := r.startPeer(self, m); failed != nil {
-					r.record.Drop(p)
-					err = failed
-					continue
-				}
+		p, shown := r.record.Entry(id), r.members.shows(id)
+		switch visible := p != nil && p.Visible(); {
+		case visible && !shown && !r.entry.countPeers(1): // StopAll has just ended the room
+			r.record.Drop(p)
+			err = ErrNotFound
+		case visible:
+			if m := r.members.byID[id]; m != nil {
+				m.setRules(rulesOf(&p.Peer, r.record.Attributes()))
 			}
-			m.setRules(rulesOf(&p.Peer, r.record.Attributes()))
-			r.members.put(m, p.Snapshot())
-		case m != nil:
-			r.members.remove(m)
-			gone = append(gone, m)
+			r.members.put(p.Added, p.Snapshot())
+		case shown:
+			r.departures++
+			gone = append(gone, departed{id, r.members.remove(id)})
 		}
 	}
 	if slices.ContainsFunc(e.Effects.Updates, func(u roomrecord.Update) bool { return len(u.Attributes) > 0 }) {
-		for _, p := range r.record.Peers() {
-			r.members.byID[p.ID].setRules(rulesOf(&p.Peer, r.record.Attributes()))
+		for id, m := range r.members.byID {
+			m.setRules(rulesOf(&r.record.Entry(id).Peer, r.record.Attributes()))
 		}
 	}
 	return gone, err
 }
 
-// startPeer starts the actor and watches it.
-func (r *roomActor) startPeer(self *actor.Self, m *member) error {
-	sys, room := self.System(), self.PID()
-	pid, err := sys.StartChild(peerSupervisorName, m)
-	if err != nil {
-		return err
-	}
-	m.pid = pid
-	if !r.entry.join(m) {
-		_ = sys.Exit(pid, actor.ErrNormal) // a moment ago, by StopAll
-		return ErrNotFound
-	}
-	return sys.Watch(pid, func(reason error) {
-		m.release(closeError, crashText(reason))
-		m.drop() // no news if its Terminate has run
-		r.entry.part(m)
-		_ = sys.Send(room, peerEnded{m, reason})
-	})
-}
-
 // dismiss ends the member of a peer that is gone, with the reason that its tombstone gives.
-func (r *roomActor) dismiss(self *actor.Self, m *member) {
-	reason, text, tombstone := Removed, "", r.record.Entry(m.id)
-	if tombstone == nil { // it has ended with an older room; see roomrecord.EndAbsorbed
-		m.stop(self, reason, closeNormal, removalText(text))
-		return
-	}
-	if why := tombstone.Removed.Value; why != nil {
+func (r *roomActor) dismiss(self *actor.Self, peer departed) {
+	reason, text, tombstone := Removed, "", r.record.Entry(peer.id)
+	// There is none if the peer has ended with an older room; see roomrecord.EndAbsorbed.
+	if tombstone != nil && tombstone.Removed.Value != nil {
+		why := tombstone.Removed.Value
 		if text = why.Reason; why.Superseded {
 			reason = Replaced
 		}
 	}
-	m.stop(self, reason, closeNormal, removalText(text))
-	if r.entry.isPart { // the peer may return to this node
+	if peer.member != nil {
+		peer.member.stop(self, reason, closeNormal, removalText(text))
+	}
+	if tombstone != nil && r.entry.isPart { // the peer may return to this node
 		r.record.Drop(tombstone)
 	}
-}
-
-func (r *roomActor) findPeer(m findPeer) (*member, error) {
-	p, err := r.record.Peer(m.id)
-	if err != nil {
-		return nil, err
-	}
-	return r.members.byID[m.id], p.MayJoin(m.agent, m.ticket, time.Now())
 }
 
 func (r *roomActor) peerJoined(self *actor.Self, m joined) {

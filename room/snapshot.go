@@ -9,14 +9,32 @@ import (
 // only when a caller reads them: in a large room, most snapshots are replaced unread.
 type snapshot struct {
 	header Room // without Peers
-	peers  []*Peer
+	peers  shownPeers
 	copies *peerCopies
 }
 
 // room must not be changed by the caller.
 func (s *snapshot) room() Room {
 	r := s.header
-	r.Peers = s.copies.of(s.peers)
+	r.Peers = s.copies.of(&s.peers.byAge)
+	return r
+}
+
+// attending is room with only the peers of roomtype.WithAttendingPeers.
+func (s *snapshot) attending(also []string) Room {
+	peers := slices.Collect(s.peers.attending.from(0))
+	for _, id := range also {
+		if p := s.peers.find(id); p != nil {
+			if at, found := slices.BinarySearchFunc(peers, p, byAge); !found {
+				peers = slices.Insert(peers, at, p)
+			}
+		}
+	}
+	r := s.header
+	r.Peers = slices.Grow(r.Peers, len(peers))
+	for _, p := range peers {
+		r.Peers = append(r.Peers, p.Peer)
+	}
 	return r
 }
 
@@ -26,13 +44,12 @@ type peerCopies struct {
 	list []Peer
 }
 
-func (c *peerCopies) of(peers []*Peer) []Peer {
+func (c *peerCopies) of(peers *peerList) []Peer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	missing := peers[min(len(c.list), len(peers)):]
-	c.list = slices.Grow(c.list, len(missing))
-	for _, p := range missing {
-		c.list = append(c.list, *p)
+	c.list = slices.Grow(c.list, max(0, peers.size-len(c.list)))
+	for p := range peers.from(len(c.list)) {
+		c.list = append(c.list, p.Peer)
 	}
-	return slices.Clip(c.list[:len(peers)])
+	return slices.Clip(c.list[:peers.size])
 }

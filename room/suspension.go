@@ -136,7 +136,7 @@ func (l *Local) Hold() error {
 
 func (e *entry) holding(r *snapshot) Holding {
 	h := Holding{ID: e.id, Life: e.life, Stored: e.restored}
-	for _, p := range r.peers {
+	for p := range r.peers.byAge.from(0) {
 		h.Members = append(h.Members, p.ID)
 	}
 	for _, c := range r.header.Components {

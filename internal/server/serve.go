@@ -176,9 +176,12 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	progress := logStartProgress(ctx, s.main, "opening the state file")
+	defer progress.end()
 	s.bus, s.group = cluster.NewBus(), run.NewGroup(context.WithoutCancel(ctx), "frontend", s.main)
 	err = s.openState(ctx, nodeName)
 	if err == nil {
+		progress.begin("reading keys and shared records")
 		err = s.openKeyring(ctx)
 	}
 	if err == nil {
@@ -199,6 +202,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.frontend.subscribe(s.bus)
 	s.openAgents()
+	progress.begin("reading the event log")
 	if err := s.delivery.ReadEventLog(); err != nil {
 		return err
 	}
@@ -212,17 +216,22 @@ func (s *server) start(ctx context.Context) (err error) {
 	}
 	s.nodes.node.Store(s.node)
 	s.delivery.SetRun()
+	progress.begin("looking for unfinished recordings")
 	s.recordings.Resume()
 	s.reporter = s.newReporter()
+	progress.begin("restoring rooms")
 	if s.cluster, err = s.startCluster(ctx, nodeName); err != nil {
 		return err
 	}
 	s.nodes.cluster.Store(s.cluster)
 	s.cluster.AwaitRestored(ctx)
+	progress.begin("starting services")
 	s.delivery.Start()
 	s.startCatchUp()
 	s.startAgents()
+	progress.begin("waiting for other nodes")
 	s.waitForNodes(ctx, nodeName) // other nodes can request tokens meanwhile, and signing needs s.cluster
+	progress.begin("starting the API")
 	view := clusterView{s.reporter, s.drain, s.cluster}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),

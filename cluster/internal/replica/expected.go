@@ -14,8 +14,8 @@ func (r *Replica) ExpectedTracks(id room.ID, peer string) (tracks int) {
 	if p := s.Entry(peer); p.Options != nil && p.Options.Manual {
 		return placement.PeerTracks
 	}
-	for _, p := range s.Peers() {
-		if p.ID != peer && p.Connected() {
+	for _, p := range s.ConnectedPeers() {
+		if p.ID != peer {
 			tracks += len(p.Presence.Tracks)
 		}
 	}

@@ -155,8 +155,8 @@ func (r *Replica) LeaveReason(id room.ID, peer string) room.Disconnect {
 // disown reports the connections as ended that the records place on this node, but that it no
 // longer knows: it forgot the peer while the owner was out of reach.
 func (r *Replica) disown(s *state) {
-	for _, p := range s.Peers() {
-		if _, known := s.seated[p.ID]; !known && p.Connected() && p.Presence.Seat == r.self {
+	for _, p := range s.ConnectedPeers() {
+		if _, known := s.seated[p.ID]; !known && p.Presence.Seat == r.self {
 			s.seated[p.ID] = p.Presence.Lost()
 		}
 	}

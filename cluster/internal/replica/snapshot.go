@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -14,6 +15,15 @@ func (r *Replica) Get(id room.ID) (room.Room, error) {
 		return room.Room{}, err
 	}
 	return s.Snapshot(), nil
+}
+
+// GetAttending is Get with only the peers of roomtype.WithAttendingPeers.
+func (r *Replica) GetAttending(id room.ID, also []string) (room.Room, error) {
+	s, err := r.find(id)
+	if err != nil {
+		return room.Room{}, err
+	}
+	return s.AttendingSnapshot(also), nil
 }
 
 // Owned lists the rooms that this node owns.
@@ -63,8 +73,8 @@ func (r *Replica) Nodes(id room.ID) []Node {
 	for _, n := range r.componentNodes(s) {
 		nodes[n]++
 	}
-	for _, p := range s.Peers() {
-		if p.Connected() && p.Presence.Target != "" {
+	for _, p := range s.ConnectedPeers() {
+		if p.Presence.Target != "" {
 			nodes[p.Presence.Target]++
 		}
 	}
@@ -74,16 +84,23 @@ func (r *Replica) Nodes(id room.ID) []Node {
 // ConnectedPeers are the peers of a room that count as connected, by the records or on this node.
 // It omits WHIP and WHEP peers whose session has ended.
 func (r *Replica) ConnectedPeers(id room.ID) map[string]bool {
-	peers := map[string]bool{}
-	if s := r.rooms[id]; s != nil {
-		peers = make(map[string]bool, len(s.Peers()))
-		for _, p := range s.Peers() {
-			if p.Presence.Interrupted && p.Presence.Signaling == room.SignalingHTTP {
-				continue // a WHIP encoder may never retry, and its video would stay frozen
-			}
-			if p.Connected() || p.Visible() && s.seated[p.ID].Connected {
-				peers[p.ID] = true
-			}
+	s := r.rooms[id]
+	if s == nil {
+		return map[string]bool{}
+	}
+	peers := make(map[string]bool, len(s.ConnectedPeers()))
+	add := func(p *roomrecord.PeerState) {
+		// A WHIP encoder may never retry, and its video would stay frozen.
+		if !p.Presence.Interrupted || p.Presence.Signaling != room.SignalingHTTP {
+			peers[p.ID] = true
+		}
+	}
+	for _, p := range s.ConnectedPeers() {
+		add(p)
+	}
+	for peer, own := range s.seated {
+		if p := s.Entry(peer); own.Connected && p != nil && p.Visible() && !p.Connected() {
+			add(p)
 		}
 	}
 	return peers
@@ -127,8 +144,8 @@ func (r *Replica) Weights(id room.ID) map[Node]int {
 	if s == nil {
 		return weights
 	}
-	for _, p := range s.Peers() {
-		if p.Connected() && !p.Presence.Interrupted {
+	for _, p := range s.ConnectedPeers() {
+		if !p.Presence.Interrupted {
 			weights[p.Presence.Seat]++
 		}
 	}

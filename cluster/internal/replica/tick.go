@@ -78,7 +78,7 @@ func (r *Replica) visit(s *state, now time.Time, sinceClaim time.Duration) {
 
 // runTimers disconnects the peers of dead media nodes, and removes peers and rooms whose time is up.
 func (r *Replica) runTimers(s *state, now time.Time) {
-	for _, p := range slices.Clone(s.Peers()) {
+	for _, p := range slices.Clone(s.ConnectedPeers()) {
 		if p.Connected() && r.Lost(p.Presence.Seat) {
 			r.giveUp(s, p, now)
 		} else {

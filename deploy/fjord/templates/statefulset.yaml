@@ -89,6 +89,12 @@ spec:
             {{- if .Values.epmd }}
             - {name: epmd, containerPort: 4369}
             {{- end }}
+          # The start grows with the state file, and a restart would only begin it again, so it has no limit.
+          startupProbe:
+            httpGet: {path: /livez, port: api, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 2147483647
           # /livez stays 200 while a node drains or copies the rooms of the others. /readyz does not.
           livenessProbe:
             httpGet: {path: /livez, port: api, scheme: {{ $scheme }}}

@@ -6,9 +6,16 @@ import (
 	"ergo.services/ergo/gen"
 )
 
+// The limits for an Init, in seconds. Ergo always has one, which would end the start of a slow or
+// paused machine, so only a child that a request waits for gets a short one.
+const (
+	initSeconds      = 10 * 365 * 24 * 60 * 60
+	childInitSeconds = 5
+)
+
 // actorOptions silence Ergo's own lines about actors: the façade logs ends.
 func actorOptions() gen.ProcessOptions {
-	return gen.ProcessOptions{LogLevel: gen.LogLevelDisabled}
+	return gen.ProcessOptions{LogLevel: gen.LogLevelDisabled, InitTimeout: initSeconds}
 }
 
 // Spawn starts an unsupervised actor and returns when its Init has. name "" =
@@ -18,12 +25,16 @@ func (s *System) Spawn(name string, b func() Behaviour) (PID, error) {
 }
 
 func (s *System) spawn(name string, p *process) (PID, error) {
+	return s.spawnWith(actorOptions(), name, p)
+}
+
+func (s *System) spawnWith(options gen.ProcessOptions, name string, p *process) (PID, error) {
 	factory := func() gen.ProcessBehavior { return p }
 	var err error
 	if name == "" {
-		_, err = s.node.Spawn(factory, actorOptions())
+		_, err = s.node.Spawn(factory, options)
 	} else {
-		_, err = s.node.SpawnRegister(gen.Atom(name), factory, actorOptions())
+		_, err = s.node.SpawnRegister(gen.Atom(name), factory, options)
 	}
 	if err != nil {
 		return PID{}, fmt.Errorf("start actor %q: %w", name, nodeError(err))

@@ -23,7 +23,7 @@ type static struct {
 const nameWait = 3 * time.Second
 
 func supervisorOptions() gen.ProcessOptions {
-	return gen.ProcessOptions{LogLevel: gen.LogLevelError} // below: one line per child at the end
+	return gen.ProcessOptions{LogLevel: gen.LogLevelError, InitTimeout: initSeconds} // below: one line per child at the end
 }
 
 func (s *System) newStatic(spec Spec, restarted bool) *static {

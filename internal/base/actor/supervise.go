@@ -40,6 +40,15 @@ func (s *System) startTree(spec Spec) (PID, error) {
 // has. It runs in the caller's goroutine and costs the same however many
 // children there are. ErrNoActor when there is no such supervisor.
 func (s *System) StartChild(supervisor string, arg any) (PID, error) {
+	return s.startChild(supervisor, arg, childInitSeconds)
+}
+
+// RestoreChild is StartChild without ErrStartTimeout, for a child that no client would ask for again.
+func (s *System) RestoreChild(supervisor string, arg any) (PID, error) {
+	return s.startChild(supervisor, arg, initSeconds)
+}
+
+func (s *System) startChild(supervisor string, arg any, seconds int) (PID, error) {
 	v, ok := s.named.Load(supervisor)
 	if !ok || v.(*cell).children == nil {
 		return PID{}, fmt.Errorf("start a child of %s: %w", supervisor, ErrNoActor)
@@ -47,7 +56,9 @@ func (s *System) StartChild(supervisor string, arg any) (PID, error) {
 	b := v.(*cell).children
 	p := s.newProcess(func() Behaviour { return b.template(arg) })
 	p.parent = b
-	pid, err := s.spawn("", p)
+	options := actorOptions()
+	options.InitTimeout = seconds
+	pid, err := s.spawnWith(options, "", p)
 	if err == nil && !b.add(&p.cell) {
 		_ = s.Exit(pid, ErrShutdown)
 		err = fmt.Errorf("start a child of %s: %w", supervisor, ErrNoActor)

@@ -14,11 +14,13 @@ func (s *Record) places(cfg room.PeerConfig, now time.Time) (places admit.Places
 	}
 	limit := s.Config().MaxPeers
 	places.Full = limit != nil && s.index.placed >= *limit
-	candidates := s.index.yielding
+	candidates := s.index.invited // only guests yield in a room that is not full
 	switch {
 	case places.Full && s.Recreated.At != (Stamp{}):
 		candidates = s.index.away
-	case !places.Full && (!cfg.Invited || len(candidates) < admit.MaxWaiting(cfg.Step, room.MaxInvitedAway)):
+	case places.Full:
+		candidates = s.index.yielding
+	case !cfg.Invited || len(candidates) < admit.MaxWaiting(cfg.Step, room.MaxInvitedAway):
 		return places
 	}
 	for _, p := range candidates {

@@ -30,8 +30,8 @@ func (s *Record) resolve(id string) *PeerState {
 		return p
 	}
 	alias := aliasMark + id
-	if i := slices.IndexFunc(s.index.present, func(p *PeerState) bool { return p.Marked(alias) }); i >= 0 {
-		return s.index.present[i]
+	if i := slices.IndexFunc(s.index.aliased, func(p *PeerState) bool { return p.Marked(alias) }); i >= 0 {
+		return s.index.aliased[i]
 	}
 	return nil
 }

@@ -3,16 +3,25 @@ package roomrecord
 import (
 	"cmp"
 	"slices"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // index keeps the peers in order and counts them, so that the cost of a request does not depend on the
 // size of its room. Its lists begin with the oldest peer.
 type index struct {
-	present  peerList
-	away     peerList // present, and not connected
-	yielding peerList // away, and added by an invitation or a join token
-	gone     map[*PeerState]struct{}
-	subjects map[string][]*PeerState // with the tombstones
+	present   peerList
+	away      peerList // present, and not connected
+	yielding  peerList // away, and added by an invitation or a join token
+	invited   peerList // away, and added by an invitation
+	waiting   peerList // away, and in the waiting room
+	connected peerList
+	aliased   peerList // present, and another peer has merged into it
+	gone      map[*PeerState]struct{}
+	// unchecked are the tombstones that Forget has to look at. The others are stripped revocations, which
+	// stay until a peer of their identity changes.
+	unchecked map[*PeerState]struct{}
+	subjects  map[string][]*PeerState // with the tombstones
 
 	placed       int // present, and not auxiliary
 	occupants    int // placed, and connected
@@ -24,6 +33,7 @@ type index struct {
 type class struct {
 	present, away, yielding, gone        bool
 	placed, occupant, participant, keyed bool
+	invited, waiting, connected, aliased bool
 	subject                              string
 }
 
@@ -32,6 +42,8 @@ func (s *Record) classify(p *PeerState) class {
 	if c.present {
 		c.away, c.placed, c.participant, c.keyed = !p.Connected(), !s.Auxiliary(&p.Peer), !p.identity().Hidden, p.Keyed
 		c.yielding, c.occupant = c.away && (p.Invited || p.Signed), c.placed && !c.away
+		c.invited, c.waiting = c.away && p.Invited, c.away && p.Marked(admit.MarkWaiting)
+		c.connected, c.aliased = !c.away, p.hasAlias()
 	}
 	return c
 }
@@ -59,12 +71,22 @@ func (x *index) move(p *PeerState, to class) {
 	x.present.update(p, from.present, to.present)
 	x.away.update(p, from.away, to.away)
 	x.yielding.update(p, from.yielding, to.yielding)
+	x.invited.update(p, from.invited, to.invited)
+	x.waiting.update(p, from.waiting, to.waiting)
+	x.connected.update(p, from.connected, to.connected)
+	x.aliased.update(p, from.aliased, to.aliased)
 	x.placed += change(from.placed, to.placed)
 	x.occupants += change(from.occupant, to.occupant)
 	x.participants += change(from.participant, to.participant)
 	x.keyed += change(from.keyed, to.keyed)
 	if delete(x.gone, p); to.gone {
 		x.gone[p] = struct{}{}
+	}
+	x.check(p)
+	for _, subject := range [...]string{from.subject, to.subject} {
+		for _, other := range x.subjects[subject] {
+			x.check(other)
+		}
 	}
 	if from.subject == to.subject {
 		return
@@ -75,6 +97,18 @@ func (x *index) move(p *PeerState, to class) {
 	if to.subject != "" {
 		x.subjects[to.subject] = append(x.subjects[to.subject], p)
 	}
+}
+
+// check has Forget look at a peer if it is a tombstone.
+func (x *index) check(p *PeerState) {
+	if !p.class.gone {
+		delete(x.unchecked, p)
+		return
+	}
+	if x.unchecked == nil {
+		x.unchecked = map[*PeerState]struct{}{}
+	}
+	x.unchecked[p] = struct{}{}
 }
 
 func change(was, is bool) int {

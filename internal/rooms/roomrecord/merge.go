@@ -109,7 +109,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 		if p.Since = now; roomattr.RestartsTimeout(s.attributes.values, p.Identity.Value, !before.Connected() && !p.Visible()) {
 			s.touched = now
 		}
-		p.heldUntil = time.Time{}
+		p.heldUntil, p.Watch.Awaited = time.Time{}, Stamp{}
 	}
 	if p.Presence.Interrupted && !before.Presence.Interrupted {
 		p.Watch.InterruptedAt = now

@@ -90,6 +90,9 @@ func (p *PeerState) afterRestart() Peer {
 // Peers lists those that exist, the oldest first. The list is valid until the next change.
 func (s *Record) Peers() []*PeerState { return s.index.present }
 
+// ConnectedPeers is Peers without those that are disconnected.
+func (s *Record) ConnectedPeers() []*PeerState { return s.index.connected }
+
 // Size counts the peers and their tombstones.
 func (s *Record) Size() int { return len(s.peers) }
 
@@ -140,10 +143,8 @@ func (h *Header) running(c Components) Components {
 // MediaNodes counts the connected peers by node.
 func (s *Record) MediaNodes() map[Node]int {
 	seats := map[Node]int{}
-	for _, p := range s.index.present {
-		if p.Connected() {
-			seats[p.Presence.Seat]++
-		}
+	for _, p := range s.index.connected {
+		seats[p.Presence.Seat]++
 	}
 	return seats
 }

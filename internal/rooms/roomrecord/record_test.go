@@ -102,6 +102,14 @@ func recount(s *Record) *index {
 				x.yielding = append(x.yielding, p)
 			}
 		}
+		for list, has := range map[*peerList]bool{
+			&x.connected: p.Connected(), &x.aliased: p.hasAlias(),
+			&x.invited: !p.Connected() && p.Invited, &x.waiting: !p.Connected() && p.Snapshot().Waiting,
+		} {
+			if has {
+				*list = append(*list, p)
+			}
+		}
 		count(&x.placed, !s.Auxiliary(&p.Peer))
 		count(&x.occupants, !s.Auxiliary(&p.Peer) && p.Connected())
 		count(&x.participants, !p.Snapshot().Identity.Hidden)
@@ -121,7 +129,8 @@ func describeIndex(x *index) string {
 	for subject, list := range x.subjects {
 		subjects[subject] = slices.Sorted(slices.Values(ids(list)))
 	}
-	return fmt.Sprint(ids(x.present), ids(x.away), ids(x.yielding), len(x.gone), subjects, x.placed, x.occupants, x.participants, x.keyed)
+	return fmt.Sprint(ids(x.present), ids(x.away), ids(x.yielding), ids(x.connected), ids(x.aliased), ids(x.invited), ids(x.waiting),
+		len(x.gone), subjects, x.placed, x.occupants, x.participants, x.keyed)
 }
 
 type mapDisk map[string][]byte

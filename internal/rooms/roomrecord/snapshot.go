@@ -38,10 +38,24 @@ func (p *Peer) Snapshot() room.Peer {
 }
 
 // Snapshot is the room as it is shown.
-func (s *Record) Snapshot() room.Room {
+func (s *Record) Snapshot() room.Room { return s.snapshotOf(s.index.present) }
+
+// AttendingSnapshot is Snapshot with only the peers of room.WithAttendingPeers.
+func (s *Record) AttendingSnapshot(also []string) room.Room {
+	peers := slices.Concat(s.index.connected, s.index.waiting)
+	for _, id := range also {
+		if p := s.peers[id]; p != nil && p.Visible() {
+			peers = append(peers, p)
+		}
+	}
+	slices.SortFunc(peers, byAge)
+	return s.snapshotOf(slices.Compact(peers))
+}
+
+func (s *Record) snapshotOf(peers []*PeerState) room.Room {
 	r := s.WithoutPeers()
-	r.Peers = slices.Grow(r.Peers, len(s.index.present))
-	for _, p := range s.index.present {
+	r.Peers = slices.Grow(r.Peers, len(peers))
+	for _, p := range peers {
 		r.Peers = append(r.Peers, p.Snapshot())
 	}
 	return r

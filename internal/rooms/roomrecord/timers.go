@@ -23,7 +23,7 @@ func (e *Edit) Tick() (roomIsDue bool) {
 			e.noteOccupation(&p.Peer)
 		}
 	}
-	for _, p := range slices.Clone(e.index.away) {
+	for _, p := range slices.Clone(e.withAwayLimit()) {
 		if seconds := e.awayLimit(p); e.due(p.Since, seconds) {
 			e.log(slog.LevelInfo, p.ID, "Removing peer because it was disconnected for %d seconds", *seconds)
 			e.expire(p.Peer)
@@ -52,6 +52,14 @@ func (e *Edit) Abandon() {
 		h.Abandoned = h.Purged.At
 	}
 	e.commit(h)
+}
+
+// withAwayLimit lists the peers for which a timeout runs.
+func (s *Record) withAwayLimit() []*PeerState {
+	if room.AwayLimit(s.Config(), false) == nil {
+		return s.index.invited
+	}
+	return s.index.away
 }
 
 // awayLimit is the timeout that runs for a peer, in seconds, or nil.
@@ -135,8 +143,8 @@ func (e *Edit) RestartTimers() {
 // starts will count from the next start, because no client can connect until then.
 func (e *Edit) Suspend() {
 	e.suspended = e.suspended || e.index.occupants > 0
-	for _, p := range e.index.present {
-		p.suspended = p.suspended || p.Connected()
+	for _, p := range e.index.connected {
+		p.suspended = true
 	}
 }
 

@@ -25,14 +25,18 @@ func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.go
 // strips the ones that stay, unless their peer may still be connected elsewhere and so return.
 func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	e.forgetVisitors()
-	for p := range e.index.gone {
-		switch revocation := e.isRevocation(p); {
-		case e.Now.Sub(p.Since) < Remember:
+	for p := range e.index.unchecked {
+		if e.Now.Sub(p.Since) < Remember {
 			e.wake(p.Since.Add(Remember))
+			continue
+		}
+		switch revocation := e.isRevocation(p); {
+		case p.stripped && revocation:
+			delete(e.index.unchecked, p)
 			continue
 		case !revocation && !needed(p) && !e.awaitsGuest(p):
 			e.Drop(p)
-		case p.stripped && (revocation || p.class.subject == ""), p.Removed.Value == nil && mayReturn(p):
+		case p.stripped && p.class.subject == "", p.Removed.Value == nil && mayReturn(p):
 			continue
 		default:
 			p.Peer, p.stripped = p.strip(revocation), true

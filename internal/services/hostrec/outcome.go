@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -61,7 +62,7 @@ func Note(ctx context.Context, rooms room.Service, e room.Event) error {
 	if id == "" || o.Retrying { // it could overtake the final outcome
 		return nil
 	}
-	r, err := rooms.Get(ctx, e.Room())
+	r, err := rooms.Get(roomtype.WithAttendingPeers(ctx), e.Room())
 	if err == nil && r.Attributes[startKey+id] != "" {
 		err = room.Moderate(ctx, rooms, r.ID, room.SetAttributes{Changes: map[string]string{outcomeKey + id: encode(o)}})
 	}

@@ -62,7 +62,7 @@ func (a API) start(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*
 	if err = cmp.Or(rooms.CheckName(req.RoomName), r.check(), err); err != nil {
 		return nil, err
 	}
-	in, err := a.Rooms.Service.Get(ctx, rooms.ID(req.RoomName))
+	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(req.RoomName))
 	if err != nil {
 		return nil, err
 	}

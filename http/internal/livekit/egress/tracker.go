@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/room"
@@ -170,7 +171,7 @@ func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
 		if known.Told == component.Ended && known.reportedItsEnd() {
 			continue
 		}
-		found, err := rooms.Get(ctx, known.Room)
+		found, err := rooms.Get(roomtype.WithAttendingPeers(ctx), known.Room)
 		if err != nil && !errors.Is(err, room.ErrNotFound) {
 			continue
 		}

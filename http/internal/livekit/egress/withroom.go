@@ -64,7 +64,7 @@ func (r record) failed(cause error, now time.Time) record {
 }
 
 func (a API) launchInNewRoom(ctx context.Context, r request, first record, configs []roomtype.ComponentConfig) error {
-	in, err := a.Rooms.Service.Get(ctx, first.Room)
+	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), first.Room)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -82,14 +83,16 @@ type Rooms struct {
 }
 
 // Ensure returns the room with the request's name, and creates it if there is none. An existing room
-// stays as it is. Errors are those of package room, or an *EgressError. The request has passed CheckEgress.
+// stays as it is, and may lack its disconnected peers. Errors are those of package room, or an *EgressError. The request has passed CheckEgress.
 func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Room, error) {
 	cfg := r.configOf(req)
 	cfg.Persistent = r.Persistent
 	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), CheckAgents(req.GetAgents()...), cfg.CheckLimits()); err != nil {
 		return room.Room{}, err
 	}
-	get := func(ctx context.Context) (room.Room, error) { return r.Service.Get(ctx, cfg.RoomID) }
+	get := func(ctx context.Context) (room.Room, error) {
+		return r.Service.Get(roomtype.WithAttendingPeers(ctx), cfg.RoomID)
+	}
 	creation := ensure.Creation{Config: cfg, Check: r.Check}
 	if req.GetEgress() != nil {
 		return r.ensureWithEgress(ctx, creation, req, get)

@@ -33,7 +33,7 @@ type participant struct {
 }
 
 func (s service) find(ctx context.Context, id room.ID, identity string) (participant, error) {
-	r, err := s.Service.Get(ctx, id)
+	r, err := s.Service.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
 		return participant{}, err
 	}
@@ -79,7 +79,7 @@ func (s service) await(ctx context.Context, before participant, done, overtaken 
 }
 
 func (s service) listParticipants(ctx context.Context, id room.ID, _ *lkpb.ListParticipantsRequest) (*lkpb.ListParticipantsResponse, error) {
-	r, err := s.Service.Get(ctx, id)
+	r, err := s.Service.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil && !errors.Is(err, room.ErrNotFound) {
 		return nil, err
 	}
