@@ -75,11 +75,14 @@ func (m *member) endJoin() {
 // idle is called with m.mu held.
 func (m *member) idle() bool { return !m.ended && m.joins == 0 && m.session == nil && m.media == nil }
 
-func (m *member) reportIfIdle() {
+func (m *member) isIdle() bool {
 	m.mu.Lock()
-	idle := m.idle()
-	m.mu.Unlock()
-	if idle {
+	defer m.mu.Unlock()
+	return m.idle()
+}
+
+func (m *member) reportIfIdle() {
+	if m.isIdle() {
 		_ = m.room.local.system.Send(m.room.actor(), peerIdle{m}) // no room: it has ended
 	}
 }
