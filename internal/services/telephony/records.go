@@ -238,13 +238,13 @@ func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if t.ID != "" {
 		return s.UpdateTrunk(ctx, t.ID, t.Direction, func(Trunk) Trunk { return t })
 	}
-	s.trunks.Fetch(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	s.trunks.Refresh(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
 	return s.writeTrunk(ctx, newID("ST_"), func() (Trunk, error) { return t, nil })
 }
 
 // UpdateTrunk is PutTrunk for the result of change, which sees all earlier updates at this node.
 func (s *Service) UpdateTrunk(ctx context.Context, id, direction string, change func(Trunk) Trunk) (Trunk, error) {
-	_, silent := s.trunks.Fetch(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	silent := s.trunks.Refresh(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
 	return s.writeTrunk(ctx, id, func() (Trunk, error) {
 		old, err := current(s.trunks, id, ErrNoTrunk, silent)
 		if err != nil {
@@ -292,7 +292,7 @@ func find[V any](ctx context.Context, table sharedrecord.Table[V], id string, mi
 	return value, unlessSilent(missing, silent)
 }
 
-// current is find after a Fetch to which some nodes were silent. They matter only if this node has never had the record.
+// current is find after a Refresh to which some nodes were silent. They matter only if this node has never had the record.
 func current[V any](table sharedrecord.Table[V], id string, missing error, silent []string) (V, error) {
 	value, found := table.Get(id)
 	switch {
@@ -371,14 +371,14 @@ func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
 	if err := s.checkRule(r); err != nil {
 		return r, err
 	}
-	s.rules.Fetch(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	s.rules.Refresh(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
 	return s.writeRule(ctx, r.ID, func() (Rule, error) { return r, nil })
 }
 
 // UpdateRule is AddRule for the result of change, which sees all earlier updates at this node. The rule
 // keeps its id, and hidden numbers keep their identities.
 func (s *Service) UpdateRule(ctx context.Context, id string, change func(Rule) (Rule, error)) (Rule, error) {
-	_, silent := s.rules.Fetch(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	silent := s.rules.Refresh(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
 	return s.writeRule(ctx, id, func() (Rule, error) {
 		old, err := current(s.rules, id, ErrNoRule, silent)
 		if err != nil {

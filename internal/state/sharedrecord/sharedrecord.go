@@ -262,6 +262,12 @@ func (s *Set[T]) send(ctx context.Context, changed []T) {
 
 // Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
 func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
+	silent = s.Refresh(ctx, wanted)
+	return s.Local(wanted), silent
+}
+
+// Refresh is Fetch for a caller that needs no list.
+func (s *Set[T]) Refresh(ctx context.Context, wanted Selection) (silent []string) {
 	const unsupported = "unsupported" // such a node has no records
 	responses, missing := nodes.Gather[[]T](ctx, s.options.Nodes, s.Request(), s.query(wanted), unsupported)
 	s.receive(slices.Concat(responses...))
@@ -270,7 +276,7 @@ func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silen
 			silent = append(silent, m.Node)
 		}
 	}
-	return s.Local(wanted), silent
+	return silent
 }
 
 // copyFrom is a nodes.Copy.
@@ -288,37 +294,48 @@ func (s *Set[T]) query(wanted Selection) []byte {
 
 func (s *Set[T]) checksums(wanted Selection) map[string]uint32 {
 	sums := map[string]uint32{}
-	for _, e := range s.selected(wanted) {
-		sums[e.value.ID()] = e.sum
-	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.visitLocked(wanted, func(id string, e entry[T]) { sums[id] = e.sum })
 	return sums
 }
 
 // Local is Fetch without the other nodes.
-func (s *Set[T]) Local(wanted Selection) (values []T) {
-	for _, e := range s.selected(wanted) {
-		values = append(values, e.value)
+func (s *Set[T]) Local(wanted Selection) []T {
+	return s.selected(wanted, func(string, uint32) bool { return true })
+}
+
+// selected returns the records of a selection whose id and checksum pass a filter, sorted by id.
+func (s *Set[T]) selected(wanted Selection, passes func(id string, sum uint32) bool) (values []T) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var ids []string
+	s.visitLocked(wanted, func(id string, e entry[T]) {
+		if passes(id, e.sum) {
+			ids = append(ids, id)
+		}
+	})
+	slices.Sort(ids)
+	values = slices.Grow(values, len(ids))
+	for _, id := range ids {
+		values = append(values, s.records[id].value)
 	}
 	return values
 }
 
-func (s *Set[T]) selected(wanted Selection) (entries []entry[T]) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	ids, now := []string{wanted.ID}, time.Now()
-	switch {
-	case wanted.ID != "":
-	case wanted.Group != "":
-		ids = s.index.having(wanted.Group)
-	default:
-		ids = slices.Sorted(maps.Keys(s.records))
+// visitLocked calls a function for the records of a selection, in no order. s.mu is held.
+func (s *Set[T]) visitLocked(wanted Selection, visit func(id string, e entry[T])) {
+	ids, now := maps.Keys(s.records), time.Now()
+	if wanted.ID != "" {
+		ids = slices.Values([]string{wanted.ID})
+	} else if wanted.Group != "" {
+		ids = slices.Values(s.index[wanted.Group])
 	}
-	for _, id := range ids {
+	for id := range ids {
 		if e, ok := s.records[id]; ok && (wanted.Group == "" || wanted.Group == e.value.Group()) && !e.value.Expired(now) {
-			entries = append(entries, e)
+			visit(id, e)
 		}
 	}
-	return entries
 }
 
 // Serve handles the request of another node.
@@ -329,11 +346,10 @@ func (s *Set[T]) Serve(_ context.Context, args []byte) ([]byte, error) {
 	}
 	differing := []T{}
 	if s.receive(request.Changed); request.Wanted != nil {
-		for _, e := range s.selected(*request.Wanted) {
-			if sum, known := request.Known[e.value.ID()]; !known || sum != e.sum {
-				differing = append(differing, e.value)
-			}
-		}
+		differing = append(differing, s.selected(*request.Wanted, func(id string, own uint32) bool {
+			sum, known := request.Known[id]
+			return !known || sum != own
+		})...)
 	}
 	return json.Marshal(differing)
 }

@@ -143,7 +143,7 @@ func (t Table[V]) Get(key string) (value V, found bool) {
 // names the nodes that may have it.
 func (t Table[V]) Find(ctx context.Context, key string) (value V, found bool, silent []string) {
 	if key != "" && len(t.Local(Selection{ID: key})) == 0 {
-		_, silent = t.Fetch(ctx, Selection{ID: key})
+		silent = t.Refresh(ctx, Selection{ID: key})
 	}
 	value, found = t.Get(key)
 	return value, found, silent
@@ -161,7 +161,7 @@ func (t Table[V]) Values() (values []V) {
 
 // List is Values after a Fetch.
 func (t Table[V]) List(ctx context.Context) []V {
-	t.Fetch(ctx, Selection{})
+	t.Refresh(ctx, Selection{})
 	return t.Values()
 }
 
