@@ -43,7 +43,7 @@ func (s *System) StartChild(supervisor string, arg any) (PID, error) {
 	return s.startChild(supervisor, arg, childInitSeconds)
 }
 
-// RestoreChild is StartChild without ErrStartTimeout, for a child that no client would ask for again.
+// RestoreChild is StartChild without ErrStartTimeout, for a child whose start no client would retry.
 func (s *System) RestoreChild(supervisor string, arg any) (PID, error) {
 	return s.startChild(supervisor, arg, initSeconds)
 }

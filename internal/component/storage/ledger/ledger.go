@@ -48,8 +48,8 @@ type Ledger struct {
 
 	mu      sync.Mutex
 	entries map[string]*entry // by component
-	byRoom map[string][]*entry
-	joins   *run.Group        // nil before Run
+	byRoom  map[string][]*entry
+	joins   *run.Group // nil before Run
 
 	leaving  bool // see BeginStop
 	stopping bool // see Stop
