@@ -12,7 +12,7 @@ import (
 
 // An endpoint that changes its connection or its node is absent for a moment. Websocket clients are
 // not notified: they keep its m-lines, and its next tracks continue the former ones (roster.go).
-// Other endpoints see it leave and join.
+// Other endpoints see it leave and join, but their taps may continue (TapOptions.Continue).
 const (
 	// absenceLimit is how long an endpoint may be absent.
 	absenceLimit = 15 * time.Second
@@ -28,6 +28,7 @@ type absence struct {
 	reason   string // why it has left, if it does not return
 	since    time.Time
 	timer    *time.Timer
+	taps     forward.Waiting
 }
 
 // endpointAbsent replaces EndpointRemoved for websocket clients.
@@ -90,7 +91,7 @@ func (m *Member) retireLocked() {
 		}
 	}
 	for _, t := range tracks {
-		forward.Close(t)
+		a.taps.Retire(t)
 		if a.tracks = append(a.tracks, forward.Info(t)); !m.isShadow() {
 			a.reported = append(a.reported, forward.Info(t))
 		}
@@ -129,6 +130,13 @@ func (r *Room) noteReturn(id string) {
 	}
 }
 
+// continueTaps precedes the notice of new tracks, so that a reader which gets it knows that it has them. r.mu is held.
+func (m *Member) continueTaps(added []*Track) {
+	if a := m.room.absent[m.info.ID]; a != nil {
+		a.taps.Continue(added, m.Now())
+	}
+}
+
 // notePublished is called when a member publishes a track. r.mu is held.
 func (m *Member) notePublished(t *Track) {
 	a := m.room.absent[m.info.ID]
@@ -151,6 +159,7 @@ func (r *Room) endAbsence(id string) {
 		return
 	}
 	a.timer.Stop()
+	a.taps.Continue(nil, 0)
 	delete(r.absent, id)
 	r.noteInDirectory(absenceEnded{ID: id})
 	for m := range r.everyone() {

@@ -65,6 +65,7 @@ func (m *Member) announce(added []*Track) {
 	m.flushUpdates()
 	m.tracks = append(m.tracks, added...)
 	if len(added) > 0 {
+		m.continueTaps(added)
 		m.room.broadcast(m, TracksPublished{Endpoint: m.info.ID, Tracks: added})
 		m.changed()
 	}

@@ -252,6 +252,7 @@ func (r *Room) evictAll() (map[string]*Peer, bool) {
 	r.members, r.viewers, r.peers = nil, nil, map[string]*Peer{}
 	for id, a := range r.absent {
 		a.timer.Stop()
+		a.taps.Continue(nil, 0)
 		delete(r.absent, id)
 	}
 	for _, m := range members {

@@ -44,7 +44,7 @@ type Input struct {
 	clock  *timeline.Track
 	frames depacketizer
 
-	stream    stream
+	stream    Stream
 	timestamp uint32 // of the newest packet
 	settled   bool   // its time is known
 	ready     []Frame
@@ -56,11 +56,16 @@ type Input struct {
 	logged  time.Time
 }
 
-// stream identifies packets whose timestamps belong together.
-type stream struct {
-	known       bool
-	ssrc, epoch uint32
+// Stream identifies packets whose timestamps belong together. Their SSRC does not, because a packet from
+// another node has that of the relay link. No packet has the zero value.
+type Stream struct {
+	known bool
+	rid   string
+	epoch uint32
 }
+
+// StreamOf is for a packet that is not Late.
+func StreamOf(m sfu.Media) Stream { return Stream{true, m.RID, rtp.Epoch(m.Packet.Extended)} }
 
 type clockKey struct {
 	owner string
@@ -75,6 +80,7 @@ type sharedClock struct {
 
 // Tap subscribes to the packets of a track. It begins with those that the track still keeps from
 // the time that the component has been running, so the first packets of a new track are not lost.
+// It continues through a move of the publisher, see Readers.
 func (s *Seat) Tap(t *sfu.Track, mode timeline.Mode) *sfu.Tap {
 	return s.tap(t, mode, usualRepair(t, mode))
 }
@@ -88,7 +94,7 @@ func usualRepair(t *sfu.Track, mode timeline.Mode) time.Duration {
 
 func (s *Seat) tap(t *sfu.Track, mode timeline.Mode, repair time.Duration) *sfu.Tap {
 	s.mu.Lock()
-	options := sfu.TapOptions{Packets: maxQueued, Reorder: repair, Since: s.joined}
+	options := sfu.TapOptions{Packets: maxQueued, Reorder: repair, Since: s.joined, Continue: true}
 	s.mu.Unlock()
 	if mode != timeline.Recorded || s.Manual() { // older packets are too late, or from before the request
 		options.Since = max(options.Since, s.Now()-int64(time.Second))
@@ -130,6 +136,9 @@ func (in *Input) Close() {
 
 // Track is where the frames come from.
 func (in *Input) Track() *sfu.Track { return in.tap.Track() }
+
+// Tap is where the packets come from. Only the Input reads it.
+func (in *Input) Tap() *sfu.Tap { return in.tap }
 
 // RequestKeyFrame asks the publisher for a keyframe, at most twice a second.
 func (in *Input) RequestKeyFrame() { in.tap.RequestKeyFrame() }
@@ -215,21 +224,21 @@ func (in *Input) readPackets(ctx context.Context) ([]sfu.Media, error) {
 func (in *Input) add(m sfu.Media) {
 	p := m.Packet
 	if m.Late {
-		in.clock.ObserveLate(timeline.Packet{Timestamp: p.Timestamp, Arrival: p.Arrival})
+		in.clock.ObserveLate(timeline.Packet{Timestamp: p.Timestamp, Arrival: m.Arrival})
 		in.tap.CountDropped(1)
 		return
 	}
 	if m.Fresh {
 		in.frames.reset()
 	}
-	of := stream{true, p.SSRC, rtp.Epoch(p.Extended)}
+	of := StreamOf(m)
 	if of != in.stream {
 		in.settle()
 		in.clock.Restart()
 	}
 	if of != in.stream || p.Timestamp != in.timestamp {
 		in.stream, in.timestamp = of, p.Timestamp
-		in.settled = in.clock.Observe(timeline.Packet{Timestamp: p.Timestamp, Arrival: p.Arrival, Sampled: m.Sampled, Reported: m.Reported})
+		in.settled = in.clock.Observe(timeline.Packet{Timestamp: p.Timestamp, Arrival: m.Arrival, Sampled: m.Sampled, Reported: m.Reported})
 	}
 	emit := func(f Frame) {
 		f.RID = m.RID

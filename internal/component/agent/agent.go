@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/wire/agentwire"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
@@ -207,7 +208,7 @@ func (a *Agent) changeRemote(added, removed []*sfu.Track) {
 
 // wanted are the tracks that the agent is to receive. It logs each refusal that is not in logged,
 // and keeps that up to date.
-func (a *Agent) wanted(logged map[*sfu.Track]bool) []*sfu.Track {
+func (a *Agent) wanted(logged map[*sfu.Track]bool) (_ []*sfu.Track, permitted func(*sfu.Track) bool) {
 	a.mu.Lock()
 	rules := a.rules
 	a.mu.Unlock()
@@ -224,32 +225,21 @@ func (a *Agent) wanted(logged map[*sfu.Track]bool) []*sfu.Track {
 				"endpoint_id", t.Owner(), "track_id", t.ID(), "encrypted", t.Config().Encrypted)
 		}
 	}
-	return slices.DeleteFunc(remote, func(t *sfu.Track) bool { return !rules.Receives(t) })
+	return slices.DeleteFunc(remote, func(t *sfu.Track) bool { return !rules.Receives(t) }), rules.Receives
 }
 
 // followTracks runs a decoder for each wanted track.
 func (a *Agent) followTracks(ctx context.Context) error {
-	running, refused := map[*sfu.Track]context.CancelFunc{}, map[*sfu.Track]bool{}
+	var readers component.Readers
+	refused := map[*sfu.Track]bool{}
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-a.changed:
 		}
-		wanted := a.wanted(refused)
-		for t, stop := range running {
-			if !slices.Contains(wanted, t) {
-				stop()
-				delete(running, t)
-			}
-		}
-		for _, t := range wanted {
-			if running[t] == nil {
-				ctx, stop := context.WithCancel(ctx)
-				running[t] = stop
-				a.start("decoder", func(context.Context) error { return a.decode(ctx, t) })
-			}
-		}
+		wanted, permitted := a.wanted(refused)
+		readers.Follow(wanted, permitted, a.receive)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
@@ -29,14 +30,22 @@ const (
 	maxRepeatedMetadata = 4 << 10
 )
 
-// decode sends a track to the agent until the track or the context ends.
-func (a *Agent) decode(ctx context.Context, t *sfu.Track) error {
-	s, err := newStream(t, a.options.SampleRate, a.send)
+// receive starts to send a track to the agent.
+func (a *Agent) receive(t *sfu.Track) *sfu.Tap {
+	tap := t.Tap(sfu.TapOptions{Packets: maxBacklog, Reorder: reorderWait, Continue: true})
+	if !a.start("decoder", func(ctx context.Context) error { return a.decode(ctx, tap) }) {
+		tap.Close()
+	}
+	return tap
+}
+
+// decode sends a tap's audio to the agent until the tap or the context ends.
+func (a *Agent) decode(ctx context.Context, tap *sfu.Tap) error {
+	defer tap.Close()
+	s, err := newStream(tap, a.options.SampleRate, a.send)
 	if err != nil {
 		return err
 	}
-	tap := t.Tap(sfu.TapOptions{Packets: maxBacklog, Reorder: reorderWait})
-	defer tap.Close()
 	for {
 		read, cancel := context.WithTimeout(ctx, s.timeout())
 		media, err := tap.Read(read)
@@ -50,7 +59,7 @@ func (a *Agent) decode(ctx context.Context, t *sfu.Track) error {
 			return nil // the track has ended
 		}
 		for _, m := range media {
-			if err := s.add(m.Packet.Payload(), m.Packet.SSRC, m.Packet.Timestamp); err != nil {
+			if err := s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp); err != nil {
 				tap.CountDropped(1)
 			}
 		}
@@ -59,24 +68,25 @@ func (a *Agent) decode(ctx context.Context, t *sfu.Track) error {
 
 // stream turns the packets of a track into continuous PCM.
 type stream struct {
-	track     *sfu.Track
+	tap       *sfu.Tap
 	decoder   *sound.Decoder
 	converter *converter
 	send      func([]byte)
 	silence   []float32 // one frame
 	data      []byte
 
-	arrived    time.Time // of the newest packet; zero: none yet
-	ssrc, next uint32    // of the expected packet
-	loud       bool
-	paused     time.Duration // silence sent since the newest packet
-	surplus    time.Duration // silence sent for packets that were only delayed
+	arrived time.Time        // of the newest packet; zero: none yet
+	source  component.Stream // of the expected packet
+	next    uint32           // its timestamp
+	loud    bool
+	paused  time.Duration // silence sent since the newest packet
+	surplus time.Duration // silence sent for packets that were only delayed
 }
 
-func newStream(t *sfu.Track, rate int, send func([]byte)) (*stream, error) {
+func newStream(tap *sfu.Tap, rate int, send func([]byte)) (*stream, error) {
 	opusRate := opusRates[rate]
 	decoder, err := sound.NewMonoDecoder(opusRate)
-	return &stream{track: t, decoder: decoder, converter: newConverter(opusRate, rate), send: send, silence: make([]float32, opusRate/50)}, err
+	return &stream{tap: tap, decoder: decoder, converter: newConverter(opusRate, rate), send: send, silence: make([]float32, opusRate/50)}, err
 }
 
 // timeout is the time until fillPause is due.
@@ -102,9 +112,9 @@ func (s *stream) fillPause() {
 	}
 }
 
-func (s *stream) add(packet []byte, ssrc, timestamp uint32) error {
+func (s *stream) add(packet []byte, source component.Stream, timestamp uint32) error {
 	var gap time.Duration
-	if !s.arrived.IsZero() && ssrc == s.ssrc {
+	if source == s.source {
 		// Timestamps are the publisher's, so they must not yield more audio than time has passed.
 		gap = max(0, min(time.Duration(int32(timestamp-s.next))*time.Second/sound.Rate, time.Since(s.arrived)+sound.MaxConcealed, maxSilence))
 	}
@@ -115,7 +125,7 @@ func (s *stream) add(packet []byte, ssrc, timestamp uint32) error {
 	}
 	s.fill(rest)
 	duration := opusDuration(packet)
-	s.arrived, s.paused, s.ssrc, s.next = time.Now(), 0, ssrc, timestamp
+	s.arrived, s.paused, s.source, s.next = time.Now(), 0, source, timestamp
 	pcm, err := s.decoder.Decode(packet)
 	if err != nil {
 		return err
@@ -151,8 +161,8 @@ func (s *stream) emit(pcm []float32) {
 		s.data = binary.LittleEndian.AppendUint16(s.data, uint16(toInt16(v)))
 	}
 	message, err := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_TrackData_{TrackData: &pb.AgentResponse_TrackData{
-		PeerId: s.track.Owner(), Data: s.data,
-		Track: &pb.ServerMessage_Track{Id: s.track.ID(), Type: pb.ServerMessage_TRACK_TYPE_AUDIO, Metadata: s.metadata()},
+		PeerId: s.tap.Track().Owner(), Data: s.data,
+		Track: &pb.ServerMessage_Track{Id: s.tap.Track().ID(), Type: pb.ServerMessage_TRACK_TYPE_AUDIO, Metadata: s.metadata()},
 	}}})
 	if err == nil { // ids and metadata are valid UTF-8
 		s.send(message)
@@ -160,7 +170,7 @@ func (s *stream) emit(pcm []float32) {
 }
 
 func (s *stream) metadata() string {
-	metadata := s.track.Metadata()
+	metadata := s.tap.Track().Metadata()
 	text, isText := metadata.(json.RawMessage)
 	if !isText {
 		text, _ = json.Marshal(metadata) // they came as JSON

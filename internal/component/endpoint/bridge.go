@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,18 +31,12 @@ type Bridge struct {
 
 // Run sends the endpoint's tracks until ctx is done. From the participant's room, it sends only audio.
 func (b *Bridge) Run(ctx context.Context, fromRoom bool) {
-	running := map[*sfu.Track]context.CancelFunc{}
+	var readers component.Readers
 	for key := uint32(0); ; {
 		tracks, changed := b.Seat.Tracks()
-		for t, stop := range running {
-			if !slices.Contains(tracks, t) {
-				stop()
-				delete(running, t)
-			}
-		}
-		for _, t := range tracks {
-			if running[t] != nil || fromRoom && t.Kind() != sfu.Audio {
-				continue
+		readers.Follow(tracks, b.Seat.Permits, func(t *sfu.Track) *sfu.Tap {
+			if fromRoom && t.Kind() != sfu.Audio {
+				return nil
 			}
 			key++
 			c := t.Config()
@@ -51,10 +44,12 @@ func (b *Bridge) Run(ctx context.Context, fromRoom bool) {
 			if fromRoom { // ids are unique only for each owner
 				change.Info.ID = fmt.Sprint(key)
 			}
-			ctx, stop := context.WithCancel(ctx)
-			running[t] = stop
-			b.Seat.Go("bridge", func(context.Context) error { b.sendTrack(ctx, t, change); return nil })
-		}
+			tap := b.Seat.Tap(t, timeline.Live)
+			if !b.Seat.Go("bridge", func(context.Context) error { b.sendTrack(ctx, tap, change); return nil }) {
+				tap.Close()
+			}
+			return tap
+		})
 		select {
 		case <-ctx.Done():
 			return
@@ -63,24 +58,23 @@ func (b *Bridge) Run(ctx context.Context, fromRoom bool) {
 	}
 }
 
-func (b *Bridge) sendTrack(ctx context.Context, t *sfu.Track, change trackChange) {
-	tap := b.Seat.Tap(t, timeline.Live)
+func (b *Bridge) sendTrack(ctx context.Context, tap *sfu.Tap, change trackChange) {
 	defer tap.Close()
 	b.Send(Control{Track: &change}.Encode())
 	defer b.Send(Control{Track: &trackChange{Key: change.Key}}.Encode())
-	var ssrc uint32
+	var stream component.Stream
 	for {
 		media, err := tap.Read(ctx)
 		if err != nil {
 			return
 		}
 		for _, m := range media {
-			p, now := m.Packet, b.Seat.Now()
+			p, t, now := m.Packet, tap.Track(), b.Seat.Now()
 			h := mediaHeader{
-				Kind: mediaFrame, Key: change.Key, Timestamp: p.Timestamp, Marker: p.Marker, Restart: p.SSRC != ssrc || m.Fresh && t.Kind() == sfu.Video,
+				Kind: mediaFrame, Key: change.Key, Timestamp: p.Timestamp, Marker: p.Marker, Restart: component.StreamOf(m) != stream || m.Fresh && t.Kind() == sfu.Video,
 				Sent: now, Age: time.Duration(now - m.Sampled), Reported: m.Reported,
 			}
-			ssrc = p.SSRC
+			stream = component.StreamOf(m)
 			h.Level, h.HasLevel = t.FeedLevel()
 			frame, _ := binary.Append(make([]byte, 0, binary.Size(h)+len(p.Payload())), binary.BigEndian, h) // of a fixed size
 			b.Send(append(frame, p.Payload()...))

@@ -93,9 +93,9 @@ func (q *sequence) expectJoin() (s store.Selection) {
 
 // mark passes an audio track through a gate without writing it. The boundary between two parts is
 // then found by RTP timestamps, and does not depend on the clocks of their nodes.
-func (r *recording) mark(ctx context.Context, t *sfu.Track) {
+func (r *recording) mark(ctx context.Context, t *sfu.Track) *sfu.Tap {
 	if t.Kind() != sfu.Audio {
-		return
+		return nil
 	}
 	in, g := r.seat.Open(t, timeline.Recorded), r.boundary.newGate(t)
 	if !r.start(ctx, "mark", func() error {
@@ -104,4 +104,5 @@ func (r *recording) mark(ctx context.Context, t *sfu.Track) {
 	}) {
 		in.Close()
 	}
+	return in.Tap()
 }

@@ -44,29 +44,28 @@ type participant struct {
 
 // trackWriter copies one track into a file.
 type trackWriter struct {
-	track *sfu.Track // nil when done
-	done  chan struct{}
+	tap  *sfu.Tap // nil when done
+	done chan struct{}
 }
 
-// takes reports whether a new track continues the file. current are the tracks of the room.
-func (p *participant) takes(t *sfu.Track, current []*sfu.Track) bool {
-	if w := p.writers[t.Kind()]; p.origin != t.Owner() || p.screen != t.Screen() || w != nil && slices.Contains(current, w.track) {
+// takes reports whether a new track continues the file.
+func (p *participant) takes(t *sfu.Track) bool {
+	if w := p.writers[t.Kind()]; p.origin != t.Owner() || p.screen != t.Screen() || w != nil && w.tap != nil && !w.tap.Finished() {
 		return false
 	}
 	return t.Kind() == sfu.Audio || p.takesCodec(t.Config().Codec)
 }
 
 // add starts to record a track.
-func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Track) {
-	p, w, previous := ps.assign(t, current)
-
+func (ps *participants) add(ctx context.Context, t *sfu.Track) *sfu.Tap {
 	in, gate := ps.recording.seat.Open(t, timeline.Recorded), ps.recording.boundary.newGate(t)
+	p, w, previous := ps.assign(t, in.Tap())
 	end := func() {
 		in.Close()
 		close(w.done)
 		ps.mu.Lock()
 		defer ps.mu.Unlock()
-		w.track, p.running, p.idleSince = nil, p.running-1, time.Now()
+		w.tap, p.running, p.idleSince = nil, p.running-1, time.Now()
 	}
 	if !ps.recording.start(ctx, "track", func() error {
 		defer end()
@@ -77,13 +76,14 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track, current []*sfu.Tr
 	}) {
 		end()
 	}
+	return in.Tap()
 }
 
 // assign gives a track a writer in a participant's file. previous is the file's last writer of that kind, or nil.
-func (ps *participants) assign(t *sfu.Track, current []*sfu.Track) (p *participant, w, previous *trackWriter) {
+func (ps *participants) assign(t *sfu.Track, tap *sfu.Tap) (p *participant, w, previous *trackWriter) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	i := slices.IndexFunc(ps.files, func(p *participant) bool { return p.takes(t, current) })
+	i := slices.IndexFunc(ps.files, func(p *participant) bool { return p.takes(t) })
 	if i < 0 {
 		ps.count++
 		file := newMediaFile(ps.recording, fmt.Sprintf("%s_%d_1", t.Owner(), ps.count), mediafile.Options{WebM: ps.webm})
@@ -93,7 +93,7 @@ func (ps *participants) assign(t *sfu.Track, current []*sfu.Track) (p *participa
 		}
 		i, ps.files = len(ps.files), append(ps.files, &participant{mediaFile: file, origin: t.Owner(), screen: t.Screen(), writers: map[sfu.Kind]*trackWriter{}})
 	}
-	p, w = ps.files[i], &trackWriter{track: t, done: make(chan struct{})}
+	p, w = ps.files[i], &trackWriter{tap: tap, done: make(chan struct{})}
 	previous = p.writers[t.Kind()]
 	p.writers[t.Kind()], p.running = w, p.running+1
 	return p, w, previous

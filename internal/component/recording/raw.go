@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/sfu"
@@ -30,13 +31,17 @@ func (r *recording) writeRaw(ctx context.Context, tap *sfu.Tap, g *gate) (err er
 		}
 	}()
 	previous := int64(-1) // timestamp
+	var stream rawStream
 	for {
 		media, err := tap.Read(context.WithoutCancel(ctx))
 		if err != nil {
 			return err
 		}
 		for _, m := range media {
-			term, err := appendTerm(nil, buffer(m))
+			if of := component.StreamOf(m); of != stream.Stream {
+				stream = rawStream{of, m.Packet.SSRC, m.Packet.PayloadType}
+			}
+			term, err := appendTerm(nil, buffer(m, stream))
 			if err != nil {
 				return err
 			}
@@ -53,6 +58,13 @@ func (r *recording) writeRaw(ctx context.Context, tap *sfu.Tap, g *gate) (err er
 			}
 		}
 	}
+}
+
+// rawStream has the header fields of a stream's first packet. Later ones have others after a move of the publisher.
+type rawStream struct {
+	component.Stream
+	ssrc        uint32
+	payloadType uint8
 }
 
 // rawFile is the file of one track. Its first packet creates it.
@@ -84,11 +96,11 @@ func (f *rawFile) append(term []byte, timestamp uint32, sampled int64) error {
 }
 
 // buffer is a packet as Membrane's elements pass it on.
-func buffer(m sfu.Media) etf.Term {
+func buffer(m sfu.Media, s rawStream) etf.Term {
 	p, null := m.Packet, etf.Atom("nil")
 	header := etf.M(
 		etf.Atom("csrcs"), etf.List{}, etf.Atom("extensions"), etf.List{}, etf.Atom("marker"), etf.Bool(p.Marker), etf.Atom("padding_size"), 0,
-		etf.Atom("payload_type"), int(p.PayloadType), etf.Atom("sequence_number"), int(p.Sequence), etf.Atom("ssrc"), int64(p.SSRC),
+		etf.Atom("payload_type"), int(s.payloadType), etf.Atom("sequence_number"), int(p.Sequence), etf.Atom("ssrc"), int64(s.ssrc),
 		etf.Atom("timestamp"), int64(p.Timestamp), etf.Atom("total_header_size"), 12,
 	)
 	return etf.Tuple{etf.Atom("buffer"), etf.Struct("Elixir.Membrane.Buffer",

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -183,7 +181,7 @@ func (r *recording) record(stop context.Context) {
 	}) {
 		close(followed)
 	}
-	begun := map[*sfu.Track]bool{}
+	var readers component.Readers
 	var gaveUp <-chan time.Time // nil unless the last track has left
 	recorded, rejoin := r.resumed, resumeWait
 	for {
@@ -199,17 +197,13 @@ func (r *recording) record(stop context.Context) {
 		if r.sequence.options.Is("meetingFile") && r.seat.HasPeers() {
 			recorded, rejoin = true, r.rejoinWait()
 		}
-		maps.DeleteFunc(begun, func(t *sfu.Track, _ bool) bool { return !slices.Contains(tracks, t) })
-		for _, t := range tracks {
-			if begun[t] {
-				continue
-			}
+		readers.Follow(tracks, r.seat.Permits, func(t *sfu.Track) *sfu.Tap {
 			if !recorded {
 				r.sequence.update(func(s *state) { s.Recorded = true })
 			}
-			begun[t], recorded, rejoin = true, true, r.rejoinWait()
-			r.add(ctx, t, tracks)
-		}
+			recorded, rejoin = true, r.rejoinWait()
+			return r.add(ctx, t)
+		})
 		select {
 		case <-stop.Done():
 			// The mix is behind the room's clock, so without lingering a meeting file would lack its last words.
@@ -238,15 +232,13 @@ func (r *recording) keepsRunning() bool {
 	return o.Is("meetingFile") && (o["stopWhenEmpty"] == false || r.seat.HasPeers())
 }
 
-// add starts to record a track. current are all that the recording takes.
-func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track) {
+// add starts to record a track. It returns nil if only the meeting file has the track.
+func (r *recording) add(ctx context.Context, t *sfu.Track) *sfu.Tap {
 	if r.participants != nil {
-		r.participants.add(ctx, t, current)
-		return
+		return r.participants.add(ctx, t)
 	}
 	if playable(r.sequence.options) {
-		r.mark(ctx, t)
-		return
+		return r.mark(ctx, t)
 	}
 	tap, gate := r.seat.Tap(t, timeline.Recorded), r.boundary.newGate(t)
 	if !r.start(ctx, "track", func() error {
@@ -256,4 +248,5 @@ func (r *recording) add(ctx context.Context, t *sfu.Track, current []*sfu.Track)
 	}) {
 		tap.Close()
 	}
+	return tap
 }

@@ -29,13 +29,19 @@ type Note struct {
 }
 
 // Notes finds the packets of a Scale in decoded audio. A packet that was concealed or skipped has no Note.
-func Notes(pcm []int16, rate int) (notes []Note) {
+func Notes(pcm []int16, rate int) []Note { return findNotes(pcm, rate, maxStep) }
+
+// AllNotes is Notes for audio with longer gaps. It includes what concealment repeats, so only the
+// remainder of Note.Packet by ScaleNotes is right.
+func AllNotes(pcm []int16, rate int) []Note { return findNotes(pcm, rate, ScaleNotes) }
+
+func findNotes(pcm []int16, rate, longestStep int) (notes []Note) {
 	window, packet, candidate := rate/100, -1, -1
 	for at := 0; at+window <= len(pcm); at += window / 4 {
 		previous := candidate
 		candidate = noteOf(pcm[at:at+window], rate)
 		step := (candidate - packet%ScaleNotes + ScaleNotes) % ScaleNotes
-		if candidate < 0 || candidate != previous || step == 0 || step > maxStep {
+		if candidate < 0 || candidate != previous || step == 0 || step > longestStep {
 			continue
 		}
 		packet += step

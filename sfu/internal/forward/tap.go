@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/rtp"
@@ -20,12 +21,15 @@ type TapOptions struct {
 	// Since, unless it is 0, begins with the packets that have arrived from then on (Member.Now)
 	// and are still kept for retransmission.
 	Since int64
+	// Continue makes the tap follow a publisher that moves to another node. It then reads the track that
+	// replaces its own, from the next packet on. It waits a second for that track, and otherwise ends.
+	Continue bool
 }
 
 // Tap takes the media of a track out of the room: the best variant that arrives or the one that
 // Prefer names, in order, from a key frame on. It is a Sink that never delays the publisher.
 type Tap struct {
-	track   *Track
+	track   atomic.Pointer[Track] // replaced under mu
 	options TapOptions
 	wake    chan struct{} // has a value when there is something to read
 
@@ -40,6 +44,7 @@ type Tap struct {
 	enough   int // the rank that Prefer has named; none: the best
 
 	usesCache bool // see UseCache
+	move      tapMove
 
 	// of the reader
 	held    []tapped // in order, not returned yet
@@ -66,6 +71,7 @@ type tapped struct {
 	variant *Variant
 	stretch int
 	at      time.Time
+	arrival int64 // see Media
 }
 
 // Media is a packet as a Tap returns it.
@@ -74,6 +80,8 @@ type Media struct {
 	// Sampled is when it was sampled, in the node's monotonic nanoseconds: one clock for
 	// sound and picture.
 	Sampled int64
+	// Arrival is that of the packet, or the end of its publisher's move if the packet has waited for that.
+	Arrival int64
 	// Reported says that Sampled comes from the publisher's reports, not from the packet's arrival.
 	Reported bool
 	// Fresh says that packets are missing before it, or that it is of another stream. A
@@ -87,11 +95,15 @@ type Media struct {
 
 // Tap subscribes to the track. Close ends it.
 func (t *Track) Tap(o TapOptions) *Tap {
-	p := &Tap{track: t, options: o, wake: make(chan struct{}, 1), variant: none, enough: none}
+	p := &Tap{options: o, wake: make(chan struct{}, 1), variant: none, enough: none}
+	p.track.Store(t)
 	p.mu.Lock() // what is forwarded from now on follows the backlog
 	defer p.mu.Unlock()
 	if p.finished = !t.Subscribe(p); !p.finished && o.Since != 0 {
 		p.takeBacklog()
+	}
+	if t.Kind() == Audio { // video waits for the relay's next round, because Prefer may follow
+		t.demand()
 	}
 	return p
 }
@@ -102,7 +114,7 @@ func (p *Tap) takeBacklog() {
 	if variant == none {
 		return
 	}
-	history, at := p.track.variants[variant].history, time.Now()
+	history, at := p.Track().variants[variant].history, time.Now()
 	newest := history.Newest()
 	for n := newest + 1 - min(newest, uint64(history.Size())); n <= newest; n++ {
 		packet := history.Get(n)
@@ -118,10 +130,10 @@ func (p *Tap) takeBacklog() {
 }
 
 // CountDropped adds packets that the reader could not use to the node's metrics.
-func (p *Tap) CountDropped(packets int) { p.track.tally.Unread.Add(int64(packets)) }
+func (p *Tap) CountDropped(packets int) { p.Track().tally.Unread.Add(int64(packets)) }
 
-// Track is where the media comes from.
-func (p *Tap) Track() *Track { return p.track }
+// Track is where the media comes from. With TapOptions.Continue it changes before the room announces the new track.
+func (p *Tap) Track() *Track { return p.track.Load() }
 
 // Forward implements Sink.
 func (p *Tap) Forward(variant int, batch []*rtp.Packet) {
@@ -133,7 +145,7 @@ func (p *Tap) Forward(variant int, batch []*rtp.Packet) {
 	p.newest = batch[len(batch)-1].Arrival
 	wanted := p.best()
 	if wanted != p.variant && wanted != none {
-		p.track.variants[wanted].RequestKeyFrame(p.newest)
+		p.Track().variants[wanted].RequestKeyFrame(p.newest)
 	}
 	if variant != p.variant && variant != wanted {
 		return
@@ -160,7 +172,7 @@ func (p *Tap) take(variant int, packet *rtp.Packet, at time.Time) {
 	default:
 		if variant == p.variant { // of another stream, or behind a gap
 			p.blocked = true
-			p.track.variants[variant].RequestKeyFrame(packet.Arrival)
+			p.Track().variants[variant].RequestKeyFrame(packet.Arrival)
 		}
 		return
 	}
@@ -173,18 +185,21 @@ func (p *Tap) take(variant int, packet *rtp.Packet, at time.Time) {
 		p.stretch++
 	}
 	packet.Retain()
-	p.queue = append(p.queue, tapped{packet, p.track.variants[variant], p.stretch, at})
+	if packet.Extended == p.first || packet.Extended > p.move.highest {
+		p.move.highest = packet.Extended
+	}
+	p.queue = append(p.queue, tapped{packet, p.Track().variants[variant], p.stretch, at, max(packet.Arrival, p.move.ended)})
 }
 
 // drop empties the queue: the reader is too slow.
 func (p *Tap) drop() {
-	p.track.tally.Unread.Add(int64(len(p.queue)))
+	p.Track().tally.Unread.Add(int64(len(p.queue)))
 	for _, t := range p.queue {
 		t.packet.Release()
 	}
 	clear(p.queue)
 	p.queue, p.blocked = p.queue[:0], true
-	p.track.variants[p.variant].RequestKeyFrame(p.newest)
+	p.Track().variants[p.variant].RequestKeyFrame(p.newest)
 }
 
 func (p *Tap) signal() {
@@ -209,18 +224,18 @@ func (p *Tap) RequestKeyFrame() {
 	variant, now := p.variant, p.newest
 	p.mu.Unlock()
 	if variant != none {
-		p.track.variants[variant].RequestKeyFrame(now)
+		p.Track().variants[variant].RequestKeyFrame(now)
 	}
 }
 
 // Close ends the subscription. Only the reader calls it.
 func (p *Tap) Close() {
-	p.track.Unsubscribe(p)
 	p.mu.Lock()
 	p.finished = true
 	queue := p.queue
 	p.queue = nil
 	p.mu.Unlock()
+	p.Track().Unsubscribe(p) // a finished tap keeps its track
 	for _, t := range slices.Concat(queue, p.held) {
 		t.packet.Release()
 	}
@@ -277,14 +292,14 @@ func (p *Tap) Skip() {
 	p.skipped = skipped{p.next, first.packet.Extended, first.at.Add(p.options.Reorder)}
 }
 
-// poll also returns how long a missing packet is still waited for, or 0.
+// poll also returns how long a missing packet or track is still waited for, or 0.
 func (p *Tap) poll() (media []Media, wait time.Duration, err error) {
 	p.release()
 	finished := p.collect()
 	if wait = p.sort(finished); finished && len(p.given) == 0 {
 		return nil, 0, io.EOF
 	}
-	return p.given, wait, nil
+	return p.given, p.followMove(wait), nil
 }
 
 // collect puts what is new in its place. It reports whether the track is over.
@@ -293,7 +308,7 @@ func (p *Tap) collect() (finished bool) {
 	defer p.mu.Unlock()
 	for _, t := range p.queue {
 		if n := t.packet.Extended; t.stretch == p.reading && n < p.next && p.skipped.covers(n) && t.at.Before(p.skipped.until) {
-			p.given = append(p.given, Media{Packet: t.packet, Late: true})
+			p.given = append(p.given, Media{Packet: t.packet, Arrival: t.arrival, Late: true})
 			continue
 		}
 		if t.stretch < p.reading || t.stretch == p.reading && t.packet.Extended < p.next {
@@ -312,7 +327,7 @@ func (p *Tap) collect() (finished bool) {
 	}
 	clear(p.queue)
 	p.queue = p.queue[:0]
-	return p.finished
+	return p.isFinished()
 }
 
 func (t tapped) before(o tapped) bool {
@@ -332,7 +347,7 @@ func (p *Tap) sort(finished bool) (wait time.Duration) {
 			if wait = p.options.Reorder - time.Since(t.at); wait > 0 && !finished && !p.skipped.covers(p.next) {
 				return wait
 			}
-			fresh, p.broken = true, p.broken || p.track.Kind() == Video
+			fresh, p.broken = true, p.broken || p.Track().Kind() == Video
 		}
 		done++
 		p.reading, p.next = t.stretch, t.packet.Extended+1
@@ -348,7 +363,7 @@ func (p *Tap) sort(finished bool) (wait time.Duration) {
 			continue
 		}
 		sampled, reported := p.sampled(t)
-		p.given = append(p.given, Media{Packet: t.packet, Sampled: sampled, Reported: reported, Fresh: p.fresh, RID: t.variant.rid})
+		p.given = append(p.given, Media{Packet: t.packet, Arrival: t.arrival, Sampled: sampled, Reported: reported, Fresh: p.fresh, RID: t.variant.rid})
 		p.fresh = false
 	}
 	return 0
@@ -363,5 +378,5 @@ func (p *Tap) sampled(t tapped) (at int64, reported bool) {
 	if p.fresh {
 		p.sampler = sampler{}
 	}
-	return p.sampler.sampled(t.packet.Timestamp, p.track.config.ClockRate, t.packet.Arrival), false
+	return p.sampler.sampled(t.packet.Timestamp, p.Track().config.ClockRate, t.packet.Arrival), false
 }

@@ -8,14 +8,14 @@ import "time"
 func (p *Tap) UseCache() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.usesCache = p.track.caches()
+	p.usesCache = p.Track().caches()
 	return p.usesCache
 }
 
 // takeCache queues the packets from the newest keyframe on, unless one is missing. The cache of a
 // remote track arrives after its first live packets, so Forward retries. p.mu is held.
 func (p *Tap) takeCache(variant int, at time.Time) {
-	history := p.track.variants[variant].history
+	history := p.Track().variants[variant].history
 	key, _, _ := history.Key()
 	newest := history.Newest()
 	if _, whole := history.Group(); !whole || key == 0 || newest-key >= uint64(p.options.Packets) {

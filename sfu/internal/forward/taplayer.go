@@ -12,9 +12,9 @@ func (p *Tap) Prefer(rid string) {
 	if !changed {
 		return
 	}
-	p.track.demand()
+	p.Track().demand()
 	if wanted != none && wanted != current && now != 0 { // Forward asks too, but a screen may be silent
-		p.track.variants[wanted].RequestKeyFrame(now)
+		p.Track().variants[wanted].RequestKeyFrame(now)
 	}
 }
 
@@ -29,10 +29,10 @@ func (p *Tap) setEnough(enough int) (changed bool, wanted, current int, now int6
 
 // best is the variant to read, of those that arrive. p.mu is held.
 func (p *Tap) best() int {
-	if !p.track.Simulcast() {
+	if !p.Track().Simulcast() {
 		return 0
 	}
-	list, since := p.track.variants, p.track.quietSince()
+	list, since := p.Track().variants, p.Track().quietSince()
 	largest, sufficient := none, none
 	for i, v := range list {
 		if !v.sent(since) {
@@ -68,5 +68,5 @@ func (p *Tap) highestRank() int {
 	case p.variant == none:
 		return p.enough
 	}
-	return max(p.enough, rankOf(p.track.variants[p.variant].rid))
+	return max(p.enough, rankOf(p.Track().variants[p.variant].rid))
 }

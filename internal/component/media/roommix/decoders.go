@@ -21,7 +21,7 @@ const (
 // that it may hear. The zero value is ready.
 type Decoders struct {
 	mu     sync.Mutex
-	tracks map[*sfu.Track]*decoded
+	tracks []*decoded // the track of each changes when its publisher moves
 }
 
 // decoded is the recent audio of a track. It has no goroutine: the first phone that needs a piece decodes it.
@@ -50,19 +50,16 @@ type listener struct {
 func (d *Decoders) open(s *component.Seat, t *sfu.Track, o Output, mixer *sound.Mixer) (source, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	from := d.tracks[t]
-	if from == nil {
+	at := slices.IndexFunc(d.tracks, func(from *decoded) bool { return from.reader.track() == t })
+	if at < 0 {
 		decoder, err := sound.NewMonoDecoder(PhoneRate)
 		if err != nil {
 			return nil, err
 		}
 		v := voice{decoder: decoder, mixer: sound.NewMonoMixer(mixer.Position(), PhoneRate), conversation: true, since: position(mixer)}
-		from = &decoded{reader: newReader(s, t, o, v)}
-		if d.tracks == nil {
-			d.tracks = map[*sfu.Track]*decoded{}
-		}
-		d.tracks[t] = from
+		at, d.tracks = len(d.tracks), append(d.tracks, &decoded{reader: newReader(s, t, o, v)})
 	}
+	from := d.tracks[at]
 	from.phones++
 	return listener{d, from, mixer}, nil
 }
@@ -74,7 +71,7 @@ func (l listener) close() {
 	defer l.decoders.mu.Unlock()
 	l.from.phones--
 	if l.from.phones == 0 {
-		delete(l.decoders.tracks, l.track())
+		l.decoders.tracks = slices.DeleteFunc(l.decoders.tracks, func(d *decoded) bool { return d == l.from })
 		l.from.reader.close()
 	}
 }

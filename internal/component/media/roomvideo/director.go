@@ -206,6 +206,7 @@ func (d *director) stopComposer(end int64) {
 // plan adapts to the room's tracks, and returns a channel that is closed when they change.
 func (d *director) plan() <-chan struct{} {
 	tracks, changed := d.seat.Tracks()
+	tracks = d.followMoves(tracks)
 	if d.FFmpeg == "" {
 		preferH264(tracks)
 	}

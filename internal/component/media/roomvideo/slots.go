@@ -7,8 +7,8 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// returnWait is how long the last frame of a track that has ended stays. A peer whose connection moves
-// to another node leaves, and publishes the same tracks again a moment later.
+// returnWait is how long the last frame of a track that has ended stays. A peer that joins again
+// after a crash of its node publishes the same tracks again a moment later.
 const returnWait = time.Second
 
 // slot is a visible tile. It keeps its place in the layout when its track is published again.

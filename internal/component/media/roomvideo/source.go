@@ -1,7 +1,9 @@
 package roomvideo
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -30,6 +32,26 @@ type source struct {
 type arrival struct {
 	source *source
 	frames []component.Frame
+}
+
+// followMoves notes the new track of each source whose publisher has moved. It adds the tracks of the
+// sources that still wait for one, so that they stay in the plan.
+func (d *director) followMoves(tracks []*sfu.Track) []*sfu.Track {
+	var moving []*sfu.Track
+	for _, s := range slices.Collect(maps.Values(d.sources)) {
+		if t := s.input.Track(); t != s.track {
+			if d.successor == s.track {
+				d.successor = t
+			}
+			delete(d.sources, s.track)
+			d.sources[t], s.track = s, t
+		}
+		if !slices.Contains(tracks, s.track) && !s.input.Tap().Finished() && d.seat.Permits(s.track) {
+			moving = append(moving, s.track)
+		}
+	}
+	slices.SortFunc(moving, func(a, b *sfu.Track) int { return cmp.Compare(a.Owner()+a.ID(), b.Owner()+b.ID()) })
+	return append(tracks, moving...)
 }
 
 // subscribe opens the tracks that are not read yet, and stops reading all others.
