@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -82,6 +83,7 @@ type Engine struct {
 	messageStore messagestore.Store
 	packets      *packethub.Hub
 	failures     failures
+	lateAudio    mediaload.Lateness
 
 	mu     sync.Mutex
 	closed bool

@@ -8,6 +8,8 @@ import (
 
 type mediaLoad = unexported.Value[mediaload.Source]
 
+type lateAudio = unexported.Value[*mediaload.Lateness]
+
 // loadSource implements mediaload.Source.
 type loadSource struct{ engine *Engine }
 
@@ -17,6 +19,7 @@ func (s loadSource) Counters() mediaload.Counters {
 	c := mediaload.Counters{
 		Port: e.MediaAddr().Port(), ReceiveBuffer: kernel.ReceiveBuffer, SendBuffer: kernel.SendBuffer,
 		KernelDropped: kernel.Dropped, Dropped: sums.Dropped, Unsent: sums.Unsent, ReportedLost: sums.Unreceived,
+		LateAudio: e.lateAudio.Frames(),
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

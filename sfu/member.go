@@ -14,6 +14,7 @@ import (
 // Member is an endpoint's place in a room: what it uses to publish. Its
 // methods may be called from any goroutine, but not from within Notify.
 type Member struct {
+	lateAudio
 	room     *Room
 	endpoint Endpoint
 

@@ -118,7 +118,7 @@ func (r *Room) join(e Endpoint) (*Member, error) {
 	if ofClosedPeer(e) {
 		return nil, fmt.Errorf("endpoint %s: %w", info.ID, ErrClosed)
 	}
-	m := &Member{room: r, endpoint: e, info: info, cache: &dialect.Cache{}}
+	m := &Member{room: r, endpoint: e, info: info, cache: &dialect.Cache{}, lateAudio: unexported.New(&r.engine.lateAudio)}
 	e.Notify(Joined{Member: m, Others: r.states()})
 	if s, ok := e.(*session); ok {
 		r.replayMessages(s)

@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -170,6 +172,16 @@ func (s *Seat) Now() int64 {
 		return 0 // it has left
 	}
 	return s.member.Now()
+}
+
+// Lateness is that of the node. It is nil once the component has left.
+func (s *Seat) Lateness() *mediaload.Lateness {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.member == nil {
+		return nil
+	}
+	return unexported.Of[*mediaload.Lateness](s.member)
 }
 
 // ID is the component's.

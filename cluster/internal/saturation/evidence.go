@@ -58,7 +58,7 @@ type reading struct {
 func suspicious(before, now reading) bool {
 	a, b := before.media, now.media
 	lost := b.KernelDropped - a.KernelDropped + b.Dropped - a.Dropped + b.Unsent - a.Unsent + b.ReportedLost - a.ReportedLost
-	return lost >= minPackets || now.udp.refused > before.udp.refused || now.queued > 0
+	return lost >= minPackets || b.LateAudio-a.LateAudio >= minPackets || now.udp.refused > before.udp.refused || now.queued > 0
 }
 
 // judge examines the period between two readings.
@@ -136,7 +136,8 @@ func isShortOfCPU(before, now reading, viewers audience) bool {
 	regular := float64(videoRate*c.VideoTracks+audioRate*c.AudioTracks+clientRate*c.Clients) * now.at.Sub(before.at).Seconds()
 	// The kernel's count includes what clients on the same machine receive.
 	flooded := float64(now.udp.arrived-before.udp.arrived-viewers.packets) > regular
-	return dropped >= minPackets && !flooded && (now.busyCPU || now.cpu.starvedSince(before.cpu))
+	late := now.media.LateAudio - before.media.LateAudio
+	return (dropped >= minPackets || late >= minPackets) && !flooded && (now.busyCPU || now.cpu.starvedSince(before.cpu))
 }
 
 // isLinkFull needs the viewers to confirm a queue that does not grow, because a burst that is only delayed

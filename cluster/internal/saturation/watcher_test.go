@@ -20,11 +20,11 @@ import (
 
 // load is what happens in each period on a node with 14 viewers of 1 Mbit/s.
 type load struct {
-	dropped, kernelDropped, unsent, refused, flood, queued int64
-	waited                                                 time.Duration
-	stolen                                                 int64
-	lossy, limited                                         int // viewers
-	silent, busyCPU, manyRooms                             bool
+	dropped, kernelDropped, unsent, refused, flood, queued, late int64
+	waited                                                       time.Duration
+	stolen                                                       int64
+	lossy, limited                                               int // viewers
+	silent, busyCPU, manyRooms                                   bool
 }
 
 // node is a media plane with its machine. Each call of Counters adds a period.
@@ -46,6 +46,7 @@ func (n *node) Counters() mediaload.Counters {
 	n.now = l
 	n.periods++
 	c.Dropped, c.KernelDropped, c.Unsent = c.Dropped+l.dropped, c.KernelDropped+l.kernelDropped, c.Unsent+l.unsent
+	c.LateAudio += l.late
 	for i := range 14 {
 		id := mediaload.ViewerID{Peer: fmt.Sprint(i)}
 		if l.manyRooms {
@@ -113,6 +114,8 @@ func TestEvidence(t *testing.T) {
 		"its own CPU":                        {load{dropped: 100, busyCPU: true}, lacksCPU},
 		"a busy process beside it":           {load{dropped: 100, waited: starved}, lacksCPU},
 		"a busy machine beside it, no video": {load{kernelDropped: 100, stolen: 30}, lacksCPU},
+		"too many agents":                    {load{late: 1000, busyCPU: true}, lacksCPU},
+		"late audio with spare CPU":          {load{late: 1000}, none},
 		"a neighbour that costs no packet":   {load{waited: starved, lossy: 1}, none},
 		"one publisher's backlog":            {load{dropped: 1000}, none},
 		"a flood":                            {load{dropped: 100, kernelDropped: 1e5, flood: 1e5, waited: starved, busyCPU: true}, none},

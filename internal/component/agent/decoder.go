@@ -46,6 +46,7 @@ func (a *Agent) decode(ctx context.Context, tap *sfu.Tap) error {
 	if err != nil {
 		return err
 	}
+	member := a.member.Load() // it precedes all tracks
 	for {
 		read, cancel := context.WithTimeout(ctx, s.timeout())
 		media, err := tap.Read(read)
@@ -54,12 +55,14 @@ func (a *Agent) decode(ctx context.Context, tap *sfu.Tap) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, context.DeadlineExceeded):
-			s.fillPause()
+			sound.AgentQueue.Do(s.fillPause)
 		case err != nil:
 			return nil // the track has ended
 		}
 		for _, m := range media {
-			if err := s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp); err != nil {
+			sound.AgentQueue.Do(func() { err = s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp) })
+			lateness(member).Note(time.Duration(member.Now() - m.Arrival))
+			if err != nil {
 				tap.CountDropped(1)
 			}
 		}

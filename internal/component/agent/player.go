@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/media/sound"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -53,6 +54,7 @@ type player struct {
 	gate     gate
 	held     bool // the gate is closed
 	progress progress
+	late     *mediaload.Lateness
 
 	// Timestamps follow the clock: that of a frame is base plus the time from start until it is due.
 	start      time.Time
@@ -77,6 +79,7 @@ func newPlayer(info sfu.TrackInfo, q queue, b *budget, a *audience, report func(
 func (p *player) enforce(m *sfu.Member, r sfu.Rules) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.late = lateness(m)
 	info := p.info
 	if r.Mutes(info) {
 		info.MutedBy = sfu.MutedByServer
@@ -229,7 +232,10 @@ func (p *player) sendDue() (wait time.Duration, err error) {
 		}
 		if idle {
 			p.due = now
-		} else if behind := now.Sub(p.due); behind > maxCatchUp {
+		}
+		behind := now.Sub(p.due)
+		p.late.Note(behind)
+		if behind > maxCatchUp {
 			p.due, p.added = now, p.added+behind
 		}
 		err = p.sendFrame()
@@ -242,7 +248,8 @@ func (p *player) sendFrame() (err error) {
 		p.padded, p.added = min(hangover, p.padded+framePeriod), p.added+framePeriod
 	}
 	var f frame
-	if p.account(func() { f, err = p.queue.pop() }); err != nil {
+	p.account(func() { sound.AgentQueue.Do(func() { f, err = p.queue.pop() }) })
+	if err != nil {
 		return err
 	}
 	if p.progress.advance(f); p.padded >= hangover {

@@ -155,7 +155,9 @@ func (l *line) connect(ctx context.Context, s *component.Seat, source string) er
 		for i, sample := range pcm {
 			samples[i] = float32(sample) / (1 << 15)
 		}
-		packet, err := encoder.Encode(samples)
+		var packet []byte
+		var err error
+		sound.PhoneQueue.Do(func() { packet, err = encoder.Encode(samples) })
 		if err == nil {
 			err = feed.Write(packet, timestamp, false)
 		}

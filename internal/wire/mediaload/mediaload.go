@@ -22,6 +22,7 @@ type Counters struct {
 	Dropped       int64 // video that gave way to audio
 	Unsent        int64 // not accepted by the kernel in time
 	ReportedLost  int64 // by subscribers
+	LateAudio     int64 // see Lateness
 }
 
 // Census lists what a node forwards.

@@ -91,7 +91,7 @@ func (l listener) mix(until int64) error {
 		d.reader.mixer.Skip(frame)
 	}
 	for d.reader.mixer.Position() <= frame {
-		d.decodePiece()
+		sound.PhoneQueue.Do(d.decodePiece)
 	}
 	if p := d.pieceAt(frame); p.frame == frame && p.audible {
 		l.mixer.Add(frame, p.pcm[:])

@@ -82,6 +82,9 @@ func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte,
 			continue
 		}
 		stalled = behind > o.grace+minStall
+		if o.shared != nil { // other outputs may be late because of a disk or a network
+			s.Lateness().Note(behind)
+		}
 		if err := mix(o.period); err != nil {
 			return err
 		}

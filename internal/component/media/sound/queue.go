@@ -1,0 +1,22 @@
+package sound
+
+import "runtime"
+
+// Agents and phones have a Queue each, so that too many of one kind do not delay the other.
+var (
+	AgentQueue = newQueue(runtime.GOMAXPROCS(0))
+	PhoneQueue = newQueue(runtime.GOMAXPROCS(0))
+)
+
+// Queue lets only as many goroutines run a codec as the process has CPUs. The others wait here instead of in
+// Go's run queues, where each that has a backlog would hold up the forwarding of packets for a time slice of 10 ms.
+type Queue struct{ running chan struct{} }
+
+func newQueue(size int) Queue { return Queue{make(chan struct{}, size)} }
+
+// Do runs the work for one frame in its turn. work must not wait for a network or a disk.
+func (q Queue) Do(work func()) {
+	q.running <- struct{}{}
+	defer func() { <-q.running }()
+	work()
+}
