@@ -26,13 +26,24 @@ const transientComplexity = 1
 // settlingFrames of silence empty the encoder's overlap and filters.
 const settlingFrames = 3
 
+// liveBitrate is limited by a listener on 200 kbit/s with 5 % loss, who gets two redundant copies of each packet.
+// Above 40 kbit/s those no longer fit. Two phones, which send all the time, fit with one copy up to 32 kbit/s.
+func liveBitrate(rate int) int {
+	switch {
+	case rate < 16_000:
+		return 32_000
+	case rate < 48_000:
+		return 40_000
+	}
+	return 48_000
+}
+
 // NewLiveEncoder makes one for a rate of Opus. It spends bits to save CPU: the speech mode needs
 // half the bitrate, but takes twice the time.
 func NewLiveEncoder(rate int) (*LiveEncoder, error) {
-	bitrate := min(48_000, 16_000+rate)
 	e, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rate, Channels: 1, Application: gopus.ApplicationLowDelay})
 	if err == nil {
-		err = e.SetBitrate(bitrate)
+		err = e.SetBitrate(liveBitrate(rate))
 	}
 	if err == nil {
 		err = e.SetComplexity(transientComplexity)
