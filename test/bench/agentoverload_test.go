@@ -4,6 +4,7 @@ package bench
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -66,7 +67,7 @@ func startBystanders(t *testing.T, f *testkit.Fjord) *onsets {
 // TestBenchAgentOverload measures a call of two clients on a node with one core and too many agents, beside
 // release 0.6.0. AGENTS is their number; by default 120, which is twice as many as such a node carries.
 func TestBenchAgentOverload(t *testing.T) {
-	const period = 45 * time.Second
+	const period = 20 * time.Second
 	released, found := testkit.ReleaseBinary(t, "28a43990")
 	agents, err := strconv.Atoi(cmp.Or(os.Getenv("AGENTS"), "120"))
 	if !found || err != nil {
@@ -76,7 +77,9 @@ func TestBenchAgentOverload(t *testing.T) {
 	speech := agentlab.Encode(t, slices.Concat(turn, turn))[100:]
 	for name, program := range map[string]string{"0.6.0": released, "now": ""} {
 		t.Run(name, func(t *testing.T) {
-			f := testkit.StartFjord(t, testkit.FjordOptions{Binary: program, Env: map[string]string{"GOMAXPROCS": "1"}}).WaitUp(t)
+			f := testkit.StartFjord(t, testkit.FjordOptions{Binary: program, Env: map[string]string{ // only a distributed node logs overload
+				"GOMAXPROCS": "1", "FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "bench@localhost", "FJ_DIST_COOKIE": rand.Text(), "ERL_EPMD_PORT": testkit.FreePortText(t),
+			}}).WaitUp(t)
 			pinApart(t, f.Pid)
 			var toAgent, fromAgent onsets
 			var microphones []*sfupeer.Source
