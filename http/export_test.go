@@ -4,6 +4,9 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 )
 
 // RoutesForTest lists the routes of an API as "METHOD /path/{param}".
@@ -14,6 +17,11 @@ func RoutesForTest(opts Options) []string {
 		list = append(list, r.Method+" "+regexp.MustCompile(`:(\w+)`).ReplaceAllString(r.Path, "{$1}"))
 	}
 	return list
+}
+
+// TwirpMethodsForTest lists the methods below /twirp/.
+func TwirpMethodsForTest(opts Options) []string {
+	return newAPI(opts).liveKitAPI().(*twirp.Mux[auth.Claims]).Methods()
 }
 
 // FieldNames are the top-level fields that a route knows; nil if it checks none.

@@ -4,7 +4,6 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -108,20 +107,6 @@ func TestDownloadLocalRecording(t *testing.T) {
 	expectFile(t, api, strings.Replace(signed.Path, "a.mp4", "report.json", 1), 403, "Invalid signature")
 	expectFile(t, api, strings.Replace(signed.Path, timedPath, "/local-recording/r/finished", 1), 403, "Invalid signature")
 	expectAnswer(t, api, "POST", timedPath+"/none.mp4/url", "", 404, "File not found")
-}
-
-func TestRecordingRoutesNeedTheToken(t *testing.T) {
-	api, _ := signingAPI(t, false)
-	for _, request := range []string{
-		"GET /local-recording", "GET " + timedPath + "/a.mp4", "HEAD " + timedPath + "/a.mp4", "DELETE " + timedPath,
-		"POST " + timedPath + "/a.mp4/url", "POST /hls/a/url", "POST /recording/a2/url",
-	} {
-		method, target, _ := strings.Cut(request, " ")
-		w := httptest.NewRecorder()
-		if api.ServeHTTP(w, httptest.NewRequest(method, target, nil)); w.Code != http.StatusUnauthorized {
-			t.Errorf("%s: %d", request, w.Code)
-		}
-	}
 }
 
 func TestPendingUploadsAreDeletedOnlyByForce(t *testing.T) {

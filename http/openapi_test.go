@@ -438,13 +438,7 @@ func (d description) checkAnswer(t *testing.T, op operation, answer *http.Respon
 // pages aside.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	d := readDescription(t)
-	s := startSurface(t, nil)
-	routes := httpapi.RoutesForTest(httpapi.Options{
-		RetryWebhooks: pictured{}.retryWebhooks,
-
-		Rooms: s.rooms, Tokens: s.tokens, Cluster: lonely{}, Nodes: nodes{s}, LogLevel: level{}, Token: "token", Overview: pictured{}, RoomPages: pictured{}, Measurements: pictured{},
-		CallReports: testCallReports(), Events: testEvents(t),
-	})
+	routes := httpapi.RoutesForTest(everyRoute(t, startSurface(t, nil)))
 	count := 0
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")

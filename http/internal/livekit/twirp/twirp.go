@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -137,6 +139,9 @@ func HandleWithin[C any, In, Out proto.Message](m *Mux[C], name string, limit ti
 		return call(ctx, claims, in)
 	}
 }
+
+// Methods lists the names that Handle has added.
+func (m *Mux[C]) Methods() []string { return slices.Sorted(maps.Keys(m.methods)) }
 
 // ServeHTTP implements http.Handler.
 func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
