@@ -16,8 +16,14 @@ import (
 // Rooms implements telephony.Rooms. Like a client's, a call's room is not stored.
 type Rooms func() rooms.Service
 
-// ID implements telephony.Rooms.
-func (Rooms) ID(name string) room.ID { return rooms.ID(name) }
+// ID implements telephony.Rooms. Unlike rooms.ID, it takes a digest for the id that it is, because a
+// backend sends the roomId of an earlier response. That opens no room to a token: SIP's grants cover all rooms.
+func (Rooms) ID(name string) room.ID {
+	if id := room.ID(name); id.Valid() && len(id) <= room.MaxID {
+		return id
+	}
+	return rooms.ID(name)
+}
 
 // Check implements telephony.Rooms.
 func (Rooms) Check(name string, config json.RawMessage) error {
@@ -32,7 +38,7 @@ func (Rooms) Check(name string, config json.RawMessage) error {
 func (r Rooms) Ensure(ctx context.Context, name string, config json.RawMessage) error {
 	c, err := configOf(config)
 	if err == nil {
-		_, err = rooms.Rooms{Service: r()}.Ensure(ctx, &lkpb.CreateRoomRequest{
+		_, err = rooms.Rooms{Service: r(), ID: r.ID(name)}.Ensure(ctx, &lkpb.CreateRoomRequest{
 			Name: name, EmptyTimeout: c.GetEmptyTimeout(), DepartureTimeout: c.GetDepartureTimeout(), MaxParticipants: c.GetMaxParticipants(),
 			Metadata: c.GetMetadata(), Agents: c.GetAgents(),
 		})

@@ -76,6 +76,8 @@ type Rooms struct {
 	Recreates bool
 	// Reconnects says that the request continues a participant of an earlier room, which has had the request's egress.
 	Reconnects bool
+	// ID is that of the room which it creates; "": the one of the request's name.
+	ID room.ID
 	// Check, if set, may refuse a creation.
 	Check func(context.Context) error
 	// Egress starts the egresses of the rooms which it creates; nil: CheckEgress refuses them.
@@ -128,7 +130,7 @@ func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 		attributes[AgentsAttribute] = encode(req.GetAgents())
 	}
 	cfg := room.Config{
-		RoomID: ID(fixed.Name), PeerlessPurgeTimeout: new(toInt(fixed.EmptyTimeout)), PeerDisconnectedTimeout: new(peerTimeout),
+		RoomID: cmp.Or(r.ID, ID(fixed.Name)), PeerlessPurgeTimeout: new(toInt(fixed.EmptyTimeout)), PeerDisconnectedTimeout: new(peerTimeout),
 		Attributes: roomattr.Encode(roomattr.Apply(nil, attributes)), Dialect: livekit.Dialect,
 	}
 	if fixed.MaxParticipants > 0 {
