@@ -99,7 +99,7 @@ func keptCodecAdvice(requested, actual *string) string {
 }
 
 // codecAdvice explains room.ErrComponentCodec, which a room also gets if it enforces no codec.
-func codecAdvice(kind string) string {
+func codecAdvice(kind string, enforced bool) string {
 	const newRoom = `use a new room with "videoCodec":"h264"` +
 		"; a room's codec cannot be changed, so to keep the id, delete this room first, which ends its links and keys"
 	switch kind {
@@ -108,7 +108,10 @@ func codecAdvice(kind string) string {
 	case room.ComponentRecording:
 		return `set "options":{"format":"mp4"} or "options":{"meetingFile":true}, which take any codec; for the default format msr, ` + newRoom
 	}
-	return "this type of component needs a room that enforces H.264: " + newRoom
+	if !enforced {
+		return `set "options":{"anyCodec":true}, which lets a camera join a room without a videoCodec, or use a new room with "videoCodec":"h264"; a room's codec cannot be changed`
+	}
+	return "a camera sends H.264, but this room enforces VP8: " + newRoom
 }
 
 // routeAdvice explains the 404 of a request that matches none of the routes.

@@ -47,11 +47,11 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 		if fault == disabledComponent(kind) {
 			a.warnOfDisabled(c, kind)
 		}
-		switch err := wanted.Rule().Admits(r.Config, r.Components, kind); { // also what the next attempt would meet
+		switch err := roomtype.AdmitsComponent(r, wanted); { // also what the next attempt would meet
 		case len(r.Components) >= room.MaxComponents:
 			a.errors.warn(c, fmt.Sprintf("a room has at most %d components", room.MaxComponents))
 		case errors.Is(err, room.ErrComponentCodec):
-			a.errors.adviseAndLog(c, codecAdvice(kind))
+			a.errors.adviseAndLog(c, codecAdvice(kind, r.Config.VideoCodec != nil))
 		case err != nil:
 			advise(c.Writer, "a room has one component of this type at a time: delete the other with DELETE /room/{room_id}/component/{id}")
 		}
@@ -95,7 +95,7 @@ func componentFault(rooms room.Service, used []string, cfg room.ComponentConfig,
 	if _, away := rooms.(remoteRooms); !away && !slices.Contains(used, kind) { // another node says itself
 		return disabledComponent(kind)
 	}
-	if err := cfg.Rule().Admits(r.Config, r.Components, kind); err != nil {
+	if err := roomtype.AdmitsComponent(r, cfg); err != nil {
 		_, text := componentRefusal(err, r.ID, kind)
 		return text
 	}

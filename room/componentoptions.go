@@ -54,7 +54,7 @@ func optionsOf(kind string) []option {
 		return []option{
 			{name: "sourceUri", required: true, check: as[string], allowed: "a string"},
 			{name: "rtpPort", initial: 20000, check: between(1, 65535), allowed: "a port from 1 to 65535"},
-			millis("reconnectDelay"), millis("keepAliveInterval"), flag("pierceNat", true),
+			millis("reconnectDelay"), millis("keepAliveInterval"), flag("pierceNat", true), sparseFlag(roomtype.AnyCodecOption),
 			{name: "transport", nullable: true, check: oneOf("auto", "tcp", "udp"), allowed: "'auto', 'tcp' or 'udp'"},
 			{name: "certificateFingerprint", nullable: true, check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
 		}

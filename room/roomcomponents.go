@@ -95,7 +95,7 @@ func sameJSON(a, b any) bool {
 
 func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) {
 	kind, room := m.config.Type, r.record.WithoutPeers()
-	if err := m.config.Rule().Admits(room.Config, room.Components, kind); err != nil {
+	if err := roomtype.AdmitsComponent(room, m.config); err != nil {
 		return nil, err
 	}
 	if !m.restored {

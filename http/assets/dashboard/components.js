@@ -43,7 +43,7 @@ export function addComponent(add) {
   form.onsubmit = async (e) => {
     e.preventDefault();
     const options = {
-      rtsp: { sourceUri: $("camera-uri").value },
+      rtsp: { sourceUri: $("camera-uri").value, anyCodec: true },
       file: { filePath: $("file-path").value },
       hls: { lowLatency: $("hls-quick").checked, persistent: $("hls-keep").checked, transcode: true },
     };

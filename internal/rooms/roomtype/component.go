@@ -66,6 +66,18 @@ func (c ComponentConfig) Rule() ComponentRule {
 	return rule
 }
 
+// AnyCodecOption lets a camera join a room that enforces no codec, which Fishjam refuses.
+const AnyCodecOption = "anyCodec"
+
+// AdmitsComponent is ComponentRule.Admits for a component with its options, some of which apply only in certain rooms.
+func AdmitsComponent(r Room, c ComponentConfig) error {
+	rule := c.Rule()
+	if c.Type == ComponentRTSP && r.Config.VideoCodec == nil && component.Options(c.Options).Is(AnyCodecOption) {
+		rule.VideoCodec = ""
+	}
+	return rule.Admits(r.Config, r.Components, c.Type)
+}
+
 // Admits says whether a room takes a component of the type now: nil, ErrComponentCodec or
 // ErrComponentLimit.
 func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error {

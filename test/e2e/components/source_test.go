@@ -123,3 +123,12 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestCameraInARoomWithoutACodec(t *testing.T) {
+	t.Parallel()
+	cam, n := camera.Start(t, camera.Options{}), start(t)
+	n.do(http.MethodPost, "/room", `{"roomId":"weekly"}`, http.StatusCreated)
+	n.add("weekly", "rtsp", map[string]any{"sourceUri": cam.URL(), "anyCodec": true})
+	v := n.viewer("weekly")
+	testkit.Within(t, limit, "the viewer receives video", func() bool { return v.seen("video") > 20 })
+}
