@@ -17,9 +17,9 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// Four applications record as livekit/applications.mjs says, and the bucket then has exactly their keys.
-func TestLiveKitApplicationsRecord(t *testing.T) {
-	overlap(t, light)
+// startApplications runs livekit/applications.mjs beside a node that records to a bucket.
+func startApplications(t *testing.T) (*page, *testkit.Bucket) {
+	t.Helper()
 	testkit.NeedTools(t, "ffmpeg")
 	bucket := testkit.StartBucket(t)
 	host, _, _ := net.SplitHostPort(spanlab.Balancer)
@@ -43,7 +43,21 @@ func TestLiveKitApplicationsRecord(t *testing.T) {
 		"url": "http://" + l.Nodes[0].Address, "credentials": []string{lkKey, lkSecret}, "hookOrigin": hooks,
 		"bucket": map[string]string{"endpoint": "http://" + store, "accessKey": testkit.BucketKey, "secret": testkit.BucketSecret, "region": "us-east-1", "bucket": testkit.BucketName},
 	}, nil)
+	return backend, bucket
+}
 
+func TestLiveKitStartEgressRecords(t *testing.T) {
+	overlap(t, light)
+	backend, bucket := startApplications(t)
+	var key string
+	backend.call("withStartEgress", nil, &key)
+	checkRecorded(t, filepath.Join(bucket.Folder, key), 0)
+}
+
+// Four applications record as livekit/applications.mjs says, and the bucket then has exactly their keys.
+func TestLiveKitApplicationsRecord(t *testing.T) {
+	overlap(t, light)
+	backend, bucket := startApplications(t)
 	var expected, stored []string
 	var keys [][]string // by application
 	backend.call("record", nil, &keys)

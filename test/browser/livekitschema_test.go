@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -37,6 +38,14 @@ func TestLiveKitSchema(t *testing.T) {
 		if _, err := protoregistry.GlobalTypes.FindEnumByName(protoreflect.FullName("fjord." + name).Parent()); err == nil && ours[name] == "" {
 			t.Errorf("%s is missing", name)
 		}
+	}
+	// These are from protobufs/livekit_room.proto of github.com/livekit/protocol v1.56.0, which is newer than the SDKs' package.
+	for name, description := range map[string]string{
+		"livekit.RoomEgress.room_egress":        "4 type:livekit.StartEgressRequest json:roomEgress",
+		"livekit.RoomEgress.participant_egress": "5 type:livekit.ParticipantEgressConfig json:participantEgress",
+		"livekit.RoomEgress.track_egress":       "6 type:livekit.TrackEgressConfig json:trackEgress",
+	} {
+		theirs[name] = cmp.Or(theirs[name], description+" repeated:false optional:false oneof:")
 	}
 	for name, description := range ours {
 		if theirs[name] != description {

@@ -156,7 +156,25 @@ async function laSuiteMeet() {
   return keys;
 }
 
+// This records with the method that replaces the older ones, and returns the key.
+async function withStartEgress() {
+  const [roomName, filepath] = ["unified", "unified/talk.ogg"];
+  const talk = await join(roomName);
+  const request = { roomName, template: { audioOnly: true }, outputs: [{ file: { fileType: "OGG", filepath } }], storage: { s3: bucket } };
+  const info = await egress.startEgress(sdk.StartEgressRequest.fromJson(request));
+  await webhook("/all", info, "egress_updated", Status.EGRESS_ACTIVE);
+  await talk(2);
+  await egress.stopEgress(info.egressId);
+  const ended = (await webhook("/all", info, "egress_ended", Status.EGRESS_COMPLETE)).egressInfo;
+  for (const { request } of [info, ended]) {
+    assert.deepEqual([request.case, request.value.source.case, request.value.storage.provider.value.secret], ["egress", "template", "{secret}"]);
+  }
+  await rooms.deleteRoom(roomName);
+  return filepath;
+}
+
 serve({
+  withStartEgress,
   listen(settings) {
     ({ url, credentials, hookOrigin, bucket } = settings);
     [rooms, egress] = [new sdk.RoomServiceClient(url, ...credentials), new sdk.EgressClient(url, ...credentials)];

@@ -42,7 +42,10 @@ func (a API) Register(mux *twirp.Mux[auth.Claims]) {
 		})
 		return
 	}
-	handle(mux, "StartRoomCompositeEgress", a.start)
+	handle(mux, "StartEgress", a.startEgress)
+	handle(mux, "StartRoomCompositeEgress", func(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*lkpb.EgressInfo, error) {
+		return a.start(ctx, readRequest(req))
+	})
 	handle(mux, "StopEgress", a.stop)
 	handle(mux, "ListEgress", a.list)
 }
@@ -56,13 +59,12 @@ func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, c
 	})
 }
 
-func (a API) start(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*lkpb.EgressInfo, error) {
-	r := readRequest(req)
-	own, err := a.hooksOf(ctx, req.Webhooks)
-	if err = cmp.Or(rooms.CheckName(req.RoomName), r.check(), err); err != nil {
+func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
+	own, err := a.hooksOf(ctx, r.Webhooks)
+	if err = cmp.Or(rooms.CheckName(r.RoomName), r.check(), err); err != nil {
 		return nil, err
 	}
-	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(req.RoomName))
+	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +81,9 @@ func (r request) plan(roomSID string, hooks []hook) (first record, configs []roo
 	info := &lkpb.EgressInfo{
 		EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano(),
 		Request: &lkpb.EgressInfo_RoomComposite{RoomComposite: r.redacted()},
+	}
+	if r.original != nil {
+		info.Request = &lkpb.EgressInfo_Egress{Egress: r.redactedOriginal()}
 	}
 	if configs, err = r.components(info, meetingfile.Names{RoomName: r.RoomName, RoomID: roomSID, Time: now}); err != nil {
 		return first, nil, err

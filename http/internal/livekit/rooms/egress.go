@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
@@ -20,11 +18,11 @@ const egressLimit = 10 * time.Second
 // Egress starts an egress with its room.
 type Egress interface {
 	// Check refuses a request that no room can start. It does not use the network.
-	Check(*lkpb.RoomCompositeEgressRequest) error
+	Check(*lkpb.CreateRoomRequest) error
 	// StartWithRoom also reports a failure as a failed egress.
-	StartWithRoom(ctx context.Context, roomSID string, req *lkpb.RoomCompositeEgressRequest) error
+	StartWithRoom(ctx context.Context, roomSID string, req *lkpb.CreateRoomRequest) error
 	// SkipWithRoom logs that a new room does not get its egress.
-	SkipWithRoom(context.Context, *lkpb.RoomCompositeEgressRequest)
+	SkipWithRoom(context.Context, *lkpb.CreateRoomRequest)
 }
 
 // EgressError says that a room was created, but that its egress has failed to start.
@@ -38,16 +36,10 @@ func (r Rooms) CheckEgress(req *lkpb.CreateRoomRequest) error {
 	switch {
 	case e == nil:
 		return nil
-	case e.Room == nil || e.Tracks != nil || e.Participant != nil || r.Egress == nil:
-		return twirp.Errorf(twirp.Unimplemented, "of a room's egress, Fjord implements only egress.room")
+	case e.Room == nil && e.RoomEgress == nil || e.Tracks != nil || e.Participant != nil || e.TrackEgress != nil || e.ParticipantEgress != nil || r.Egress == nil:
+		return twirp.Errorf(twirp.Unimplemented, "of a room's egress, Fjord implements only egress.room and egress.room_egress")
 	}
-	return r.Egress.Check(egressOf(req))
-}
-
-func egressOf(req *lkpb.CreateRoomRequest) *lkpb.RoomCompositeEgressRequest {
-	e := proto.CloneOf(req.Egress.Room)
-	e.RoomName = req.Name
-	return e
+	return r.Egress.Check(req)
 }
 
 // ensureWithEgress starts the egress once, because only one request creates the room. No later request
@@ -60,13 +52,13 @@ func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkp
 		return found, err
 	}
 	if r.Reconnects { // the backend may have stopped the first egress, and a second file could replace the meeting's
-		r.Egress.SkipWithRoom(ctx, egressOf(req))
+		r.Egress.SkipWithRoom(ctx, req)
 		return found, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, egressLimit)
 	defer cancel()
 	sid := livekit.Room(string(c.Config.RoomID), roomattr.Decode(c.Config.Attributes)).Sid
-	if err := r.Egress.StartWithRoom(ctx, sid, egressOf(req)); err != nil {
+	if err := r.Egress.StartWithRoom(ctx, sid, req); err != nil {
 		return found, &EgressError{err}
 	}
 	return get(ctx) // with the egress's components

@@ -507,7 +507,7 @@ func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamInfo_Status.Descriptor instead.
 func (StreamInfo_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{19, 0}
+	return file_lkegress_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type RoomCompositeEgressRequest struct {
@@ -742,6 +742,618 @@ func (*RoomCompositeEgressRequest_Preset) isRoomCompositeEgressRequest_Options()
 
 func (*RoomCompositeEgressRequest_Advanced) isRoomCompositeEgressRequest_Options() {}
 
+type StartEgressRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	RoomName string                 `protobuf:"bytes,1,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	// Types that are valid to be assigned to Source:
+	//
+	//	*StartEgressRequest_Template
+	//	*StartEgressRequest_Web
+	//	*StartEgressRequest_Media
+	Source isStartEgressRequest_Source `protobuf_oneof:"source"`
+	// Types that are valid to be assigned to Encoding:
+	//
+	//	*StartEgressRequest_Preset
+	//	*StartEgressRequest_Advanced
+	Encoding      isStartEgressRequest_Encoding `protobuf_oneof:"encoding"`
+	Outputs       []*Output                     `protobuf:"bytes,7,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	Storage       *StorageConfig                `protobuf:"bytes,8,opt,name=storage,proto3" json:"storage,omitempty"`
+	Webhooks      []*WebhookConfig              `protobuf:"bytes,9,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StartEgressRequest) Reset() {
+	*x = StartEgressRequest{}
+	mi := &file_lkegress_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StartEgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StartEgressRequest) ProtoMessage() {}
+
+func (x *StartEgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StartEgressRequest.ProtoReflect.Descriptor instead.
+func (*StartEgressRequest) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *StartEgressRequest) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *StartEgressRequest) GetSource() isStartEgressRequest_Source {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetTemplate() *TemplateSource {
+	if x != nil {
+		if x, ok := x.Source.(*StartEgressRequest_Template); ok {
+			return x.Template
+		}
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetWeb() *WebSource {
+	if x != nil {
+		if x, ok := x.Source.(*StartEgressRequest_Web); ok {
+			return x.Web
+		}
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetMedia() *MediaSource {
+	if x != nil {
+		if x, ok := x.Source.(*StartEgressRequest_Media); ok {
+			return x.Media
+		}
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetEncoding() isStartEgressRequest_Encoding {
+	if x != nil {
+		return x.Encoding
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetPreset() EncodingOptionsPreset {
+	if x != nil {
+		if x, ok := x.Encoding.(*StartEgressRequest_Preset); ok {
+			return x.Preset
+		}
+	}
+	return EncodingOptionsPreset_H264_720P_30
+}
+
+func (x *StartEgressRequest) GetAdvanced() *EncodingOptions {
+	if x != nil {
+		if x, ok := x.Encoding.(*StartEgressRequest_Advanced); ok {
+			return x.Advanced
+		}
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetOutputs() []*Output {
+	if x != nil {
+		return x.Outputs
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetStorage() *StorageConfig {
+	if x != nil {
+		return x.Storage
+	}
+	return nil
+}
+
+func (x *StartEgressRequest) GetWebhooks() []*WebhookConfig {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+type isStartEgressRequest_Source interface {
+	isStartEgressRequest_Source()
+}
+
+type StartEgressRequest_Template struct {
+	Template *TemplateSource `protobuf:"bytes,2,opt,name=template,proto3,oneof"`
+}
+
+type StartEgressRequest_Web struct {
+	Web *WebSource `protobuf:"bytes,3,opt,name=web,proto3,oneof"`
+}
+
+type StartEgressRequest_Media struct {
+	Media *MediaSource `protobuf:"bytes,4,opt,name=media,proto3,oneof"`
+}
+
+func (*StartEgressRequest_Template) isStartEgressRequest_Source() {}
+
+func (*StartEgressRequest_Web) isStartEgressRequest_Source() {}
+
+func (*StartEgressRequest_Media) isStartEgressRequest_Source() {}
+
+type isStartEgressRequest_Encoding interface {
+	isStartEgressRequest_Encoding()
+}
+
+type StartEgressRequest_Preset struct {
+	Preset EncodingOptionsPreset `protobuf:"varint,5,opt,name=preset,proto3,enum=fjord.livekit.EncodingOptionsPreset,oneof"`
+}
+
+type StartEgressRequest_Advanced struct {
+	Advanced *EncodingOptions `protobuf:"bytes,6,opt,name=advanced,proto3,oneof"`
+}
+
+func (*StartEgressRequest_Preset) isStartEgressRequest_Encoding() {}
+
+func (*StartEgressRequest_Advanced) isStartEgressRequest_Encoding() {}
+
+type TemplateSource struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Layout        string                 `protobuf:"bytes,1,opt,name=layout,proto3" json:"layout,omitempty"`
+	AudioOnly     bool                   `protobuf:"varint,2,opt,name=audio_only,json=audioOnly,proto3" json:"audio_only,omitempty"`
+	VideoOnly     bool                   `protobuf:"varint,3,opt,name=video_only,json=videoOnly,proto3" json:"video_only,omitempty"`
+	CustomBaseUrl string                 `protobuf:"bytes,4,opt,name=custom_base_url,json=customBaseUrl,proto3" json:"custom_base_url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TemplateSource) Reset() {
+	*x = TemplateSource{}
+	mi := &file_lkegress_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TemplateSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TemplateSource) ProtoMessage() {}
+
+func (x *TemplateSource) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TemplateSource.ProtoReflect.Descriptor instead.
+func (*TemplateSource) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TemplateSource) GetLayout() string {
+	if x != nil {
+		return x.Layout
+	}
+	return ""
+}
+
+func (x *TemplateSource) GetAudioOnly() bool {
+	if x != nil {
+		return x.AudioOnly
+	}
+	return false
+}
+
+func (x *TemplateSource) GetVideoOnly() bool {
+	if x != nil {
+		return x.VideoOnly
+	}
+	return false
+}
+
+func (x *TemplateSource) GetCustomBaseUrl() string {
+	if x != nil {
+		return x.CustomBaseUrl
+	}
+	return ""
+}
+
+type WebSource struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebSource) Reset() {
+	*x = WebSource{}
+	mi := &file_lkegress_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebSource) ProtoMessage() {}
+
+func (x *WebSource) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebSource.ProtoReflect.Descriptor instead.
+func (*WebSource) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{3}
+}
+
+type MediaSource struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MediaSource) Reset() {
+	*x = MediaSource{}
+	mi := &file_lkegress_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MediaSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MediaSource) ProtoMessage() {}
+
+func (x *MediaSource) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MediaSource.ProtoReflect.Descriptor instead.
+func (*MediaSource) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{4}
+}
+
+type Output struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Config:
+	//
+	//	*Output_File
+	//	*Output_Stream
+	//	*Output_Segments
+	//	*Output_Images
+	Config        isOutput_Config `protobuf_oneof:"config"`
+	Storage       *StorageConfig  `protobuf:"bytes,6,opt,name=storage,proto3" json:"storage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Output) Reset() {
+	*x = Output{}
+	mi := &file_lkegress_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Output) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Output) ProtoMessage() {}
+
+func (x *Output) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Output.ProtoReflect.Descriptor instead.
+func (*Output) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Output) GetConfig() isOutput_Config {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
+func (x *Output) GetFile() *FileOutput {
+	if x != nil {
+		if x, ok := x.Config.(*Output_File); ok {
+			return x.File
+		}
+	}
+	return nil
+}
+
+func (x *Output) GetStream() *StreamOutput {
+	if x != nil {
+		if x, ok := x.Config.(*Output_Stream); ok {
+			return x.Stream
+		}
+	}
+	return nil
+}
+
+func (x *Output) GetSegments() *SegmentedFileOutput {
+	if x != nil {
+		if x, ok := x.Config.(*Output_Segments); ok {
+			return x.Segments
+		}
+	}
+	return nil
+}
+
+func (x *Output) GetImages() *ImageOutput {
+	if x != nil {
+		if x, ok := x.Config.(*Output_Images); ok {
+			return x.Images
+		}
+	}
+	return nil
+}
+
+func (x *Output) GetStorage() *StorageConfig {
+	if x != nil {
+		return x.Storage
+	}
+	return nil
+}
+
+type isOutput_Config interface {
+	isOutput_Config()
+}
+
+type Output_File struct {
+	File *FileOutput `protobuf:"bytes,1,opt,name=file,proto3,oneof"`
+}
+
+type Output_Stream struct {
+	Stream *StreamOutput `protobuf:"bytes,2,opt,name=stream,proto3,oneof"`
+}
+
+type Output_Segments struct {
+	Segments *SegmentedFileOutput `protobuf:"bytes,3,opt,name=segments,proto3,oneof"`
+}
+
+type Output_Images struct {
+	Images *ImageOutput `protobuf:"bytes,4,opt,name=images,proto3,oneof"`
+}
+
+func (*Output_File) isOutput_Config() {}
+
+func (*Output_Stream) isOutput_Config() {}
+
+func (*Output_Segments) isOutput_Config() {}
+
+func (*Output_Images) isOutput_Config() {}
+
+type FileOutput struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	FileType        EncodedFileType        `protobuf:"varint,1,opt,name=file_type,json=fileType,proto3,enum=fjord.livekit.EncodedFileType" json:"file_type,omitempty"`
+	Filepath        string                 `protobuf:"bytes,2,opt,name=filepath,proto3" json:"filepath,omitempty"`
+	DisableManifest bool                   `protobuf:"varint,3,opt,name=disable_manifest,json=disableManifest,proto3" json:"disable_manifest,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *FileOutput) Reset() {
+	*x = FileOutput{}
+	mi := &file_lkegress_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileOutput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileOutput) ProtoMessage() {}
+
+func (x *FileOutput) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileOutput.ProtoReflect.Descriptor instead.
+func (*FileOutput) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *FileOutput) GetFileType() EncodedFileType {
+	if x != nil {
+		return x.FileType
+	}
+	return EncodedFileType_DEFAULT_FILETYPE
+}
+
+func (x *FileOutput) GetFilepath() string {
+	if x != nil {
+		return x.Filepath
+	}
+	return ""
+}
+
+func (x *FileOutput) GetDisableManifest() bool {
+	if x != nil {
+		return x.DisableManifest
+	}
+	return false
+}
+
+type StorageConfig struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Provider:
+	//
+	//	*StorageConfig_S3
+	//	*StorageConfig_Gcp
+	//	*StorageConfig_Azure
+	//	*StorageConfig_AliOSS
+	Provider      isStorageConfig_Provider `protobuf_oneof:"provider"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StorageConfig) Reset() {
+	*x = StorageConfig{}
+	mi := &file_lkegress_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StorageConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StorageConfig) ProtoMessage() {}
+
+func (x *StorageConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StorageConfig.ProtoReflect.Descriptor instead.
+func (*StorageConfig) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *StorageConfig) GetProvider() isStorageConfig_Provider {
+	if x != nil {
+		return x.Provider
+	}
+	return nil
+}
+
+func (x *StorageConfig) GetS3() *S3Upload {
+	if x != nil {
+		if x, ok := x.Provider.(*StorageConfig_S3); ok {
+			return x.S3
+		}
+	}
+	return nil
+}
+
+func (x *StorageConfig) GetGcp() *GCPUpload {
+	if x != nil {
+		if x, ok := x.Provider.(*StorageConfig_Gcp); ok {
+			return x.Gcp
+		}
+	}
+	return nil
+}
+
+func (x *StorageConfig) GetAzure() *AzureBlobUpload {
+	if x != nil {
+		if x, ok := x.Provider.(*StorageConfig_Azure); ok {
+			return x.Azure
+		}
+	}
+	return nil
+}
+
+func (x *StorageConfig) GetAliOSS() *AliOSSUpload {
+	if x != nil {
+		if x, ok := x.Provider.(*StorageConfig_AliOSS); ok {
+			return x.AliOSS
+		}
+	}
+	return nil
+}
+
+type isStorageConfig_Provider interface {
+	isStorageConfig_Provider()
+}
+
+type StorageConfig_S3 struct {
+	S3 *S3Upload `protobuf:"bytes,1,opt,name=s3,proto3,oneof"`
+}
+
+type StorageConfig_Gcp struct {
+	Gcp *GCPUpload `protobuf:"bytes,2,opt,name=gcp,proto3,oneof"`
+}
+
+type StorageConfig_Azure struct {
+	Azure *AzureBlobUpload `protobuf:"bytes,3,opt,name=azure,proto3,oneof"`
+}
+
+type StorageConfig_AliOSS struct {
+	AliOSS *AliOSSUpload `protobuf:"bytes,4,opt,name=aliOSS,proto3,oneof"`
+}
+
+func (*StorageConfig_S3) isStorageConfig_Provider() {}
+
+func (*StorageConfig_Gcp) isStorageConfig_Provider() {}
+
+func (*StorageConfig_Azure) isStorageConfig_Provider() {}
+
+func (*StorageConfig_AliOSS) isStorageConfig_Provider() {}
+
 type EncodingOptions struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Width            int32                  `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"`
@@ -760,7 +1372,7 @@ type EncodingOptions struct {
 
 func (x *EncodingOptions) Reset() {
 	*x = EncodingOptions{}
-	mi := &file_lkegress_proto_msgTypes[1]
+	mi := &file_lkegress_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +1384,7 @@ func (x *EncodingOptions) String() string {
 func (*EncodingOptions) ProtoMessage() {}
 
 func (x *EncodingOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[1]
+	mi := &file_lkegress_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +1397,7 @@ func (x *EncodingOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EncodingOptions.ProtoReflect.Descriptor instead.
 func (*EncodingOptions) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{1}
+	return file_lkegress_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *EncodingOptions) GetWidth() int32 {
@@ -876,7 +1488,7 @@ type EncodedFileOutput struct {
 
 func (x *EncodedFileOutput) Reset() {
 	*x = EncodedFileOutput{}
-	mi := &file_lkegress_proto_msgTypes[2]
+	mi := &file_lkegress_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +1500,7 @@ func (x *EncodedFileOutput) String() string {
 func (*EncodedFileOutput) ProtoMessage() {}
 
 func (x *EncodedFileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[2]
+	mi := &file_lkegress_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +1513,7 @@ func (x *EncodedFileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EncodedFileOutput.ProtoReflect.Descriptor instead.
 func (*EncodedFileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{2}
+	return file_lkegress_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *EncodedFileOutput) GetFileType() EncodedFileType {
@@ -1006,7 +1618,7 @@ type StreamOutput struct {
 
 func (x *StreamOutput) Reset() {
 	*x = StreamOutput{}
-	mi := &file_lkegress_proto_msgTypes[3]
+	mi := &file_lkegress_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1018,7 +1630,7 @@ func (x *StreamOutput) String() string {
 func (*StreamOutput) ProtoMessage() {}
 
 func (x *StreamOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[3]
+	mi := &file_lkegress_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1031,7 +1643,7 @@ func (x *StreamOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOutput.ProtoReflect.Descriptor instead.
 func (*StreamOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{3}
+	return file_lkegress_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *StreamOutput) GetProtocol() StreamProtocol {
@@ -1069,7 +1681,7 @@ type ImageOutput struct {
 
 func (x *ImageOutput) Reset() {
 	*x = ImageOutput{}
-	mi := &file_lkegress_proto_msgTypes[4]
+	mi := &file_lkegress_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1693,7 @@ func (x *ImageOutput) String() string {
 func (*ImageOutput) ProtoMessage() {}
 
 func (x *ImageOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[4]
+	mi := &file_lkegress_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1706,7 @@ func (x *ImageOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageOutput.ProtoReflect.Descriptor instead.
 func (*ImageOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{4}
+	return file_lkegress_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImageOutput) GetCaptureInterval() uint32 {
@@ -1230,7 +1842,7 @@ type S3Upload struct {
 
 func (x *S3Upload) Reset() {
 	*x = S3Upload{}
-	mi := &file_lkegress_proto_msgTypes[5]
+	mi := &file_lkegress_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1854,7 @@ func (x *S3Upload) String() string {
 func (*S3Upload) ProtoMessage() {}
 
 func (x *S3Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[5]
+	mi := &file_lkegress_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1867,7 @@ func (x *S3Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use S3Upload.ProtoReflect.Descriptor instead.
 func (*S3Upload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{5}
+	return file_lkegress_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *S3Upload) GetAccessKey() string {
@@ -1350,7 +1962,7 @@ type SegmentedFileOutput struct {
 
 func (x *SegmentedFileOutput) Reset() {
 	*x = SegmentedFileOutput{}
-	mi := &file_lkegress_proto_msgTypes[6]
+	mi := &file_lkegress_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1974,7 @@ func (x *SegmentedFileOutput) String() string {
 func (*SegmentedFileOutput) ProtoMessage() {}
 
 func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[6]
+	mi := &file_lkegress_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1987,7 @@ func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentedFileOutput.ProtoReflect.Descriptor instead.
 func (*SegmentedFileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{6}
+	return file_lkegress_proto_rawDescGZIP(), []int{13}
 }
 
 type GCPUpload struct {
@@ -1386,7 +1998,7 @@ type GCPUpload struct {
 
 func (x *GCPUpload) Reset() {
 	*x = GCPUpload{}
-	mi := &file_lkegress_proto_msgTypes[7]
+	mi := &file_lkegress_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +2010,7 @@ func (x *GCPUpload) String() string {
 func (*GCPUpload) ProtoMessage() {}
 
 func (x *GCPUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[7]
+	mi := &file_lkegress_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +2023,7 @@ func (x *GCPUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GCPUpload.ProtoReflect.Descriptor instead.
 func (*GCPUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{7}
+	return file_lkegress_proto_rawDescGZIP(), []int{14}
 }
 
 type AzureBlobUpload struct {
@@ -1422,7 +2034,7 @@ type AzureBlobUpload struct {
 
 func (x *AzureBlobUpload) Reset() {
 	*x = AzureBlobUpload{}
-	mi := &file_lkegress_proto_msgTypes[8]
+	mi := &file_lkegress_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +2046,7 @@ func (x *AzureBlobUpload) String() string {
 func (*AzureBlobUpload) ProtoMessage() {}
 
 func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[8]
+	mi := &file_lkegress_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +2059,7 @@ func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AzureBlobUpload.ProtoReflect.Descriptor instead.
 func (*AzureBlobUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{8}
+	return file_lkegress_proto_rawDescGZIP(), []int{15}
 }
 
 type AliOSSUpload struct {
@@ -1458,7 +2070,7 @@ type AliOSSUpload struct {
 
 func (x *AliOSSUpload) Reset() {
 	*x = AliOSSUpload{}
-	mi := &file_lkegress_proto_msgTypes[9]
+	mi := &file_lkegress_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +2082,7 @@ func (x *AliOSSUpload) String() string {
 func (*AliOSSUpload) ProtoMessage() {}
 
 func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[9]
+	mi := &file_lkegress_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +2095,7 @@ func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AliOSSUpload.ProtoReflect.Descriptor instead.
 func (*AliOSSUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{9}
+	return file_lkegress_proto_rawDescGZIP(), []int{16}
 }
 
 type ProxyConfig struct {
@@ -1494,7 +2106,7 @@ type ProxyConfig struct {
 
 func (x *ProxyConfig) Reset() {
 	*x = ProxyConfig{}
-	mi := &file_lkegress_proto_msgTypes[10]
+	mi := &file_lkegress_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +2118,7 @@ func (x *ProxyConfig) String() string {
 func (*ProxyConfig) ProtoMessage() {}
 
 func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[10]
+	mi := &file_lkegress_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +2131,7 @@ func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyConfig.ProtoReflect.Descriptor instead.
 func (*ProxyConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{10}
+	return file_lkegress_proto_rawDescGZIP(), []int{17}
 }
 
 type WebhookConfig struct {
@@ -1533,7 +2145,7 @@ type WebhookConfig struct {
 
 func (x *WebhookConfig) Reset() {
 	*x = WebhookConfig{}
-	mi := &file_lkegress_proto_msgTypes[11]
+	mi := &file_lkegress_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1545,7 +2157,7 @@ func (x *WebhookConfig) String() string {
 func (*WebhookConfig) ProtoMessage() {}
 
 func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[11]
+	mi := &file_lkegress_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1558,7 +2170,7 @@ func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookConfig.ProtoReflect.Descriptor instead.
 func (*WebhookConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{11}
+	return file_lkegress_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WebhookConfig) GetUrl() string {
@@ -1592,7 +2204,7 @@ type FilterParams struct {
 
 func (x *FilterParams) Reset() {
 	*x = FilterParams{}
-	mi := &file_lkegress_proto_msgTypes[12]
+	mi := &file_lkegress_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1604,7 +2216,7 @@ func (x *FilterParams) String() string {
 func (*FilterParams) ProtoMessage() {}
 
 func (x *FilterParams) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[12]
+	mi := &file_lkegress_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1617,7 +2229,7 @@ func (x *FilterParams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterParams.ProtoReflect.Descriptor instead.
 func (*FilterParams) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{12}
+	return file_lkegress_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FilterParams) GetIncludeEvents() []string {
@@ -1643,7 +2255,7 @@ type StopEgressRequest struct {
 
 func (x *StopEgressRequest) Reset() {
 	*x = StopEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[13]
+	mi := &file_lkegress_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +2267,7 @@ func (x *StopEgressRequest) String() string {
 func (*StopEgressRequest) ProtoMessage() {}
 
 func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[13]
+	mi := &file_lkegress_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +2280,7 @@ func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopEgressRequest.ProtoReflect.Descriptor instead.
 func (*StopEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{13}
+	return file_lkegress_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StopEgressRequest) GetEgressId() string {
@@ -1689,7 +2301,7 @@ type ListEgressRequest struct {
 
 func (x *ListEgressRequest) Reset() {
 	*x = ListEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[14]
+	mi := &file_lkegress_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +2313,7 @@ func (x *ListEgressRequest) String() string {
 func (*ListEgressRequest) ProtoMessage() {}
 
 func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[14]
+	mi := &file_lkegress_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +2326,7 @@ func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressRequest.ProtoReflect.Descriptor instead.
 func (*ListEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{14}
+	return file_lkegress_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListEgressRequest) GetRoomName() string {
@@ -1747,7 +2359,7 @@ type ListEgressResponse struct {
 
 func (x *ListEgressResponse) Reset() {
 	*x = ListEgressResponse{}
-	mi := &file_lkegress_proto_msgTypes[15]
+	mi := &file_lkegress_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1759,7 +2371,7 @@ func (x *ListEgressResponse) String() string {
 func (*ListEgressResponse) ProtoMessage() {}
 
 func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[15]
+	mi := &file_lkegress_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1772,7 +2384,7 @@ func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressResponse.ProtoReflect.Descriptor instead.
 func (*ListEgressResponse) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{15}
+	return file_lkegress_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListEgressResponse) GetItems() []*EgressInfo {
@@ -1790,6 +2402,7 @@ type EgressInfo struct {
 	// Types that are valid to be assigned to Request:
 	//
 	//	*EgressInfo_RoomComposite
+	//	*EgressInfo_Egress
 	Request isEgressInfo_Request `protobuf_oneof:"request"`
 	// Types that are valid to be assigned to Result:
 	//
@@ -1811,7 +2424,7 @@ type EgressInfo struct {
 
 func (x *EgressInfo) Reset() {
 	*x = EgressInfo{}
-	mi := &file_lkegress_proto_msgTypes[16]
+	mi := &file_lkegress_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1823,7 +2436,7 @@ func (x *EgressInfo) String() string {
 func (*EgressInfo) ProtoMessage() {}
 
 func (x *EgressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[16]
+	mi := &file_lkegress_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1836,7 +2449,7 @@ func (x *EgressInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EgressInfo.ProtoReflect.Descriptor instead.
 func (*EgressInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{16}
+	return file_lkegress_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EgressInfo) GetEgressId() string {
@@ -1871,6 +2484,15 @@ func (x *EgressInfo) GetRoomComposite() *RoomCompositeEgressRequest {
 	if x != nil {
 		if x, ok := x.Request.(*EgressInfo_RoomComposite); ok {
 			return x.RoomComposite
+		}
+	}
+	return nil
+}
+
+func (x *EgressInfo) GetEgress() *StartEgressRequest {
+	if x != nil {
+		if x, ok := x.Request.(*EgressInfo_Egress); ok {
+			return x.Egress
 		}
 	}
 	return nil
@@ -1972,7 +2594,13 @@ type EgressInfo_RoomComposite struct {
 	RoomComposite *RoomCompositeEgressRequest `protobuf:"bytes,4,opt,name=room_composite,json=roomComposite,proto3,oneof"`
 }
 
+type EgressInfo_Egress struct {
+	Egress *StartEgressRequest `protobuf:"bytes,29,opt,name=egress,proto3,oneof"`
+}
+
 func (*EgressInfo_RoomComposite) isEgressInfo_Request() {}
+
+func (*EgressInfo_Egress) isEgressInfo_Request() {}
 
 type isEgressInfo_Result interface {
 	isEgressInfo_Result()
@@ -2004,7 +2632,7 @@ type FileInfo struct {
 
 func (x *FileInfo) Reset() {
 	*x = FileInfo{}
-	mi := &file_lkegress_proto_msgTypes[17]
+	mi := &file_lkegress_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2644,7 @@ func (x *FileInfo) String() string {
 func (*FileInfo) ProtoMessage() {}
 
 func (x *FileInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[17]
+	mi := &file_lkegress_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2657,7 @@ func (x *FileInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileInfo.ProtoReflect.Descriptor instead.
 func (*FileInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{17}
+	return file_lkegress_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FileInfo) GetFilename() string {
@@ -2083,7 +2711,7 @@ type StreamInfoList struct {
 
 func (x *StreamInfoList) Reset() {
 	*x = StreamInfoList{}
-	mi := &file_lkegress_proto_msgTypes[18]
+	mi := &file_lkegress_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +2723,7 @@ func (x *StreamInfoList) String() string {
 func (*StreamInfoList) ProtoMessage() {}
 
 func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[18]
+	mi := &file_lkegress_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +2736,7 @@ func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfoList.ProtoReflect.Descriptor instead.
 func (*StreamInfoList) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{18}
+	return file_lkegress_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StreamInfoList) GetInfo() []*StreamInfo {
@@ -2132,7 +2760,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_lkegress_proto_msgTypes[19]
+	mi := &file_lkegress_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2772,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[19]
+	mi := &file_lkegress_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2785,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{19}
+	return file_lkegress_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StreamInfo) GetUrl() string {
@@ -2228,7 +2856,48 @@ const file_lkegress_proto_rawDesc = "" +
 	"\faudio_mixing\x18\x0f \x01(\x0e2\x1a.fjord.livekit.AudioMixingR\vaudioMixing\x128\n" +
 	"\bwebhooks\x18\x10 \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\b\n" +
 	"\x06outputB\t\n" +
-	"\aoptions\"\x8c\x03\n" +
+	"\aoptions\"\x87\x04\n" +
+	"\x12StartEgressRequest\x12\x1b\n" +
+	"\troom_name\x18\x01 \x01(\tR\broomName\x12;\n" +
+	"\btemplate\x18\x02 \x01(\v2\x1d.fjord.livekit.TemplateSourceH\x00R\btemplate\x12,\n" +
+	"\x03web\x18\x03 \x01(\v2\x18.fjord.livekit.WebSourceH\x00R\x03web\x122\n" +
+	"\x05media\x18\x04 \x01(\v2\x1a.fjord.livekit.MediaSourceH\x00R\x05media\x12>\n" +
+	"\x06preset\x18\x05 \x01(\x0e2$.fjord.livekit.EncodingOptionsPresetH\x01R\x06preset\x12<\n" +
+	"\badvanced\x18\x06 \x01(\v2\x1e.fjord.livekit.EncodingOptionsH\x01R\badvanced\x12/\n" +
+	"\aoutputs\x18\a \x03(\v2\x15.fjord.livekit.OutputR\aoutputs\x126\n" +
+	"\astorage\x18\b \x01(\v2\x1c.fjord.livekit.StorageConfigR\astorage\x128\n" +
+	"\bwebhooks\x18\t \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\b\n" +
+	"\x06sourceB\n" +
+	"\n" +
+	"\bencoding\"\x8e\x01\n" +
+	"\x0eTemplateSource\x12\x16\n" +
+	"\x06layout\x18\x01 \x01(\tR\x06layout\x12\x1d\n" +
+	"\n" +
+	"audio_only\x18\x02 \x01(\bR\taudioOnly\x12\x1d\n" +
+	"\n" +
+	"video_only\x18\x03 \x01(\bR\tvideoOnly\x12&\n" +
+	"\x0fcustom_base_url\x18\x04 \x01(\tR\rcustomBaseUrl\"\v\n" +
+	"\tWebSource\"\r\n" +
+	"\vMediaSource\"\xaa\x02\n" +
+	"\x06Output\x12/\n" +
+	"\x04file\x18\x01 \x01(\v2\x19.fjord.livekit.FileOutputH\x00R\x04file\x125\n" +
+	"\x06stream\x18\x02 \x01(\v2\x1b.fjord.livekit.StreamOutputH\x00R\x06stream\x12@\n" +
+	"\bsegments\x18\x03 \x01(\v2\".fjord.livekit.SegmentedFileOutputH\x00R\bsegments\x124\n" +
+	"\x06images\x18\x04 \x01(\v2\x1a.fjord.livekit.ImageOutputH\x00R\x06images\x126\n" +
+	"\astorage\x18\x06 \x01(\v2\x1c.fjord.livekit.StorageConfigR\astorageB\b\n" +
+	"\x06config\"\x90\x01\n" +
+	"\n" +
+	"FileOutput\x12;\n" +
+	"\tfile_type\x18\x01 \x01(\x0e2\x1e.fjord.livekit.EncodedFileTypeR\bfileType\x12\x1a\n" +
+	"\bfilepath\x18\x02 \x01(\tR\bfilepath\x12)\n" +
+	"\x10disable_manifest\x18\x03 \x01(\bR\x0fdisableManifest\"\xe3\x01\n" +
+	"\rStorageConfig\x12)\n" +
+	"\x02s3\x18\x01 \x01(\v2\x17.fjord.livekit.S3UploadH\x00R\x02s3\x12,\n" +
+	"\x03gcp\x18\x02 \x01(\v2\x18.fjord.livekit.GCPUploadH\x00R\x03gcp\x126\n" +
+	"\x05azure\x18\x03 \x01(\v2\x1e.fjord.livekit.AzureBlobUploadH\x00R\x05azure\x125\n" +
+	"\x06aliOSS\x18\x04 \x01(\v2\x1b.fjord.livekit.AliOSSUploadH\x00R\x06aliOSSB\n" +
+	"\n" +
+	"\bprovider\"\x8c\x03\n" +
 	"\x0fEncodingOptions\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x05R\x06height\x12\x14\n" +
@@ -2306,13 +2975,14 @@ const file_lkegress_proto_rawDesc = "" +
 	"\tegress_id\x18\x02 \x01(\tR\begressId\x12\x16\n" +
 	"\x06active\x18\x03 \x01(\bR\x06active\"E\n" +
 	"\x12ListEgressResponse\x12/\n" +
-	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\x8b\x05\n" +
+	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\xc8\x05\n" +
 	"\n" +
 	"EgressInfo\x12\x1b\n" +
 	"\tegress_id\x18\x01 \x01(\tR\begressId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x123\n" +
 	"\x06status\x18\x03 \x01(\x0e2\x1b.fjord.livekit.EgressStatusR\x06status\x12R\n" +
-	"\x0eroom_composite\x18\x04 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestH\x00R\rroomComposite\x127\n" +
+	"\x0eroom_composite\x18\x04 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestH\x00R\rroomComposite\x12;\n" +
+	"\x06egress\x18\x1d \x01(\v2!.fjord.livekit.StartEgressRequestH\x00R\x06egress\x127\n" +
 	"\x06stream\x18\a \x01(\v2\x1d.fjord.livekit.StreamInfoListH\x01R\x06stream\x12-\n" +
 	"\x04file\x18\b \x01(\v2\x17.fjord.livekit.FileInfoH\x01R\x04file\x12\x14\n" +
 	"\x05error\x18\t \x01(\tR\x05error\x12\x1d\n" +
@@ -2422,7 +3092,7 @@ func file_lkegress_proto_rawDescGZIP() []byte {
 }
 
 var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_lkegress_proto_goTypes = []any{
 	(AudioMixing)(0),                   // 0: fjord.livekit.AudioMixing
 	(EncodingOptionsPreset)(0),         // 1: fjord.livekit.EncodingOptionsPreset
@@ -2434,69 +3104,95 @@ var file_lkegress_proto_goTypes = []any{
 	(EgressStatus)(0),                  // 7: fjord.livekit.EgressStatus
 	(StreamInfo_Status)(0),             // 8: fjord.livekit.StreamInfo.Status
 	(*RoomCompositeEgressRequest)(nil), // 9: fjord.livekit.RoomCompositeEgressRequest
-	(*EncodingOptions)(nil),            // 10: fjord.livekit.EncodingOptions
-	(*EncodedFileOutput)(nil),          // 11: fjord.livekit.EncodedFileOutput
-	(*StreamOutput)(nil),               // 12: fjord.livekit.StreamOutput
-	(*ImageOutput)(nil),                // 13: fjord.livekit.ImageOutput
-	(*S3Upload)(nil),                   // 14: fjord.livekit.S3Upload
-	(*SegmentedFileOutput)(nil),        // 15: fjord.livekit.SegmentedFileOutput
-	(*GCPUpload)(nil),                  // 16: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),            // 17: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),               // 18: fjord.livekit.AliOSSUpload
-	(*ProxyConfig)(nil),                // 19: fjord.livekit.ProxyConfig
-	(*WebhookConfig)(nil),              // 20: fjord.livekit.WebhookConfig
-	(*FilterParams)(nil),               // 21: fjord.livekit.FilterParams
-	(*StopEgressRequest)(nil),          // 22: fjord.livekit.StopEgressRequest
-	(*ListEgressRequest)(nil),          // 23: fjord.livekit.ListEgressRequest
-	(*ListEgressResponse)(nil),         // 24: fjord.livekit.ListEgressResponse
-	(*EgressInfo)(nil),                 // 25: fjord.livekit.EgressInfo
-	(*FileInfo)(nil),                   // 26: fjord.livekit.FileInfo
-	(*StreamInfoList)(nil),             // 27: fjord.livekit.StreamInfoList
-	(*StreamInfo)(nil),                 // 28: fjord.livekit.StreamInfo
-	nil,                                // 29: fjord.livekit.S3Upload.MetadataEntry
+	(*StartEgressRequest)(nil),         // 10: fjord.livekit.StartEgressRequest
+	(*TemplateSource)(nil),             // 11: fjord.livekit.TemplateSource
+	(*WebSource)(nil),                  // 12: fjord.livekit.WebSource
+	(*MediaSource)(nil),                // 13: fjord.livekit.MediaSource
+	(*Output)(nil),                     // 14: fjord.livekit.Output
+	(*FileOutput)(nil),                 // 15: fjord.livekit.FileOutput
+	(*StorageConfig)(nil),              // 16: fjord.livekit.StorageConfig
+	(*EncodingOptions)(nil),            // 17: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),          // 18: fjord.livekit.EncodedFileOutput
+	(*StreamOutput)(nil),               // 19: fjord.livekit.StreamOutput
+	(*ImageOutput)(nil),                // 20: fjord.livekit.ImageOutput
+	(*S3Upload)(nil),                   // 21: fjord.livekit.S3Upload
+	(*SegmentedFileOutput)(nil),        // 22: fjord.livekit.SegmentedFileOutput
+	(*GCPUpload)(nil),                  // 23: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),            // 24: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),               // 25: fjord.livekit.AliOSSUpload
+	(*ProxyConfig)(nil),                // 26: fjord.livekit.ProxyConfig
+	(*WebhookConfig)(nil),              // 27: fjord.livekit.WebhookConfig
+	(*FilterParams)(nil),               // 28: fjord.livekit.FilterParams
+	(*StopEgressRequest)(nil),          // 29: fjord.livekit.StopEgressRequest
+	(*ListEgressRequest)(nil),          // 30: fjord.livekit.ListEgressRequest
+	(*ListEgressResponse)(nil),         // 31: fjord.livekit.ListEgressResponse
+	(*EgressInfo)(nil),                 // 32: fjord.livekit.EgressInfo
+	(*FileInfo)(nil),                   // 33: fjord.livekit.FileInfo
+	(*StreamInfoList)(nil),             // 34: fjord.livekit.StreamInfoList
+	(*StreamInfo)(nil),                 // 35: fjord.livekit.StreamInfo
+	nil,                                // 36: fjord.livekit.S3Upload.MetadataEntry
 }
 var file_lkegress_proto_depIdxs = []int32{
-	11, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
-	12, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	15, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	18, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
+	19, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
+	22, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
 	1,  // 3: fjord.livekit.RoomCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	10, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	11, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	12, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	15, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	13, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	17, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	18, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	19, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	22, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	20, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
 	0,  // 9: fjord.livekit.RoomCompositeEgressRequest.audio_mixing:type_name -> fjord.livekit.AudioMixing
-	20, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	2,  // 11: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
-	3,  // 12: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
-	4,  // 13: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	14, // 14: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	16, // 15: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	17, // 16: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	18, // 17: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	5,  // 18: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
-	6,  // 19: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
-	14, // 20: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
-	16, // 21: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	17, // 22: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	18, // 23: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	29, // 24: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
-	19, // 25: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
-	21, // 26: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
-	25, // 27: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	7,  // 28: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
-	9,  // 29: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	27, // 30: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
-	26, // 31: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
-	28, // 32: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
-	26, // 33: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
-	28, // 34: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
-	8,  // 35: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
-	36, // [36:36] is the sub-list for method output_type
-	36, // [36:36] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	27, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	11, // 11: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
+	12, // 12: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
+	13, // 13: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
+	1,  // 14: fjord.livekit.StartEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	17, // 15: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	14, // 16: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
+	16, // 17: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
+	27, // 18: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	15, // 19: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
+	19, // 20: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
+	22, // 21: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	20, // 22: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
+	16, // 23: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
+	4,  // 24: fjord.livekit.FileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
+	21, // 25: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
+	23, // 26: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
+	24, // 27: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
+	25, // 28: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	2,  // 29: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
+	3,  // 30: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
+	4,  // 31: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
+	21, // 32: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	23, // 33: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	24, // 34: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	25, // 35: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	5,  // 36: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
+	6,  // 37: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
+	21, // 38: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
+	23, // 39: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	24, // 40: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	25, // 41: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	36, // 42: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
+	26, // 43: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
+	28, // 44: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
+	32, // 45: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
+	7,  // 46: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
+	9,  // 47: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	10, // 48: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
+	34, // 49: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
+	33, // 50: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
+	35, // 51: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
+	33, // 52: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
+	35, // 53: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
+	8,  // 54: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
+	55, // [55:55] is the sub-list for method output_type
+	55, // [55:55] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_lkegress_proto_init() }
@@ -2511,20 +3207,40 @@ func file_lkegress_proto_init() {
 		(*RoomCompositeEgressRequest_Preset)(nil),
 		(*RoomCompositeEgressRequest_Advanced)(nil),
 	}
-	file_lkegress_proto_msgTypes[2].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[1].OneofWrappers = []any{
+		(*StartEgressRequest_Template)(nil),
+		(*StartEgressRequest_Web)(nil),
+		(*StartEgressRequest_Media)(nil),
+		(*StartEgressRequest_Preset)(nil),
+		(*StartEgressRequest_Advanced)(nil),
+	}
+	file_lkegress_proto_msgTypes[5].OneofWrappers = []any{
+		(*Output_File)(nil),
+		(*Output_Stream)(nil),
+		(*Output_Segments)(nil),
+		(*Output_Images)(nil),
+	}
+	file_lkegress_proto_msgTypes[7].OneofWrappers = []any{
+		(*StorageConfig_S3)(nil),
+		(*StorageConfig_Gcp)(nil),
+		(*StorageConfig_Azure)(nil),
+		(*StorageConfig_AliOSS)(nil),
+	}
+	file_lkegress_proto_msgTypes[9].OneofWrappers = []any{
 		(*EncodedFileOutput_S3)(nil),
 		(*EncodedFileOutput_Gcp)(nil),
 		(*EncodedFileOutput_Azure)(nil),
 		(*EncodedFileOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[4].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[11].OneofWrappers = []any{
 		(*ImageOutput_S3)(nil),
 		(*ImageOutput_Gcp)(nil),
 		(*ImageOutput_Azure)(nil),
 		(*ImageOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[16].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[23].OneofWrappers = []any{
 		(*EgressInfo_RoomComposite)(nil),
+		(*EgressInfo_Egress)(nil),
 		(*EgressInfo_Stream)(nil),
 		(*EgressInfo_File)(nil),
 	}
@@ -2534,7 +3250,7 @@ func file_lkegress_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkegress_proto_rawDesc), len(file_lkegress_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   21,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

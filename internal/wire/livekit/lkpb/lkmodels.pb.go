@@ -2593,12 +2593,15 @@ func (x *RoomConfiguration) GetMetadata() string {
 }
 
 type RoomEgress struct {
-	state         protoimpl.MessageState      `protogen:"open.v1"`
-	Room          *RoomCompositeEgressRequest `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
-	Tracks        *AutoTrackEgress            `protobuf:"bytes,2,opt,name=tracks,proto3" json:"tracks,omitempty"`
-	Participant   *AutoParticipantEgress      `protobuf:"bytes,3,opt,name=participant,proto3" json:"participant,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState      `protogen:"open.v1"`
+	Room              *RoomCompositeEgressRequest `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Tracks            *AutoTrackEgress            `protobuf:"bytes,2,opt,name=tracks,proto3" json:"tracks,omitempty"`
+	Participant       *AutoParticipantEgress      `protobuf:"bytes,3,opt,name=participant,proto3" json:"participant,omitempty"`
+	RoomEgress        *StartEgressRequest         `protobuf:"bytes,4,opt,name=room_egress,json=roomEgress,proto3" json:"room_egress,omitempty"`
+	ParticipantEgress *ParticipantEgressConfig    `protobuf:"bytes,5,opt,name=participant_egress,json=participantEgress,proto3" json:"participant_egress,omitempty"`
+	TrackEgress       *TrackEgressConfig          `protobuf:"bytes,6,opt,name=track_egress,json=trackEgress,proto3" json:"track_egress,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *RoomEgress) Reset() {
@@ -2652,6 +2655,99 @@ func (x *RoomEgress) GetParticipant() *AutoParticipantEgress {
 	return nil
 }
 
+func (x *RoomEgress) GetRoomEgress() *StartEgressRequest {
+	if x != nil {
+		return x.RoomEgress
+	}
+	return nil
+}
+
+func (x *RoomEgress) GetParticipantEgress() *ParticipantEgressConfig {
+	if x != nil {
+		return x.ParticipantEgress
+	}
+	return nil
+}
+
+func (x *RoomEgress) GetTrackEgress() *TrackEgressConfig {
+	if x != nil {
+		return x.TrackEgress
+	}
+	return nil
+}
+
+type ParticipantEgressConfig struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ParticipantEgressConfig) Reset() {
+	*x = ParticipantEgressConfig{}
+	mi := &file_lkmodels_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParticipantEgressConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParticipantEgressConfig) ProtoMessage() {}
+
+func (x *ParticipantEgressConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParticipantEgressConfig.ProtoReflect.Descriptor instead.
+func (*ParticipantEgressConfig) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+}
+
+type TrackEgressConfig struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrackEgressConfig) Reset() {
+	*x = TrackEgressConfig{}
+	mi := &file_lkmodels_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrackEgressConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrackEgressConfig) ProtoMessage() {}
+
+func (x *TrackEgressConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrackEgressConfig.ProtoReflect.Descriptor instead.
+func (*TrackEgressConfig) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{23}
+}
+
 type AutoTrackEgress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2660,7 +2756,7 @@ type AutoTrackEgress struct {
 
 func (x *AutoTrackEgress) Reset() {
 	*x = AutoTrackEgress{}
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2672,7 +2768,7 @@ func (x *AutoTrackEgress) String() string {
 func (*AutoTrackEgress) ProtoMessage() {}
 
 func (x *AutoTrackEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2685,7 +2781,7 @@ func (x *AutoTrackEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoTrackEgress.ProtoReflect.Descriptor instead.
 func (*AutoTrackEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+	return file_lkmodels_proto_rawDescGZIP(), []int{24}
 }
 
 type AutoParticipantEgress struct {
@@ -2696,7 +2792,7 @@ type AutoParticipantEgress struct {
 
 func (x *AutoParticipantEgress) Reset() {
 	*x = AutoParticipantEgress{}
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2708,7 +2804,7 @@ func (x *AutoParticipantEgress) String() string {
 func (*AutoParticipantEgress) ProtoMessage() {}
 
 func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2721,7 +2817,7 @@ func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoParticipantEgress.ProtoReflect.Descriptor instead.
 func (*AutoParticipantEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{23}
+	return file_lkmodels_proto_rawDescGZIP(), []int{25}
 }
 
 type RoomAgentDispatch struct {
@@ -2737,7 +2833,7 @@ type RoomAgentDispatch struct {
 
 func (x *RoomAgentDispatch) Reset() {
 	*x = RoomAgentDispatch{}
-	mi := &file_lkmodels_proto_msgTypes[24]
+	mi := &file_lkmodels_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +2845,7 @@ func (x *RoomAgentDispatch) String() string {
 func (*RoomAgentDispatch) ProtoMessage() {}
 
 func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[24]
+	mi := &file_lkmodels_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +2858,7 @@ func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomAgentDispatch.ProtoReflect.Descriptor instead.
 func (*RoomAgentDispatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{24}
+	return file_lkmodels_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RoomAgentDispatch) GetAgentName() string {
@@ -2810,7 +2906,7 @@ type ParticipantTracks struct {
 
 func (x *ParticipantTracks) Reset() {
 	*x = ParticipantTracks{}
-	mi := &file_lkmodels_proto_msgTypes[25]
+	mi := &file_lkmodels_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2918,7 @@ func (x *ParticipantTracks) String() string {
 func (*ParticipantTracks) ProtoMessage() {}
 
 func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[25]
+	mi := &file_lkmodels_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2931,7 @@ func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParticipantTracks.ProtoReflect.Descriptor instead.
 func (*ParticipantTracks) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{25}
+	return file_lkmodels_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ParticipantTracks) GetParticipantSid() string {
@@ -3085,12 +3181,18 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x06egress\x18\x05 \x01(\v2\x19.fjord.livekit.RoomEgressR\x06egress\x128\n" +
 	"\x06agents\x18\n" +
 	" \x03(\v2 .fjord.livekit.RoomAgentDispatchR\x06agents\x12\x1a\n" +
-	"\bmetadata\x18\v \x01(\tR\bmetadata\"\xcb\x01\n" +
+	"\bmetadata\x18\v \x01(\tR\bmetadata\"\xab\x03\n" +
 	"\n" +
 	"RoomEgress\x12=\n" +
 	"\x04room\x18\x01 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestR\x04room\x126\n" +
 	"\x06tracks\x18\x02 \x01(\v2\x1e.fjord.livekit.AutoTrackEgressR\x06tracks\x12F\n" +
-	"\vparticipant\x18\x03 \x01(\v2$.fjord.livekit.AutoParticipantEgressR\vparticipant\"\x11\n" +
+	"\vparticipant\x18\x03 \x01(\v2$.fjord.livekit.AutoParticipantEgressR\vparticipant\x12B\n" +
+	"\vroom_egress\x18\x04 \x01(\v2!.fjord.livekit.StartEgressRequestR\n" +
+	"roomEgress\x12U\n" +
+	"\x12participant_egress\x18\x05 \x01(\v2&.fjord.livekit.ParticipantEgressConfigR\x11participantEgress\x12C\n" +
+	"\ftrack_egress\x18\x06 \x01(\v2 .fjord.livekit.TrackEgressConfigR\vtrackEgress\"\x19\n" +
+	"\x17ParticipantEgressConfig\"\x13\n" +
+	"\x11TrackEgressConfig\"\x11\n" +
 	"\x0fAutoTrackEgress\"\x17\n" +
 	"\x15AutoParticipantEgress\"\xc7\x02\n" +
 	"\x11RoomAgentDispatch\x12\x1d\n" +
@@ -3173,7 +3275,7 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 }
 
 var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_lkmodels_proto_goTypes = []any{
 	(TrackType)(0),                     // 0: fjord.livekit.TrackType
 	(TrackSource)(0),                   // 1: fjord.livekit.TrackSource
@@ -3211,13 +3313,16 @@ var file_lkmodels_proto_goTypes = []any{
 	(*DataStreamTrailer)(nil),          // 33: fjord.livekit.DataStreamTrailer
 	(*RoomConfiguration)(nil),          // 34: fjord.livekit.RoomConfiguration
 	(*RoomEgress)(nil),                 // 35: fjord.livekit.RoomEgress
-	(*AutoTrackEgress)(nil),            // 36: fjord.livekit.AutoTrackEgress
-	(*AutoParticipantEgress)(nil),      // 37: fjord.livekit.AutoParticipantEgress
-	(*RoomAgentDispatch)(nil),          // 38: fjord.livekit.RoomAgentDispatch
-	(*ParticipantTracks)(nil),          // 39: fjord.livekit.ParticipantTracks
-	nil,                                // 40: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                                // 41: fjord.livekit.RoomAgentDispatch.AttributesEntry
-	(*RoomCompositeEgressRequest)(nil), // 42: fjord.livekit.RoomCompositeEgressRequest
+	(*ParticipantEgressConfig)(nil),    // 36: fjord.livekit.ParticipantEgressConfig
+	(*TrackEgressConfig)(nil),          // 37: fjord.livekit.TrackEgressConfig
+	(*AutoTrackEgress)(nil),            // 38: fjord.livekit.AutoTrackEgress
+	(*AutoParticipantEgress)(nil),      // 39: fjord.livekit.AutoParticipantEgress
+	(*RoomAgentDispatch)(nil),          // 40: fjord.livekit.RoomAgentDispatch
+	(*ParticipantTracks)(nil),          // 41: fjord.livekit.ParticipantTracks
+	nil,                                // 42: fjord.livekit.ParticipantInfo.AttributesEntry
+	nil,                                // 43: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(*RoomCompositeEgressRequest)(nil), // 44: fjord.livekit.RoomCompositeEgressRequest
+	(*StartEgressRequest)(nil),         // 45: fjord.livekit.StartEgressRequest
 }
 var file_lkmodels_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
@@ -3225,7 +3330,7 @@ var file_lkmodels_proto_depIdxs = []int32{
 	17, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
 	21, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
 	7,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
-	40, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
+	42, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
 	4,  // 6: fjord.livekit.ParticipantInfo.disconnect_reason:type_name -> fjord.livekit.DisconnectReason
 	8,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
 	11, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
@@ -3252,17 +3357,20 @@ var file_lkmodels_proto_depIdxs = []int32{
 	32, // 29: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
 	33, // 30: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
 	35, // 31: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	38, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	42, // 33: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	36, // 34: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
-	37, // 35: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
-	5,  // 36: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	41, // 37: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	40, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	44, // 33: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	38, // 34: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
+	39, // 35: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
+	45, // 36: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
+	36, // 37: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
+	37, // 38: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
+	5,  // 39: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	43, // 40: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3289,7 +3397,7 @@ func file_lkmodels_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   28,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
