@@ -164,3 +164,8 @@ func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.bin
 func (r *Router) bindsInvitations() bool {
 	return !r.locator.routes() || len(r.members.list(func(x *member) bool { return x.Fjord && !x.Lives })) == 0
 }
+
+// RevokesInvitations reports whether every connected Fjord node refuses revoked invitations.
+func (c *Cluster) RevokesInvitations() bool {
+	return c.node == nil || len(c.router.members.list(func(x *member) bool { return x.Fjord && !x.Info.Revokes })) == 0
+}

@@ -28,6 +28,7 @@ type callAPI struct {
 	Logger         *slog.Logger
 
 	wrongLinks wrongLinks
+	revoker    revoker
 	warnings   *logx.Repeats
 	addresses  roomAddresses
 	urls       urlSigner
@@ -38,7 +39,7 @@ func newCallAPI(o Options, errs errorWriter, urls urlSigner, recordings *archive
 	a := &callAPI{
 		Rooms: o.Rooms, Peers: o.Peers, Components: o.Components, ComponentsUsed: o.ComponentsUsed,
 		Tokens: o.Tokens, Admission: o.Admission, Archive: recordings, Recorder: o.Recorder, Events: o.Events, Logger: o.Logger,
-		warnings: errs.warnings, addresses: errs.addresses, urls: urls, errors: errs,
+		revoker: revoker{o.RevokesInvitations}, warnings: errs.warnings, addresses: errs.addresses, urls: urls, errors: errs,
 	}
 	if invited := unexported.Of[room.Service](o.invitedRooms); invited != nil {
 		a.Rooms = invited
@@ -61,6 +62,7 @@ func (a *callAPI) routes(r gin.IRoutes) {
 	r.POST(callPrefix+"recordings/:id", a.showHostRecording)
 	r.GET(callPrefix+"recordings/:room_id/:id/:part"+signedFile, a.hostRecordingFile)
 	r.POST(callPrefix+"end", a.asHost("end the meeting", a.endMeeting))
+	r.POST(callPrefix+"revoke_invitations", a.revokeInvitations)
 	r.POST(callPrefix+"meeting", a.showMeetingToHost)
 	r.POST(callPrefix+"settings", a.hostTool(admit.Configure))
 	for tool, below := range toolPaths() {

@@ -116,27 +116,29 @@ func (a *callAPI) refuseLink(c *gin.Context, err error) {
 	}
 }
 
-// caller returns what a request is granted, and its room. Expiry limits only the start of a session: after
-// it, the peer token of a session that still runs grants what the invitation did, with a zero Until.
+// caller returns what a request is granted, and its room. Expiry and revocation limit only the start of a session:
+// after them, the peer token of a session that still runs grants what the invitation did, with a zero Until.
 func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
-	invited, err := a.invitation(c)
-	if err == nil {
+	invited, refusal := a.invitation(c)
+	if refusal == nil {
 		r, err := a.invitedRoom(c, invited)
-		return invited, r, err
-	}
-	if !errors.Is(err, token.ErrExpired) {
-		return invited, room.Room{}, err
+		if err != nil || !r.Meeting.Revokes(invited.Edition) {
+			return invited, r, err
+		}
+		refusal = room.ErrTokenRevoked
+	} else if !errors.Is(refusal, token.ErrExpired) {
+		return invited, room.Room{}, refusal
 	}
 	text, _ := paramsOf(c.Request).body["token"].(string)
 	peer, err := a.Tokens.Read(text, time.Now())
 	if err != nil || peer.Guest == nil {
-		return invited, room.Room{}, token.ErrExpired
+		return invited, room.Room{}, refusal
 	}
 	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}
 	r, err := a.invitedRoom(c, invited, peer.Peer)
-	present := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer })
-	if err == nil && !present && !r.Meeting.HasSession(peer.Peer, time.Now().UnixMicro()) {
-		err = token.ErrExpired
+	present, now := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer }), time.Now().UnixMicro()
+	if err == nil && !present && (!r.Meeting.HasSession(peer.Peer, now) || r.Meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
+		err = refusal
 	}
 	return invited, r, err
 }

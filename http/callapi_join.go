@@ -48,7 +48,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 		return
 	}
 	name, _ := paramsOf(c.Request).body["name"].(string)
-	guest := token.Guest{Life: invited.Life, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
+	guest := token.Guest{Life: invited.Life, Edition: invited.Edition, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
 	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Peers, room.ID(invited.Room), cfg)
 	if err != nil {
@@ -66,7 +66,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 
 func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
 	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
-	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name}
+	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name, Edition: guest.Edition}
 	if guest.Viewer {
 		cfg.Identity.Hidden, cfg.Permissions = true, room.Publishing(false)
 	}

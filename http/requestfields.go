@@ -73,6 +73,8 @@ func fieldsOf(method, route string, p params) fields.Schema {
 		return fields.Of("receiver")
 	case "POST /room/:room_id/invitation":
 		return fields.Of("validSeconds", "permanent", "host", "chat", "viewer")
+	case "POST /room/:room_id/revoke_invitations":
+		return fields.Of("validSeconds", "permanent", "chat")
 	case "POST /hls/:room_id/url", "POST /recording/:recording_id/url", "POST " + localRecordingPath + "/:filename/url":
 		return fields.Of("validSeconds")
 	case "DELETE /recording/:recording_id":

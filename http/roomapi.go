@@ -26,6 +26,7 @@ type roomAPI struct {
 	Logger           *slog.Logger
 
 	tokens       signer // Tokens, or another node
+	revoker      revoker
 	hasStateFile bool
 	addresses    roomAddresses
 	errors       errorWriter
@@ -35,7 +36,7 @@ func newRoomAPI(o Options, errs errorWriter, hasStateFile bool) *roomAPI {
 	return &roomAPI{
 		Rooms: o.Rooms, Peers: o.Peers, Components: o.Components, PeersDisabled: o.PeersDisabled, ComponentsUsed: o.ComponentsUsed,
 		IgnoreRoomID: o.IgnoreRoomID, BindsInvitations: o.BindsInvitations, Tokens: o.Tokens, Nodes: o.Nodes, Telephony: o.Telephony,
-		Logger: o.Logger, tokens: o.Tokens, hasStateFile: hasStateFile, addresses: errs.addresses, errors: errs,
+		Logger: o.Logger, tokens: o.Tokens, revoker: revoker{o.RevokesInvitations}, hasStateFile: hasStateFile, addresses: errs.addresses, errors: errs,
 	}
 }
 
@@ -57,6 +58,7 @@ func (a *roomAPI) routes(auth gin.IRoutes) {
 		auth.POST("/room/:room_id/peer/:id/unsubscribe_peer", func(c *gin.Context) { moderate(unsubscribing(subscribePeerAction))(a, c) })
 		auth.POST("/room/:room_id/peer/:id/unsubscribe_tracks", func(c *gin.Context) { moderate(unsubscribing(subscribeTracksAction))(a, c) })
 		auth.POST("/room/:room_id/invitation", a.createInvitation)
+		auth.POST("/room/:room_id/revoke_invitations", a.revokeInvitations)
 		moderationRoutes(auth, "/room/:room_id", func(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 			return func(c *gin.Context) { handle(a, c) }
 		})

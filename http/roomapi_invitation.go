@@ -39,16 +39,34 @@ func (a *roomAPI) createInvitation(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, fault)
 		return
 	}
+	r, ok := a.roomForInvitations(c)
+	if !ok {
+		return
+	}
+	grant.Room, grant.Edition = c.Param("room_id"), r.Meeting.Edition()
+	if link, ok := a.link(c, grant); ok {
+		writeJSON(c.Writer, http.StatusCreated, data{link})
+	}
+}
+
+// roomForInvitations responds and reports false unless the room of the request's path can have guests.
+func (a *roomAPI) roomForInvitations(c *gin.Context) (room.Room, bool) {
 	id := room.ID(c.Param("room_id"))
-	if _, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id); err != nil {
+	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
+	switch {
+	case err != nil:
 		a.errors.roomFailed(c, id, err)
-		return
-	}
-	if a.PeersDisabled {
+	case a.PeersDisabled:
 		a.peerFailed(c, id, "", room.ErrPeersDisabled)
-		return
+	default:
+		return r, true
 	}
-	grant.Room = string(id)
+	return r, false
+}
+
+// link signs an invitation, and makes its room persistent. If that fails, it responds and reports false.
+func (a *roomAPI) link(c *gin.Context, grant token.Invitation) (invitationJSON, bool) {
+	id := room.ID(grant.Room)
 	invitation, err := a.signInvitation(c, grant)
 	if err == nil && invitation != "" {
 		err = a.retain(c, id, room.Retain{Until: grant.Until})
@@ -69,10 +87,11 @@ func (a *roomAPI) createInvitation(c *gin.Context) {
 	case invitation == "":
 		writeError(c.Writer, http.StatusBadRequest, "The room's id is too long for an invitation")
 	default:
-		writeJSON(c.Writer, http.StatusCreated, data{invitationJSON{
+		return invitationJSON{
 			ExpiresAt: expiry, URL: access.PublicURL(c.Request, a.addresses.peerAddress(id)) + "/call#" + invitation,
-		}})
+		}, true
 	}
+	return invitationJSON{}, false
 }
 
 // readInvitation reads what a request wants an invitation to grant, or what is wrong with it.

@@ -102,6 +102,7 @@ func (a *roomAPI) nodeRoutes(auth gin.IRoutes) {
 		}
 		a.createInvitation(c)
 	}))
+	auth.POST(path+"/revoke_invitations", a.onNode((*roomAPI).revokeInvitations))
 }
 
 // onNode has a handler work with the rooms of another node.

@@ -75,6 +75,8 @@ type Options struct {
 	// BindsInvitations reports whether a new invitation may be bound to the life of its room,
 	// which older nodes cannot read. nil: always.
 	BindsInvitations func() bool
+	// RevokesInvitations reports whether all nodes would enforce a revocation of invitations. nil: they would.
+	RevokesInvitations func() bool
 
 	RetryWebhooks WebhookRetrier // nil: no /webhooks/retry
 

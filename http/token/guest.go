@@ -6,7 +6,7 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// guestKey has {Life, Flags, Name} in the payload of a guest's token. Earlier releases ignore it, and read
+// guestKey has {Life, Flags, Name}, and an Edition that is not 0, in the payload of a guest's token. Earlier releases ignore it, and read
 // an ordinary peer token.
 const guestKey = etf.Atom("guest")
 
@@ -15,12 +15,13 @@ const viewerGuestKey = "viewer_guest_id"
 
 // Guest is what the token of an invited guest needs to add its peer.
 type Guest struct {
-	Life   int64 // as in Invitation
-	Chat   bool
-	Host   bool
-	Viewer bool
-	Name   string // for the waiting room
-	Issued time.Time
+	Life    int64 // as in Invitation
+	Chat    bool
+	Host    bool
+	Viewer  bool
+	Name    string // for the waiting room
+	Issued  time.Time
+	Edition int64 // as in Invitation
 }
 
 // SignGuest is Sign for the guest of an invitation.
@@ -30,7 +31,11 @@ func (s *Signer) SignGuest(c Claims, g Guest) string {
 	if g.Viewer {
 		key = viewerGuestKey
 	}
-	return s.current().sign(encodeAs(key, c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: etf.Tuple{g.Life, flags, []byte(g.Name)}}))
+	fields := etf.Tuple{g.Life, flags, []byte(g.Name)}
+	if g.Edition != 0 {
+		fields = append(fields, g.Edition)
+	}
+	return s.current().sign(encodeAs(key, c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: fields}))
 }
 
 func readGuest(claims etf.Map, signedAt int64) *Guest {
@@ -44,5 +49,9 @@ func readGuest(claims etf.Map, signedAt int64) *Guest {
 	if len(fields) > 2 {
 		name, _ = fields[2].([]byte)
 	}
-	return &Guest{Life: life, Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name), Issued: time.UnixMilli(signedAt)}
+	var edition int64
+	if len(fields) > 3 {
+		edition, _ = fields[3].(int64)
+	}
+	return &Guest{Life: life, Edition: edition, Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name), Issued: time.UnixMilli(signedAt)}
 }

@@ -15,9 +15,11 @@ import (
 // A bound invitation has the room's life, as 8 bytes, after the id. It is signed with a third
 // key, so that no node reads the life as a part of the id. One with options has the life and then
 // a byte of flags, and a fourth key. A viewer's has a fifth, because older nodes would ignore its flag.
+// One with an edition has that as 8 more bytes after the flags, and a sixth key.
 const (
 	endLength       = 8
 	lifeLength      = 8
+	editionLength   = 8
 	signatureLength = 16
 )
 
@@ -32,6 +34,7 @@ var (
 	boundLayout   = layout{lifeLength, "fjord bound invitation"}
 	optionsLayout = layout{lifeLength + 1, "fjord invitation with options"}
 	viewerLayout  = layout{lifeLength + 1, "fjord invitation for viewers"}
+	editionLayout = layout{lifeLength + 1 + editionLength, "fjord invitation with an edition"}
 )
 
 // Flags of an invitation with options.
@@ -52,10 +55,12 @@ type Invitation struct {
 	Chat   bool // its peers may send messages
 	Host   bool // its holder may mute and remove peers, and record
 	Viewer bool // its peers are hidden viewers
+	// Edition is the time of the room's last revocation of invitations before this one was made, or 0.
+	Edition int64
 }
 
-// HasOptions reports whether the invitation grants more than entry. Older nodes cannot read it then.
-func (i Invitation) HasOptions() bool { return i.Chat || i.Host || i.Viewer }
+// HasOptions reports whether the invitation grants more than entry, or has an edition. Older nodes cannot read it then.
+func (i Invitation) HasOptions() bool { return i.Chat || i.Host || i.Viewer || i.Edition != 0 }
 
 func (i Invitation) flags() (flags byte) {
 	if i.Chat {
@@ -89,6 +94,9 @@ func (s *Signer) Invite(i Invitation) string {
 	if i.Viewer {
 		form = viewerLayout
 	}
+	if i.Edition != 0 {
+		form, signed = editionLayout, binary.BigEndian.AppendUint64(signed, uint64(i.Edition))
+	}
 	text := base64.RawURLEncoding.EncodeToString(append(signed, s.current().signature(signed, form)...))
 	if len(text) > MaxInvitation {
 		return ""
@@ -102,7 +110,7 @@ func (s *Signer) VerifyInvitation(text string, now time.Time) (room string, err 
 	return i.Room, err
 }
 
-// ReadInvitation verifies an invitation. The caller checks its Life. ErrInvalid, ErrExpired.
+// ReadInvitation verifies an invitation. The caller checks its Life and Edition. ErrInvalid, ErrExpired.
 func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) {
 	if len(text) > MaxInvitation {
 		return Invitation{}, ErrInvalid
@@ -112,7 +120,7 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 		return Invitation{}, ErrInvalid
 	}
 	signed, signature := b[:len(b)-signatureLength], b[len(b)-signatureLength:]
-	for _, form := range []layout{optionsLayout, boundLayout, plainLayout, viewerLayout} {
+	for _, form := range []layout{optionsLayout, boundLayout, plainLayout, viewerLayout, editionLayout} {
 		at := len(signed) - form.length
 		if at < endLength || !s.signed(signed, signature, form) {
 			continue
@@ -121,9 +129,12 @@ func (s *Signer) ReadInvitation(text string, now time.Time) (Invitation, error) 
 		if form != plainLayout {
 			i.Life = int64(binary.BigEndian.Uint64(signed[at:]))
 		}
-		if form == optionsLayout || form == viewerLayout {
+		if form.length > lifeLength {
 			flags := signed[at+lifeLength]
-			i.Chat, i.Host, i.Viewer = flags&flagChat != 0, flags&flagHost != 0, form == viewerLayout
+			i.Chat, i.Host, i.Viewer = flags&flagChat != 0, flags&flagHost != 0, form != optionsLayout && flags&flagViewer != 0
+		}
+		if form == editionLayout {
+			i.Edition = int64(binary.BigEndian.Uint64(signed[at+lifeLength+1:]))
 		}
 		if now.Unix() >= i.Until.Unix() {
 			return Invitation{}, ErrExpired

@@ -155,6 +155,13 @@ func TestInviteMakesLinksThatJoin(t *testing.T) {
 	if again := printed[invitationLinks](t, l, "invite", "--valid=forever", "--json", "standup"); again.ExpiresAt != nil || links.ExpiresAt == nil {
 		t.Errorf("they expire at %v and %v", links.ExpiresAt, again.ExpiresAt)
 	}
+	renewed := printed[invitationLinks](t, l, "invite", "--revoke", "--json", "standup")
+	for link, valid := range map[string]bool{links.URL: false, links.HostURL: false, renewed.URL: true, renewed.HostURL: true} {
+		_, invitation, _ := strings.Cut(link, "#")
+		if status, _, stderr := l.fjord("api", "POST", "/call/info", `{"invitation":"`+invitation+`"}`); (status == 0) != valid {
+			t.Errorf("after --revoke, %s: status %d: %s", link, status, stderr)
+		}
+	}
 	for args, want := range map[string]string{
 		"invite|Café Q3/Q4": "write Cafe-Q3-Q4", "stream-key|team|meeting": "write team-meeting", "invite|会议": "only letters (a to z, A to Z)",
 		"invite|--valid=31d|a": "to 30d", "invite|--valid=7|a": "such as 7d", "invite": "Usage: fjord invite",

@@ -19,6 +19,7 @@ import (
 // inviteArgs are the flags of fjord invite.
 type inviteArgs struct {
 	json     bool
+	revoke   bool
 	lifetime map[string]any // the request's fields; nil: the server's default
 }
 
@@ -40,6 +41,7 @@ func inviteCommand() command {
 		},
 		flags: []urfave.Flag{
 			valueFlag("valid", "time", "how long the links last: from 1s to 30d, such as 1d12h, or forever for as long as the room exists (default 24h)", a.setLifetime),
+			switchFlag("revoke", "first revoke all earlier links to the room; those who are in the call stay", &a.revoke),
 			switchFlag("json", "print roomId, url, hostUrl and expiresAt as JSON", &a.json),
 		},
 		examples: []string{"fjord invite standup", "fjord invite --valid=7d standup", "fjord invite --json standup | jq -r .url"},
@@ -101,6 +103,9 @@ func (a inviteArgs) run(c call, server restClient, r openedRoom) error {
 // makeLinks makes the same links as the dashboard: guests may chat, unless a node is too old for that.
 func (a inviteArgs) makeLinks(server restClient, r openedRoom) (invitationLinks, error) {
 	path := r.path() + "/invitation"
+	if a.revoke {
+		path = r.path() + "/revoke_invitations"
+	}
 	if r.node != "" {
 		path = "/cluster/nodes/" + url.PathEscape(r.node) + path
 	}
@@ -108,6 +113,11 @@ func (a inviteArgs) makeLinks(server restClient, r openedRoom) (invitationLinks,
 		maps.Copy(fields, a.lifetime)
 		err = server.ask(http.MethodPost, path, fields, &links)
 		links.RoomID, links.URL = r.ID, publicURL(server, links.URL)
+		return links, err
+	}
+	if a.revoke {
+		links, err := invite(map[string]any{"chat": true})
+		links.HostURL = publicURL(server, links.HostURL)
 		return links, err
 	}
 	host, err := invite(map[string]any{"host": true})

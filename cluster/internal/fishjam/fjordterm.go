@@ -50,6 +50,9 @@ const abilitySpans = etf.Atom("spanning")
 // abilityCommands says that the node serves the requests of package command.
 const abilityCommands = etf.Atom("room_commands")
 
+// abilityRevokes says that the node refuses revoked invitations. Release 0.6.0 does not.
+const abilityRevokes = etf.Atom("revoked_links")
+
 // abilityDialect precedes the name of a signaling protocol that the node's SFU has.
 const abilityDialect = "dialect_"
 
@@ -69,6 +72,7 @@ type Info struct {
 	Sessions         bool     // it has abilitySessions
 	Stores           bool     // it has abilityStores
 	Commands         bool     // it has abilityCommands
+	Revokes          bool     // it has abilityRevokes
 }
 
 func infoTerm(i Info) etf.Term {
@@ -90,6 +94,9 @@ func infoTerm(i Info) etf.Term {
 	}
 	if i.Commands {
 		abilities = append(abilities, abilityCommands)
+	}
+	if i.Revokes {
+		abilities = append(abilities, abilityRevokes)
 	}
 	if i.Agents {
 		abilities = append(abilities, abilityAgents)
@@ -125,6 +132,7 @@ func parseInfo(t etf.Term) (Info, error) {
 		info.Sessions = info.Sessions || name == abilitySessions
 		info.Stores = info.Stores || name == abilityStores
 		info.Commands = info.Commands || name == abilityCommands
+		info.Revokes = info.Revokes || name == abilityRevokes
 		info.Agents = info.Agents || name == abilityAgents
 		info.Spans = info.Spans || name == abilitySpans
 		if dialect, ok := strings.CutPrefix(string(name), abilityDialect); ok && len(info.Dialects) < maxKeys {

@@ -5,7 +5,7 @@ import { confirmed } from "./confirm.js";
 import { copy } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { info, request, requireValidLink } from "./invitation.js";
+import { info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
 import { attempt, showHint } from "./notices.js";
 import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
@@ -127,6 +127,22 @@ async function copyViewerLink() {
   showHint("The link is copied. Anyone who opens it can watch without being seen.");
 }
 
+export async function replaceLinks() {
+  const replaced = await revokeLinks();
+  byId("host-link").hidden = !replaced;
+  showHint(`The earlier links no longer work. ${replaced ? "“Copy link” gives the new one." : "Yours had expired, so ask the operator for new ones."}`);
+}
+
+async function confirmRevocation() {
+  if (await confirmed("Revoke", "Revoke all links to this call, and make new ones? Those who are in the call stay.")) await replaceLinks();
+}
+
+async function copyHostLink() {
+  await copy(new URL(`#${renewed()}`, location.href).href, byId("call"));
+  await requireValidLink();
+  showHint("The link is copied. Anyone who opens it is a host.");
+}
+
 async function endForEveryone() {
   if (!(await confirmed("End the call", "End the call for everyone? A recording stops. The links stay valid."))) return;
   await request("end");
@@ -157,6 +173,8 @@ export function startHost(redraw) {
     void change("admit_all");
   };
   byId("viewer-link").onclick = () => attempt(copyViewerLink);
+  byId("revoke-links").onclick = () => attempt(confirmRevocation);
+  Object.assign(byId("host-link"), { hidden: !renewed(), onclick: () => attempt(copyHostLink) });
   byId("end-call").onclick = () => attempt(endForEveryone);
   search.oninput = drawLists;
   void poll();

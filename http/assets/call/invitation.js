@@ -30,7 +30,10 @@ const invitation = tabStorage.get(`call host ${linked}`) ?? browserStorage.get(`
 if (invitation !== linked) tabStorage.set(`call host ${linked}`, invitation);
 let shown = linked; // in the address bar
 
-const [peerKey, roomKey] = [`call ${invitation}`, `call room ${invitation}`];
+const [peerKey, roomKey, renewedKey] = [`call ${invitation}`, `call room ${invitation}`, `call renewed ${invitation}`];
+
+/** The host's invitation after it has revoked the links. The storage keys stay those of the first one. */
+export const renewed = () => browserStorage.get(renewedKey) ?? tabStorage.get(renewedKey);
 
 export const chatKey = `call chat ${invitation}`;
 
@@ -54,10 +57,10 @@ function lastPeer() {
 }
 
 /**
- * The token keeps the invitation's rights after that has expired.
+ * The token keeps the invitation's rights after that has expired or was revoked.
  * @param {string} path
  */
-export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation, token: (ownPeer() ?? lastPeer())?.token, ...fields });
+export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation: renewed() ?? invitation, token: (ownPeer() ?? lastPeer())?.token, ...fields });
 
 /**
  * A node responds with 503 while it starts or takes over a room, and the browser tries no other then.
@@ -88,6 +91,7 @@ export const hidesHostLink = () => shown !== invitation;
 /** Other tabs that are open stay a host's. */
 export function forgetHostLink() {
   for (const storage of [tabStorage, browserStorage]) storage.set(`call host ${shown}`, null);
+  browserStorage.set(renewedKey, null);
   location.reload();
 }
 
@@ -101,10 +105,18 @@ export async function loadInfo() {
   history.replaceState(null, "", guestLink());
 }
 
+/** Resolves to whether the host has got new links. */
+export async function revokeLinks() {
+  const { hostInvitation } = await request("revoke_invitations");
+  if (hostInvitation) for (const storage of [tabStorage, browserStorage]) storage.set(renewedKey, hostInvitation);
+  await loadInfo();
+  return Boolean(hostInvitation);
+}
+
 /** Rejects if the link that the page has offered for copying admits no further guest. */
 export async function requireValidLink() {
   const expired = await request("info").then((now) => now.expired, ({ status }) => status === 410);
-  if (expired || info.expired) throw new Error("The link to this call has expired, so new guests cannot join with it. The operator can make a new one.");
+  if (expired || info.expired) throw new Error("The link to this call has expired or was revoked, so new guests cannot join with it. The operator can make a new one.");
 }
 
 /**

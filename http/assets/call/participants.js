@@ -3,7 +3,8 @@
 import { confirmed } from "./confirm.js";
 import { matcher } from "./dom.js";
 import { byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
-import { info, muteTrack, removePeer } from "./invitation.js";
+import { replaceLinks } from "./host.js";
+import { info, muteTrack, removePeer, request } from "./invitation.js";
 import { attempt } from "./notices.js";
 import { isLive } from "./attendees.js";
 import { VisibleRows } from "./rows.js";
@@ -13,9 +14,21 @@ import { PAGE_SIZE } from "./session.js";
 
 /** @param {Attendee} attendee */
 async function confirmRemoval({ id, name }) {
-  if (!(await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?"))) return;
+  const [revoke, waitingRoom] = [find("removal-revoke", HTMLInputElement), find("removal-waiting", HTMLInputElement)];
+  revoke.checked = waitingRoom.checked = byId("removal-options").hidden = false;
+  const removes = await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?");
+  byId("removal-options").hidden = true;
+  if (!removes) return;
   byId("participants-title").focus(); // the row is about to go
-  await attempt(() => removePeer(id));
+  // These come first, so that the participant cannot return in between. If one fails, the removal still follows.
+  await attempt(async () => {
+    try {
+      if (waitingRoom.checked) await request("settings?waitingRoom=true");
+      if (revoke.checked) await replaceLinks();
+    } finally {
+      await removePeer(id);
+    }
+  });
 }
 
 /**

@@ -29,12 +29,25 @@ export const invite = (path) => guarded(async () => {
       select.value = lifetime;
     }
   };
+  $("revoke-links").onclick = async () => {
+    if (!confirm("Revoke all links to this room, and make new ones? Those who are in the call stay.")) return;
+    $("invitation-fault").hidden = true;
+    try {
+      const links = await request("POST", `${path}/revoke_invitations`, { chat: true, ...validity(lifetime) });
+      showLinks(links, { url: links.hostUrl });
+      $("copied").textContent = "The earlier links are revoked. These are new.";
+    } catch (e) {
+      Object.assign($("invitation-fault"), { hidden: false, textContent: e.message });
+    }
+  };
   $("invitation").showModal();
   await showRecordingAdvice(path, host);
 });
 
+const validity = (lifetime) => (lifetime ? { validSeconds: Number(lifetime) } : { permanent: true });
+
 async function makeLinks(path, lifetime) {
-  const link = (options) => request("POST", `${path}/invitation`, { ...options, ...(lifetime ? { validSeconds: Number(lifetime) } : { permanent: true }) });
+  const link = (options) => request("POST", `${path}/invitation`, { ...options, ...validity(lifetime) });
   const host = await link({ host: true }).catch((e) => (e.status === 501 ? undefined : Promise.reject(e)));
   return [await link(host && { chat: true }), host];
 }

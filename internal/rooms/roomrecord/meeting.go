@@ -85,6 +85,9 @@ func (e *Edit) host(a room.HostAction) error {
 	case a.Command.Tool == admit.End:
 		e.endMeeting(plan.Change)
 		return nil
+	case a.Command.Tool == admit.Revoke:
+		e.revokeInvitations(plan.Change)
+		return nil
 	case plan.Remove != "":
 		e.commitMeeting(plan.Change)
 		return e.RemovePeer(plan.Remove, "")
@@ -135,6 +138,24 @@ func (e *Edit) endMeeting(change admit.Meeting) {
 		removed = append(removed, p)
 	}
 	e.commitMeeting(change, removed...)
+}
+
+// revokeInvitations removes the guests that have never connected, because their tokens would replace the link.
+func (e *Edit) revokeInvitations(change admit.Meeting) {
+	var guests []Peer
+	for _, found := range e.sorted() {
+		p := found.Peer
+		switch {
+		case !p.Visible() || !p.Invited || p.Marked(admit.MarkRevoked):
+			continue
+		case p.Presence.Generation == (Stamp{}) && p.DisconnectedAt == 0 && !p.Keyed:
+			p.Removed = write(e, &Removal{At: e.Now.UnixMilli()})
+		default:
+			e.mark(&p, admit.MarkRevoked, true)
+		}
+		guests = append(guests, p)
+	}
+	e.commitMeeting(change, guests...)
 }
 
 func (e *Edit) promote(p *Peer) {

@@ -56,6 +56,9 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	if p, known, err := e.readmit(cfg, decided); known {
 		return p, err
 	}
+	if cfg.Invited && e.meeting.State.RefusesGuest(peer, cfg.Entry.Edition, now) {
+		return room.Peer{}, room.ErrTokenRevoked
+	}
 	if revealed(cfg, decided) {
 		cfg.Identity.Hidden = false
 		cfg.Permissions.Update(room.Publishing(true)) // a hidden token says nothing of these, so the withdrawals decide
@@ -92,6 +95,9 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	for _, mark := range decision.Marks {
 		e.mark(&p, mark, true)
 	}
+	if cfg.Invited && e.meeting.State.Revokes(cfg.Entry.Edition) {
+		e.mark(&p, admit.MarkRevoked, true)
+	}
 	if cfg.Invited && cfg.Entry.Exempt {
 		e.beginHosting(&p)
 	}
@@ -123,7 +129,7 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 func (e *Edit) expire(p Peer) {
 	p.Expired = write(e, true)
 	var change admit.Meeting
-	if p.Marked(admit.MarkHost) && p.Presence.Generation != (Stamp{}) {
+	if p.Marked(admit.MarkHost) && p.Presence.Generation != (Stamp{}) || p.Marked(admit.MarkRevoked) {
 		change = e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro())
 	} else if !p.Marked(admit.MarkWaiting) {
 		change = e.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), e.Now.UnixMicro())
@@ -147,7 +153,7 @@ func (e *Edit) RemovePeer(peer, reason string) error {
 }
 
 func (e *Edit) remove(p Peer, why Removal) {
-	if p.Marked(admit.MarkHost) { // it has a session besides its peer if a connection has undone its timeout
+	if p.Marked(admit.MarkHost) || p.Marked(admit.MarkRevoked) { // it has a session besides its peer if a connection has undone its timeout
 		e.commitMeeting(e.meeting.State.EndSession(p.ID, e.Now.UnixMicro()))
 	}
 	p.Removed = write(e, &why)

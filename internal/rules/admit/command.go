@@ -23,6 +23,7 @@ const (
 	LowerHand Tool = "lower_hand"
 	Promote   Tool = "promote"
 	End       Tool = "end"
+	Revoke    Tool = "revoke_invitations"
 )
 
 // MeetingEnded is the reason of the removals of End. The call page has the same text.
@@ -34,6 +35,7 @@ type Command struct {
 	Target   string         `json:",omitzero"` // the id of a peer or a visitor; for Admit and Deny, also an identity
 	Except   []string       `json:",omitzero"` // peer ids or identities, for MuteAll and UnmuteAll
 	Settings map[string]int `json:",omitzero"` // for Configure
+	Edition  int64          `json:",omitzero"` // of the invitations that follow Revoke
 }
 
 // Valid reports whether this release knows the tool and the settings.
@@ -43,7 +45,7 @@ func (c Command) Valid() bool {
 			return false
 		}
 	}
-	return slices.Contains([]Tool{Configure, MuteAll, UnmuteAll, AdmitAll, Admit, Deny, LowerHand, Promote, End}, c.Tool)
+	return slices.Contains([]Tool{Configure, MuteAll, UnmuteAll, AdmitAll, Admit, Deny, LowerHand, Promote, End, Revoke}, c.Tool)
 }
 
 // Enables reports whether the command turns a setting on.
@@ -94,6 +96,8 @@ func (m Meeting) Plan(c Command, peers []Attendee, now int64) (p Plan, found boo
 		}
 	case AdmitAll:
 		p = m.admitAll(peers, now)
+	case Revoke:
+		p.Change = m.revoke(c.Edition)
 	case End:
 		p.Change.Visitors = map[string]Visitor{}
 		for _, id := range m.Waiting(now) {

@@ -14,12 +14,15 @@ const (
 	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
 	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
 	MarkHost     = "\x00host"     // it has joined with a host's invitation
+	MarkRevoked  = "\x00revoked"  // its invitation is revoked, so it can return only with its session
 )
 
 // Entry is what a request for a peer says to a Meeting.
 type Entry struct {
 	Exempt bool   // from the lock, the waiting room and JoinMuted
 	Name   string // that a guest has chosen
+	// Edition is that of a guest's invitation. See Meeting.Edition.
+	Edition int64
 	// Returning turns Find into Connect for a visitor that the Meeting knows. A node without
 	// meetings only finds, and so adds no peer.
 	Returning bool

@@ -157,7 +157,7 @@ func (m Meeting) status(id string, now int64) Status {
 
 // next is a visitor's entry that replaces its present one, even if the clock has gone back.
 func (m Meeting) next(id string, status Status, now int64) Visitor {
-	return Visitor{Status: status, At: max(now, m.Visitors[id].At+1), Seen: now}
+	return Visitor{Status: status, At: max(now, m.Visitors[id].At+1, m.Edition()), Seen: now}
 }
 
 func changeOf(id string, v Visitor) Meeting { return Meeting{Visitors: map[string]Visitor{id: v}} }

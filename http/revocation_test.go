@@ -1,0 +1,97 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/room"
+)
+
+type linkResponse struct {
+	URL, HostURL, HostInvitation, GuestInvitation, ViewerInvitation, Token string
+	Peer                                                                   struct{ ID string }
+}
+
+func postForLinks(t *testing.T, api http.Handler, path, body string) linkResponse {
+	t.Helper()
+	var response struct{ Data linkResponse }
+	w := sendAs(api, "token", http.MethodPost, path, body)
+	if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil || w.Code >= http.StatusMultipleChoices {
+		t.Fatalf("%s: %d %s", path, w.Code, w.Body)
+	}
+	return response.Data
+}
+
+func TestBackendRevokesInvitations(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	other := invitationTo(t, api, newRoom(t, s, room.Config{}), "")
+	earlier := []string{s.tokens.SignInvitation("r", time.Now().Add(time.Hour)), invitationTo(t, api, id, `{"host":true}`), invitationTo(t, api, id, `{"viewer":true,"permanent":true}`)}
+	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.RevokesInvitations = func() bool { return false } })
+	expectAnswer(t, besideOlderNode, http.MethodPost, "/room/r/revoke_invitations", "", http.StatusNotImplemented, "too old")
+	wantAsVisitor(t, besideOlderNode, "revoke_invitations", earlier[1], http.StatusNotImplemented, "too old")
+	wantAsVisitor(t, api, "info", earlier[1], http.StatusOK, "")
+	for range 2 {
+		links := postForLinks(t, api, "/room/r/revoke_invitations", "")
+		for _, invitation := range earlier {
+			for _, path := range []string{"join", "info", "recordings", "revoke_invitations"} {
+				wantAsVisitor(t, api, path, invitation, http.StatusGone, "no longer valid")
+			}
+		}
+		_, guest, _ := strings.Cut(links.URL, "#")
+		_, host, _ := strings.Cut(links.HostURL, "#")
+		wantAsVisitor(t, api, "info", guest, http.StatusOK, `"chat":false,"host":false`)
+		wantAsVisitor(t, api, "info", host, http.StatusOK, `"chat":true,"host":true`)
+		passedOn := postForLinks(t, api, "/call/info", invitationBody(host))
+		wantAsVisitor(t, api, "info", passedOn.ViewerInvitation, http.StatusOK, `"viewer":true`)
+		earlier = []string{guest, host, passedOn.GuestInvitation, passedOn.ViewerInvitation, invitationTo(t, api, id, "")}
+		for _, invitation := range append(earlier, other) {
+			wantAsVisitor(t, api, "join", invitation, http.StatusCreated, "token")
+		}
+	}
+}
+
+func TestHostRevokesInvitations(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	link := invitationTo(t, api, id, `{"host":true,"validSeconds":600}`)
+	enter := func() linkResponse {
+		joined := postForLinks(t, api, "/call/join", invitationBody(link))
+		if _, err := s.rooms.Join(t.Context(), id, joined.Peer.ID, silentSocket{}); err != nil {
+			t.Fatal(err)
+		}
+		return joined
+	}
+	with := func(invitation string, session linkResponse) string {
+		return fmt.Sprintf(`{"invitation":%q,"token":%q}`, invitation, session.Token)
+	}
+	stays, removed, unused := enter(), enter(), postForLinks(t, api, "/call/join", invitationBody(link))
+	renewed := postForLinks(t, api, "/call/revoke_invitations", invitationBody(link))
+	before, _ := s.tokens.ReadInvitation(link, time.Now())
+	if after, err := s.tokens.ReadInvitation(renewed.HostInvitation, time.Now()); err != nil || !after.Until.Equal(before.Until) {
+		t.Errorf("the new link ends at %v, want %v: %v", after.Until, before.Until, err)
+	}
+	wantAsVisitor(t, api, "info", renewed.GuestInvitation, http.StatusOK, `"host":false`)
+	wantAsVisitor(t, api, "peer/"+removed.Peer.ID+"/remove", renewed.HostInvitation, http.StatusNoContent, "")
+	for _, session := range []linkResponse{removed, unused} {
+		expectAnswer(t, api, http.MethodPost, "/call/meeting", with(link, session), http.StatusGone, "no longer valid")
+	}
+	expectAnswer(t, api, http.MethodPost, "/call/meeting", with(link, stays), http.StatusOK, "")
+	if info := postForLinks(t, api, "/call/info", with(link, stays)); info.GuestInvitation != "" {
+		t.Error("a revoked link gives a new one")
+	}
+
+	expired := s.tokens.Invite(token.Invitation{Room: "r", Life: before.Life, Host: true, Until: time.Now().Add(-time.Second)})
+	for _, invitation := range []string{renewed.GuestInvitation, expired} {
+		postForLinks(t, api, "/room/r/revoke_invitations", "")
+		if got := postForLinks(t, api, "/call/revoke_invitations", with(invitation, stays)); got.HostInvitation+got.GuestInvitation != "" {
+			t.Errorf("a host has extended its access: %+v", got)
+		}
+	}
+}

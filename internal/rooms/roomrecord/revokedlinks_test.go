@@ -1,0 +1,78 @@
+package roomrecord
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+func (d *desk) revoke(t *testing.T, edition int64) {
+	t.Helper()
+	if err := d.edit().host(room.HostAction{Command: admit.Command{Tool: admit.Revoke, Edition: edition}}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
+	d := newDesk(room.Config{})
+	d.connect(t, "earlier host", invited("earlier host", true))
+	d.report("earlier host", room.PeerDisconnected{})
+	d.pass(time.Minute)
+	d.connect(t, "guest", invited("guest", false))
+	d.connect(t, "removed", invited("removed", true))
+	if _, err := d.edit().AddPeer("unused", invited("unused", false)); err != nil {
+		t.Fatal(err)
+	}
+	d.pass(time.Second)
+	edition := d.Meeting().NextEdition(d.now.UnixMicro())
+	d.revoke(t, edition)
+	if err := d.edit().RemovePeer("removed", ""); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"earlier host", "removed", "unused", "new"} {
+		if _, err := d.edit().AddPeer(id, invited(id, true)); !errors.Is(err, room.ErrTokenRevoked) {
+			t.Errorf("%s: %v", id, err)
+		}
+	}
+	for range 3 { // each time, the guest stays for longer than a visitor is remembered, and then loses its peer
+		d.pass(2 * time.Hour)
+		d.report("guest", room.PeerDisconnected{})
+		d.pass(time.Minute)
+		d.pass(10 * time.Minute)
+		d.connect(t, "guest", invited("guest", false))
+	}
+	cfg := invited("new", false)
+	cfg.Entry.Edition = edition
+	d.connect(t, "new", cfg)
+	d.report("new", room.PeerDisconnected{})
+	if d.pass(time.Minute); d.hasSession("new") {
+		t.Error("holders of a valid link can add any number of sessions")
+	}
+
+	if d.revoke(t, edition); d.Meeting().Revokes(edition) {
+		t.Error("a repeated request has revoked its own links")
+	}
+	if d.revoke(t, edition-1); !d.Meeting().Revokes(edition) {
+		t.Error("the request of a node whose clock is behind has revoked nothing")
+	}
+}
+
+func TestSampleOfRevokedLinks(t *testing.T) {
+	text, err := os.ReadFile("../../../testdata/formats/revoked-links-1/meeting.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var m Meeting
+	if err := json.Unmarshal(text, &m); err != nil {
+		t.Fatal(err)
+	}
+	const edition, now = 1000000060000000, 1000000100000000
+	if s := m.State; s.Edition() != edition || s.RefusesGuest("stayed", 0, now) || !s.RefusesGuest("earlier", 0, now) || s.RefusesGuest("new", edition, now) {
+		t.Errorf("it reads as %+v", s)
+	}
+}

@@ -1,0 +1,30 @@
+package admit
+
+// revokedLinks is the setting whose At is the edition of a room's invitations. Earlier releases store
+// and replicate it as any other setting.
+const revokedLinks = "revokedLinks"
+
+// Edition is the time of the last revocation of the room's invitations, or 0. An invitation and the
+// tokens of its guests have the edition in which it was made.
+func (m Meeting) Edition() int64 { return m.Settings[revokedLinks].At }
+
+// Revokes reports whether the invitations of an edition are revoked. A later edition is valid, because this
+// node may not have received it yet.
+func (m Meeting) Revokes(edition int64) bool { return edition < m.Edition() }
+
+// NextEdition is the Command.Edition for a revocation at a time.
+func (m Meeting) NextEdition(now int64) int64 { return max(now, m.Edition()+1) }
+
+// RefusesGuest reports whether a revocation keeps out a guest that has no peer. It spares a session that
+// has begun since, because that one's guest was in the call, or a host has admitted it.
+func (m Meeting) RefusesGuest(id string, edition, now int64) bool {
+	return m.Revokes(edition) && (!m.HasSession(id, now) || m.Visitors[id].At < m.Edition())
+}
+
+// revoke changes nothing if it is repeated. It also takes effect if the requesting node has missed a later edition.
+func (m Meeting) revoke(edition int64) Meeting {
+	if edition != m.Edition() {
+		edition = m.NextEdition(edition)
+	}
+	return Meeting{Settings: map[string]Setting{revokedLinks: {At: edition, Value: 1}}}
+}
