@@ -230,7 +230,7 @@ func readCreate(id room.ID, given any) (*room.Config, error) {
 	if list, isList := given.([]any); !ok && given != true && (!isList || len(list) > 0) {
 		return nil, errors.New("expected true or an object")
 	}
-	known := fieldsOf("POST", "/room", params{})
+	known := describedRoute("POST", "/room").Known
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		if _, ok := known[name]; !ok || name == "roomId" && fmt.Sprint(options[name]) != string(id) {
 			return nil, fmt.Errorf("unexpected field %.64q", name)

@@ -121,6 +121,7 @@ func (a *callAPI) refuseLink(c *gin.Context, err error) {
 func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 	invited, refusal := a.invitation(c)
 	if refusal == nil {
+		adviseOnFields(c)
 		r, err := a.invitedRoom(c, invited)
 		if err != nil || !r.Meeting.Revokes(invited.Edition) {
 			return invited, r, err
@@ -221,7 +222,7 @@ func isStreamed(r room.Room) bool {
 // hostTool reads the query, because only the invitation is kept of the body.
 func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
-		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
+		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())}, described(c).Query)
 		if err != nil {
 			return errHostQuery
 		}

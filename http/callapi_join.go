@@ -47,6 +47,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 		a.refuseLink(c, err)
 		return
 	}
+	adviseOnFields(c)
 	name, _ := paramsOf(c.Request).body["name"].(string)
 	guest := token.Guest{Life: invited.Life, Edition: invited.Edition, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)

@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"maps"
 	"regexp"
-	"slices"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
@@ -22,9 +20,4 @@ func RoutesForTest(opts Options) []string {
 // TwirpMethodsForTest lists the methods below /twirp/.
 func TwirpMethodsForTest(opts Options) []string {
 	return newAPI(opts).liveKitAPI().(*twirp.Mux[auth.Claims]).Methods()
-}
-
-// FieldNames are the top-level fields that a route knows; nil if it checks none.
-func FieldNames(method, route string) []string {
-	return slices.Sorted(maps.Keys(fieldsOf(method, route, params{})))
 }

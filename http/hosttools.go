@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -38,10 +39,10 @@ func actionsOf(command admit.Command) []room.Action {
 	return actions
 }
 
-func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err error) {
+func readCommand(tool admit.Tool, target string, p params, known fields.Schema) (c admit.Command, err error) {
 	c = admit.Command{Tool: tool, Target: target}
 	// Ignoring a mistyped field would leave the room open, or mute the presenter.
-	if known := toolFields(tool); known != nil && !p.ignored {
+	if known != nil && !p.ignored {
 		if unknown := append(known.Warnings(p.body, "_format", "_method"), known.Warnings(p.query, "_format", "invitation")...); len(unknown) > 0 {
 			return c, fmt.Errorf("Nothing was changed: %s", unknown[0])
 		}

@@ -53,8 +53,8 @@ func (p JoinPolicy) problems(raw *token.RawJoin) []string {
 		problems = append(problems, "it has 'aud', and this server has no FJ_JOIN_AUDIENCE")
 	}
 	known := fields.Of("room", "sub", "iat", "exp", "attributes", "hidden", "replace", "exempt")
-	known["permissions"] = permissionFields()
-	known["create"] = fieldsOf("POST", "/room", params{})
+	known["permissions"] = describedRoute("POST", "/room/:room_id/peer").Known["permissions"]
+	known["create"] = describedRoute("POST", "/room").Known
 	names := map[string]any{} // without the values, which readJoin checks
 	for name := range raw.Claims {
 		names[name] = nil

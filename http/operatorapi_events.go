@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -32,8 +33,8 @@ type eventPage struct {
 
 // listEvents is GET /events.
 func (a *operatorAPI) listEvents(c *gin.Context) {
-	for name := range c.Request.URL.Query() { // with "cursor" for "after", a backend would read the first page forever
-		if name != "after" && name != "room" && name != "limit" {
+	for name := range paramsOf(c.Request).query { // with "cursor" for "after", a backend would read the first page forever
+		if _, known := described(c).Query[name]; !known {
 			writeError(c.Writer, http.StatusBadRequest, "Expected only the parameters after, room and limit, got: "+inspect(name))
 			return
 		}
@@ -53,7 +54,7 @@ func (a *operatorAPI) listEvents(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Expected after to be the whole cursor of an earlier response, got: "+inspect(c.Query("after")))
 		return
 	}
-	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, c.Query("room"), limit))
+	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, cmp.Or(c.Query("room"), c.Query("roomId")), limit))
 }
 
 func (a *operatorAPI) writeEvents(c *gin.Context, page eventcluster.Page) {

@@ -43,6 +43,8 @@ var (
 type params struct {
 	query map[string]any
 	body  map[string]any
+	// unread has the names, without values, of the other fields in a small body without the API token.
+	unread map[string]any
 	// ignored says that the request has a body from which no fields are read.
 	ignored bool
 }

@@ -1,18 +1,13 @@
 package httpapi_test
 
 import (
-	"encoding/json"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/http/assets"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/testkit/rest"
 	"github.com/fjord-media/fjord/room"
@@ -64,6 +59,8 @@ func TestUnknownFieldsWarn(t *testing.T) {
 		{"POST /room/r/mute_all", jsonContent, `{"excepted":["p"]}`, 400, "'except'?"},
 		{"POST /room/r/unmute_all?excepted=p", "", "", 400, "'except'?"},
 		{"POST /room/r/mute_all", jsonContent, `{"except":["hunter2"]}`, 204, "except[0] is neither"},
+		{"GET /local-recording?room_id=mine", "", "", 200, "did you mean 'roomId'?"},
+		{"GET /room?roomId=mine", "", "", 200, "unknown field 'roomId'; this request has no fields"},
 		{"POST /call/join", jsonContent, `{"invite":"x"}`, 400, "'invitation'"},
 		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, 404, "'options.subscribeMode'?"},
 		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"s3":{` + s3 + `,"session_token":"hunter2"}}}`, 404, "'options.s3.sessionToken'?"},
@@ -93,59 +90,6 @@ func TestUnknownFieldsWarn(t *testing.T) {
 		if _, warning := warned(api, "POST "+path, jsonContent, body); warning != "" {
 			t.Errorf("%s: %s", body, warning)
 		}
-	}
-}
-
-// Each route with a JSON body in the OpenAPI document, and each other route that checks its fields, knows
-// exactly the documented fields of its body and its query.
-func TestEveryBodyIsChecked(t *testing.T) {
-	var d struct {
-		Paths map[string]map[string]struct {
-			Parameters  []struct{ In, Name string }
-			RequestBody struct {
-				Content map[string]struct{ Schema schema }
-			}
-		}
-	}
-	text, err := assets.Read("openapi.json")
-	if err != nil || json.Unmarshal(text, &d) != nil {
-		t.Fatal("openapi.json is unreadable: ", err)
-	}
-	schemas, checked := readDescription(t).Components.Schemas, 0
-	for path, operations := range d.Paths {
-		for method, o := range operations {
-			route := regexp.MustCompile(`\{(\w+)\}`).ReplaceAllString(path, ":$1")
-			route = strings.NewReplacer(":peer_id", ":id", "/component/:component_id", "/component/:id").Replace(route)
-			known := httpapi.FieldNames(strings.ToUpper(method), route)
-			content, ok := o.RequestBody.Content[jsonContent]
-			if !ok && known == nil || strings.HasPrefix(path, "/call/") {
-				continue
-			}
-			s := content.Schema
-			if s.Ref != "" {
-				s = schemas[strings.TrimPrefix(s.Ref, "#/components/schemas/")]
-			}
-			if len(s.OneOf) > 0 { // the alternatives have the same fields
-				s = schemas[strings.TrimPrefix(s.OneOf[0].Ref, "#/components/schemas/")]
-			}
-			documented := slices.Collect(maps.Keys(s.Properties))
-			for _, p := range o.Parameters {
-				if p.In == "query" {
-					documented = append(documented, p.Name)
-				}
-			}
-			if method == "patch" && strings.HasSuffix(route, "/peer/:id") { // it also takes its fields among the options, as POST does
-				documented = append(documented, "options")
-			}
-			slices.Sort(documented)
-			checked++
-			if !slices.Equal(known, slices.Compact(documented)) {
-				t.Errorf("%s %s knows %q, and the document has %q", method, path, known, documented)
-			}
-		}
-	}
-	if checked < 10 {
-		t.Errorf("only %d routes have a body", checked)
 	}
 }
 

@@ -24,7 +24,7 @@ func (a *roomAPI) meetingRoutes(auth gin.IRoutes) {
 
 func (a *roomAPI) backendTool(tool admit.Tool) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request))
+		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request), described(c).Known)
 		if err != nil {
 			writeError(c.Writer, http.StatusBadRequest, err.Error())
 			return

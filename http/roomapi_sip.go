@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,13 +12,13 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// dial is POST /sip/:room_id/:component_id/call. Numbers and null pass, as in
+// dial is POST /sip/:room_id/:component_id/call. Whole numbers and null pass, as in
 // the original; objects and lists fail there.
 func (a *roomAPI) dial(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
 	number, ok := paramsOf(c.Request).get("phoneNumber")
 	switch number.(type) {
-	case nil, string, json.Number, bool:
+	case nil, string, bool: // readFields has made a string of a whole number. 1.5 must not dial 15.
 	default:
 		ok = false
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
@@ -36,6 +37,7 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 		for _, field := range t.Ignored() {
 			a.errors.warn(c, fmt.Sprintf("'%s' has no effect on this %s trunk", field, t.Direction))
 		}
+		a.warnOfPatterns(c, map[string][]string{"numbers": t.Numbers, "allowedCallers": t.AllowedCallers})
 		t, err := s.PutTrunk(ctx, t)
 		if err == nil && t.Direction == telephony.Inbound {
 			a.warnOfDialIn(c)
@@ -50,6 +52,7 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 		if err := s.CheckTrunks(ctx, r); err != nil { // LiveKit's service accepts such a rule
 			return nil, err
 		}
+		a.warnOfPatterns(c, map[string][]string{"numbers": r.Numbers, "callers": r.Callers})
 		r.RoomConfig = nil
 		r, err := s.AddRule(ctx, r)
 		if err == nil {
@@ -83,6 +86,15 @@ func (a *roomAPI) warnOfDialIn(c *gin.Context) {
 	}
 }
 
+// warnOfPatterns reports a number that ends with an asterisk. It is accepted, because a SIP user may have one.
+func (a *roomAPI) warnOfPatterns(c *gin.Context, lists map[string][]string) {
+	for field, numbers := range lists {
+		if slices.ContainsFunc(numbers, func(n string) bool { return strings.HasSuffix(n, "*") }) {
+			a.errors.warn(c, "'"+field+"' takes no patterns, so * matches only itself; list each number, or leave the field out for all")
+		}
+	}
+}
+
 // warnOfRuleRoom reports a rule that would refuse its callers, or send them to a room that the user has not meant.
 // Neither is an error: LiveKit's rooms may have any name, and the room may be created later.
 func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
@@ -108,6 +120,9 @@ func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
 func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, error)) phoneHandler {
 	return func(ctx context.Context, c *gin.Context) (any, error) {
 		var body Body
+		if len(paramsOf(c.Request).query) > 0 {
+			advise(c.Writer, "the query is ignored; send the fields in the body")
+		}
 		text, _ := json.Marshal(paramsOf(c.Request).body) // it came as JSON
 		decoder := json.NewDecoder(bytes.NewReader(text))
 		decoder.DisallowUnknownFields() // ignoring a mistyped password or PIN would let any caller in

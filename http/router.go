@@ -197,7 +197,7 @@ func (a *api) routes() *gin.Engine {
 	r.RedirectTrailingSlash = false
 	r.Use(a.timeRoute)
 
-	auth := r.Group("/", acceptJSON, a.token.bearer, a.checkFields)
+	auth := r.Group("/", acceptJSON, a.token.bearer, a.readFields)
 	auth.GET("/validate", validateCredentials)
 	a.rooms.routes(auth)
 	if a.rooms.servesPeers() {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"sync/atomic"
 )
 
@@ -97,22 +98,27 @@ func unauthenticatedTexts(kind bodyKind, boundary string, body []byte) (params, 
 	if err != nil {
 		return params{}, err
 	}
-	words := map[string]any{}
-	for _, name := range unauthenticatedNames() {
-		if word, ok := fields[name]; ok {
-			words[name] = word
+	p := params{body: map[string]any{}, unread: map[string]any{}}
+	for name, v := range fields {
+		if text, ok := v.(string); ok && slices.Contains(unauthenticatedNames(), name) {
+			p.body[name] = text
+		} else {
+			p.unread[name] = nil
 		}
 	}
-	return params{body: words}, nil
+	return p, nil
 }
 
-// jsonTexts are those of an object's members that are texts; no other value is decoded.
+// jsonTexts has the named members of an object that are texts, and nil for all others, which it does not decode.
 func jsonTexts(object []byte, names ...string) map[string]any {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(bytes.TrimPrefix(object, []byte(byteOrderMark)), &members) != nil {
 		return nil // no object
 	}
-	texts := map[string]any{}
+	texts := make(map[string]any, len(members))
+	for name := range members {
+		texts[name] = nil
+	}
 	for _, name := range names {
 		var text string
 		if json.Unmarshal(members[name], &text) == nil {

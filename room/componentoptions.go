@@ -19,7 +19,7 @@ import (
 type option struct {
 	name     string
 	required bool
-	nullable bool
+	notNull  bool // Fishjam refuses null for it; for any other option, null is the same as leaving it out
 	sparse   bool // the result lacks it unless it is given
 	initial  any
 	check    func(v any) (any, bool)
@@ -32,37 +32,44 @@ func optionsOf(kind string) []option {
 	flag := func(name string, initial bool) option {
 		return option{name: name, initial: initial, check: asBoolean, allowed: "true or false"}
 	}
+	fishjamFlag := func(name string, initial bool) option {
+		o := flag(name, initial)
+		o.notNull = true
+		return o
+	}
 	millis := func(name string) option {
-		return option{name: name, initial: 15000, check: between(0, math.MaxInt), allowed: "a whole number of milliseconds, 0 or more"}
+		return option{name: name, notNull: true, initial: 15000, check: between(0, math.MaxInt), allowed: "a whole number of milliseconds, 0 or more"}
 	}
 	s3 := func(name string) option {
 		return option{
-			name: name, nullable: true, check: s3Credentials,
+			name: name, check: s3Credentials,
 			allowed: "an object with the strings accessKeyId, secretAccessKey, region and bucket, and optionally endpoint and sessionToken",
 			members: []string{"accessKeyId", "secretAccessKey", "region", "bucket", "endpoint", "sessionToken"},
 		}
 	}
 	mode := option{name: "subscribeMode", initial: "auto", check: oneOf("auto", "manual"), allowed: "'auto' or 'manual'"}
+	fishjamMode := mode
+	fishjamMode.notNull = true
 	switch kind {
 	case ComponentHLS:
 		return []option{
-			flag("lowLatency", false),
-			{name: "targetWindowDuration", nullable: true, check: between(1, math.MaxInt), allowed: "a whole number of seconds, 1 or more"},
-			flag("persistent", false), s3("s3"), mode, flag("transcode", false),
+			fishjamFlag("lowLatency", false),
+			{name: "targetWindowDuration", check: between(1, math.MaxInt), allowed: "a whole number of seconds, 1 or more"},
+			fishjamFlag("persistent", false), s3("s3"), fishjamMode, flag("transcode", false),
 		}
 	case ComponentRTSP:
 		return []option{
 			{name: "sourceUri", required: true, check: as[string], allowed: "a string"},
-			{name: "rtpPort", initial: 20000, check: between(1, 65535), allowed: "a port from 1 to 65535"},
-			millis("reconnectDelay"), millis("keepAliveInterval"), flag("pierceNat", true), sparseFlag(roomtype.AnyCodecOption),
-			{name: "transport", nullable: true, check: oneOf("auto", "tcp", "udp"), allowed: "'auto', 'tcp' or 'udp'"},
-			{name: "certificateFingerprint", nullable: true, check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
+			{name: "rtpPort", notNull: true, initial: 20000, check: between(1, 65535), allowed: "a port from 1 to 65535"},
+			millis("reconnectDelay"), millis("keepAliveInterval"), fishjamFlag("pierceNat", true), sparseFlag(roomtype.AnyCodecOption),
+			{name: "transport", check: oneOf("auto", "tcp", "udp"), allowed: "'auto', 'tcp' or 'udp'"},
+			{name: "certificateFingerprint", check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
 		}
 	case ComponentFile:
 		return []option{
 			{name: "filePath", required: true, check: as[string], allowed: "a string"},
 			// The component checks the range itself, because Fishjam has a separate error for it.
-			{name: "framerate", nullable: true, check: asNumber, allowed: "a number from 0.01 to 1000"},
+			{name: "framerate", check: asNumber, allowed: "a number from 0.01 to 1000"},
 			flag("loop", false),
 		}
 	case ComponentSIP:
@@ -71,15 +78,15 @@ func optionsOf(kind string) []option {
 				name: "registrarCredentials", required: true, check: as[map[string]any],
 				allowed: "an object with the strings address, username and password", members: registrarFields(),
 			},
-			{name: "callerId", nullable: true, check: phoneNumber, allowed: "a string with a phone number"},
-			{name: "register", nullable: true, check: asBoolean, allowed: "true or false"},
-			{name: "transport", nullable: true, check: oneOf("udp", "tcp", "tls"), allowed: "'udp', 'tcp' or 'tls'"},
-			{name: "certificateFingerprint", nullable: true, check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
+			{name: "callerId", check: phoneNumber, allowed: "a string with a phone number"},
+			{name: "register", check: asBoolean, allowed: "true or false"},
+			{name: "transport", check: oneOf("udp", "tcp", "tls"), allowed: "'udp', 'tcp' or 'tls'"},
+			{name: "certificateFingerprint", check: fingerprint, allowed: "a SHA-256 fingerprint of 64 hexadecimal digits"},
 		}
 	case ComponentRecording:
 		return append([]option{
-			{name: "pathPrefix", nullable: true, check: as[string], allowed: "a string"},
-			s3("credentials"), mode,
+			{name: "pathPrefix", check: as[string], allowed: "a string"},
+			s3("credentials"), fishjamMode,
 			{name: "format", initial: "msr", check: oneOf("msr", "mp4", "webm"), allowed: "'msr', 'mp4' or 'webm'"},
 			flag("compose", false), {name: "meetingFile", sparse: true, check: asBoolean, allowed: "true or false"},
 		}, meetingOptions()...)
@@ -109,14 +116,13 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	options := map[string]any{}
 	for _, o := range optionsOf(kind) {
 		v, ok := given[o.name]
+		ok = ok && (v != nil || o.notNull || o.required)
 		switch {
 		case !ok && o.required:
 			return nil, &InputError{Fault: FieldMissing, Field: o.name}
 		case !ok && o.sparse:
 		case !ok:
 			options[o.name] = o.initial
-		case v == nil && o.nullable:
-			options[o.name] = nil
 		default:
 			if options[o.name], ok = o.check(v); !ok {
 				if o.name == "urls" { // they have stream keys
@@ -135,7 +141,7 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 		}
 	}
 	if (options["compose"] == true || options["meetingFile"] == true) && options["format"] == "msr" { // Fishjam's converter reads every file of the report
-		if format, ok := given["format"]; ok {
+		if format := given["format"]; format != nil {
 			return nil, roomtype.Invalid("options.format", "'mp4' or 'webm' with 'compose' or 'meetingFile'", format)
 		}
 		options["format"] = "mp4"

@@ -41,13 +41,17 @@ func (m message) schema() *Schema { return m.Content["application/json"].Schema 
 type description struct {
 	OperationID, Summary string
 	Security             json.RawMessage // set for routes that take no API token
-	Parameters           []struct {
+	Responses            map[string]message
+	request
+}
+
+type request struct {
+	Parameters []struct {
 		Name, In, Description string
 		Required              bool
 		Schema                *Schema
 	}
 	RequestBody message
-	Responses   map[string]message
 }
 
 // Read parses the OpenAPI document.
@@ -81,7 +85,30 @@ func Read(document []byte) (*Catalog, error) {
 	return c, nil
 }
 
-func (o description) query() (s *Schema) {
+// Input is what a route reads. Each is nil if the route has none.
+type Input struct {
+	Method, Path string
+	Body, Query  *Schema
+}
+
+// ReadInputs parses the requests of all routes of the OpenAPI document.
+func ReadInputs(document []byte) (inputs []Input, err error) {
+	var d struct {
+		Paths      map[string]map[string]request
+		Components struct{ Schemas components }
+	}
+	if err := json.Unmarshal(document, &d); err != nil {
+		return nil, fmt.Errorf("OpenAPI document: %w", err)
+	}
+	for path, methods := range d.Paths {
+		for method, o := range methods {
+			inputs = append(inputs, Input{strings.ToUpper(method), path, d.Components.Schemas.resolve(o.RequestBody.schema()), d.Components.Schemas.resolve(o.query())})
+		}
+	}
+	return inputs, nil
+}
+
+func (o request) query() (s *Schema) {
 	for _, p := range o.Parameters {
 		if p.In != "query" {
 			continue

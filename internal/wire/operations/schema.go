@@ -18,6 +18,12 @@ type Schema struct {
 	Required         []string
 	Items            *Schema
 	OneOf, AllOf     []*Schema
+	// AdditionalProperties is a boolean, or the schema of an object's values as decoded JSON.
+	AdditionalProperties any
+	// Exact says that a value of another type is not converted, because released programs get a refusal for it.
+	Exact bool `json:"x-exact"`
+	// AlsoIn names the property of a body within which its other properties may be too.
+	AlsoIn string `json:"x-also-in"`
 }
 
 // Property is nil for an unknown name.

@@ -12,12 +12,14 @@ import (
 	"mime"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
@@ -113,12 +115,13 @@ func messageOf(err error) string {
 type Mux[C any] struct {
 	authenticate func(*http.Request) (C, error)
 	log          *slog.Logger
+	warnings     *logx.Repeats
 	methods      map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error)
 }
 
 // New makes one without methods. No body is read before authenticate has accepted the request.
 func New[C any](authenticate func(*http.Request) (C, error), log *slog.Logger) *Mux[C] {
-	return &Mux[C]{authenticate: authenticate, log: log, methods: map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error){}}
+	return &Mux[C]{authenticate: authenticate, log: log, warnings: logx.NewRepeats(log), methods: map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error){}}
 }
 
 // Handle adds a method such as "livekit.RoomService/ListRooms", before the Mux serves. call checks the grants.
@@ -185,7 +188,14 @@ func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]by
 	}
 	decode, encode := proto.Unmarshal, proto.Marshal
 	if kind == typeJSON {
-		decode = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal
+		decode = func(body []byte, in proto.Message) error {
+			warnings, err := decodeJSON(body, in)
+			for _, text := range warnings {
+				w.Header().Add("Warning", "299 - "+strconv.Quote(text))
+				m.warnings.Log(slog.LevelWarn, name+" "+text, name+": "+text)
+			}
+			return err
+		}
 		encode = protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
 	}
 	out, err := method(r.Context(), claims, func(in proto.Message) error { return decode(body, in) })
