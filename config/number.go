@@ -3,10 +3,11 @@ package config
 import (
 	"fmt"
 	"log/slog"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/timespan"
 )
 
 // number makes a reader of a whole number in lowest–highest.
@@ -74,20 +75,8 @@ func longDuration(s span, field func(c *Config) *time.Duration) func(*reader, va
 	}
 }
 
-// inDays matches a time that begins with whole days. Four digits cannot overflow.
-var inDays = regexp.MustCompile(`^(\d{1,4})d(\d.*)?$`)
-
 func (s span) parse(text string) (time.Duration, bool) {
-	d, err := time.ParseDuration(text)
-	if m := inDays.FindStringSubmatch(text); m != nil {
-		days, _ := strconv.Atoi(m[1])
-		d, err = time.ParseDuration(strconv.Itoa(24*days) + "h" + m[2])
-	}
-	if digits(text) && len(text) < 10 { // more would overflow
-		var n int64
-		n, err = strconv.ParseInt(text, 10, 64)
-		d = time.Duration(n) * s.unit
-	}
+	d, err := timespan.Parse(text, s.unit)
 	return d, err == nil && d >= s.lowest && d <= s.highest
 }
 

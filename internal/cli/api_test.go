@@ -155,6 +155,9 @@ func TestInviteMakesLinksThatJoin(t *testing.T) {
 	if again := printed[invitationLinks](t, l, "invite", "--valid=forever", "--json", "standup"); again.ExpiresAt != nil || links.ExpiresAt == nil {
 		t.Errorf("they expire at %v and %v", links.ExpiresAt, again.ExpiresAt)
 	}
+	if hour := printed[invitationLinks](t, l, "invite", "--valid=3600", "--json", "standup"); time.Until(*hour.ExpiresAt).Round(time.Hour) != time.Hour {
+		t.Errorf("3600 seconds end at %v", hour.ExpiresAt)
+	}
 	renewed := printed[invitationLinks](t, l, "invite", "--revoke", "--json", "standup")
 	for link, valid := range map[string]bool{links.URL: false, links.HostURL: false, renewed.URL: true, renewed.HostURL: true} {
 		_, invitation, _ := strings.Cut(link, "#")

@@ -42,7 +42,7 @@ func drainCommand() command {
 			switchFlag("move", "move calls to other nodes without interrupting them (spanning rooms and Fjord's client)", &d.move),
 			switchFlag("stay", "keep the server up after the last room, for platforms that restart a process when it exits", &d.stay),
 			valueFlag("timeout", "time", "end the remaining rooms after this time (default FJ_DRAIN_TIMEOUT; 0: no limit)", func(value string) (err error) {
-				if d.timeout, err = time.ParseDuration(value); err != nil || d.timeout < 0 {
+				if d.timeout, err = durationOrSeconds(value); err != nil || d.timeout < 0 {
 					return errors.New("want a time such as 10m")
 				}
 				return nil

@@ -10,6 +10,8 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
+	"github.com/fjord-media/fjord/internal/base/timespan"
+
 	"github.com/fjord-media/fjord/config"
 )
 
@@ -156,8 +158,5 @@ func timeoutFlag(to *time.Duration) urfave.Flag {
 }
 
 func durationOrSeconds(text string) (time.Duration, error) {
-	if seconds, err := strconv.ParseInt(text, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second, nil
-	}
-	return time.ParseDuration(text)
+	return timespan.Parse(text, time.Second)
 }

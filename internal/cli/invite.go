@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -53,7 +52,7 @@ func (a *inviteArgs) setLifetime(value string) error {
 		a.lifetime = map[string]any{"permanent": true}
 		return nil
 	}
-	valid, err := durationWithDays(value)
+	valid, err := validity(value)
 	if err != nil || valid < time.Second || valid > room.MaxInvitationSeconds*time.Second {
 		return errors.New("want a time from 1s to 30d in whole days (d), hours (h), minutes (m) or seconds (s), such as 7d or 1d12h, or forever")
 	}
@@ -61,18 +60,13 @@ func (a *inviteArgs) setLifetime(value string) error {
 	return nil
 }
 
-// durationWithDays is time.ParseDuration with an optional number of days in front.
-func durationWithDays(text string) (time.Duration, error) {
-	number, rest, hasDays := strings.Cut(text, "d")
-	if !hasDays {
-		return time.ParseDuration(text)
+// validity reads the flag --valid. It refuses a small number without a unit, which means hours or days more often than seconds.
+func validity(text string) (time.Duration, error) {
+	valid, err := durationOrSeconds(text)
+	if err == nil && valid < time.Minute && strings.Trim(text, "0123456789") == "" {
+		return 0, errors.New("want a time with a unit, such as 7d or 30s, or at least 60 seconds")
 	}
-	days, err := strconv.ParseUint(number, 10, 16)
-	if err != nil {
-		return 0, err
-	}
-	part, err := time.ParseDuration("0" + rest) // the zero allows an empty rest, and no sign
-	return time.Duration(days)*24*time.Hour + part, err
+	return valid, err
 }
 
 func (a inviteArgs) run(c call, server restClient, r openedRoom) error {

@@ -21,7 +21,7 @@ type tokenFlags struct {
 }
 
 func tokenCommand() command {
-	var f tokenFlags
+	f := tokenFlags{valid: time.Hour}
 	return command{
 		name: "token", args: "[flags] ROOM IDENTITY", summary: "print a join token that is signed with FJ_JOIN_KEY",
 		flags: []urfave.Flag{
@@ -29,7 +29,10 @@ func tokenCommand() command {
 			&urfave.StringFlag{Name: "permissions", Usage: "the peer's permissions, as a `JSON` object", Destination: &f.permissions},
 			&urfave.BoolFlag{Name: "create", Usage: "the first join creates the room", Destination: &f.create},
 			&urfave.BoolFlag{Name: "hidden", Usage: "the peer is a hidden viewer", Destination: &f.hidden},
-			&urfave.DurationFlag{Name: "valid", Usage: "how long the token is valid", Value: time.Hour, Destination: &f.valid},
+			valueFlag("valid", "time", "how long the token is valid, such as 15m or 7d (default 1h)", func(value string) (err error) {
+				f.valid, err = validity(value)
+				return err
+			}),
 		},
 		uses: someVariables("FJ_JOIN_KEY", "FJ_JOIN_KEY_FILE", "FJ_JOIN_AUDIENCE"), run: func(c call) int { return runToken(c, f) },
 	}

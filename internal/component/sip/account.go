@@ -48,7 +48,7 @@ type account struct {
 }
 
 func (a account) uri(user string) sip.Uri {
-	uri := sip.Uri{Scheme: "sip", User: user, Host: a.host, Port: a.port}
+	uri := sip.Uri{Scheme: "sip", User: escapeHash(user), Host: a.host, Port: a.port}
 	if a.transport != overUDP {
 		uri.UriParams.Add("transport", a.transport)
 	}
@@ -58,12 +58,15 @@ func (a account) uri(user string) sip.Uri {
 // identity is a user's address in From and To. RFC 3261 §19.1.1 has no port there, but Kamailio
 // on another port than 5060 takes an address without it for another domain's.
 func (a account) identity(user string) string {
-	uri := sip.Uri{Scheme: "sip", User: user, Host: a.host}
+	uri := sip.Uri{Scheme: "sip", User: escapeHash(user), Host: a.host}
 	if a.port != defaultPort {
 		uri.Port = a.port
 	}
 	return "<" + uri.String() + ">"
 }
+
+// escapeHash is for the only character of a number that a URI cannot have.
+func escapeHash(user string) string { return strings.ReplaceAll(user, "#", "%23") }
 
 // user is the username as the user of a URI. The library writes URIs without escaping.
 func (a account) user() string {

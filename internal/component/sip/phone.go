@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	userName   = lazyregexp.New(`^\+?[\w.*-]{1,64}$`)
+	userName   = lazyregexp.New(`^\+?[\w.*-]{1,64}$|^[\d*][\d*#+]{1,63}$`)
 	headerName = regexp.MustCompile(`^[A-Za-z][\w.-]+$`) // a single letter is the short form of a reserved one
 	reserved   = regexp.MustCompile(`(?i)^(via|from|to|call-id|cseq|contact|max-forwards|(record-)?route|content-.*|(proxy-)?authorization|refer-to|session-expires|min-se)$`)
 )
@@ -118,8 +118,12 @@ func (o Outgoing) Check() error {
 	return err
 }
 
-// User reads a phone number with any punctuation, or a SIP user name. component.ErrPhoneNumber.
+// User reads a phone number with any punctuation, also as a tel: URI or after a carrier's prefix such as 1234#,
+// or a SIP user name. component.ErrPhoneNumber.
 func User(text string) (string, error) {
+	if number, isURI := strings.CutPrefix(strings.TrimSpace(text), "tel:"); isURI {
+		return component.PhoneNumber(number)
+	}
 	number, err := component.PhoneNumber(text)
 	if err != nil && userName().MatchString(text) {
 		return text, nil

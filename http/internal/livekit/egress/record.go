@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"net/url"
 	"path"
 	"regexp"
 	"slices"
@@ -228,8 +229,11 @@ var timeSuffix = regexp.MustCompile(`_[0-9]{14}(\.[a-z0-9]+)$`)
 // deliveredName adds the suffix of a location to the requested name.
 func deliveredName(requested, location string) string {
 	folder, name := path.Split(requested)
-	if delivered := path.Base(location); timeSuffix.ReplaceAllString(delivered, "$1") == name {
-		return folder + delivered
+	unescaped, _ := url.PathUnescape(path.Base(location)) // that of a bucket is a URL, and a local one a path
+	for _, delivered := range []string{path.Base(location), unescaped} {
+		if timeSuffix.ReplaceAllString(delivered, "$1") == name {
+			return folder + delivered
+		}
 	}
 	return requested
 }

@@ -128,3 +128,9 @@ func TestFilenameNamesTheDeliveredObject(t *testing.T) {
 		}
 	}
 }
+
+func TestDeliveredNameOfAnEscapedLocation(t *testing.T) {
+	if got := deliveredName("a/map#1.mp4", "http://127.0.0.1/b/a/map%231_20270103120000.mp4"); got != "a/map#1_20270103120000.mp4" {
+		t.Error(got)
+	}
+}

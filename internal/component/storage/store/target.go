@@ -83,7 +83,9 @@ func CheckPrefix(prefix string) error {
 }
 
 // URL is the address of an object, which needs the bucket's credentials unless it is public.
+// It escapes only what would end or change the path, because programs cut the key out of it.
 func (t Target) URL(key string) string {
+	key = strings.NewReplacer("%", "%25", "#", "%23", "?", "%3F").Replace(key)
 	if t.Endpoint == "" {
 		return "https://" + t.Bucket + ".s3.amazonaws.com/" + key
 	}
