@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,6 +37,14 @@ func readHTTPS(r *reader, v value) {
 // withoutCA reports whether FJ_HTTPS rules out a certificate from a CA.
 func (c Config) withoutCA() bool {
 	return slices.Contains([]string{HTTPSProxy, HTTPSSelfSigned}, c.HTTPS)
+}
+
+// RTMPIP is the address of RTMPPort. A reverse proxy passes on only HTTP, so its default of FJ_IP does not apply.
+func (c Config) RTMPIP() netip.Addr {
+	if c.HTTPS == HTTPSProxy && !c.IsSet("FJ_IP") {
+		return netip.IPv4Unspecified()
+	}
+	return c.IP
 }
 
 // finishHTTPS follows finishResources. The server creates the self-signed certificate when it starts.

@@ -51,3 +51,11 @@ func TestHTTPSRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestRTMPBehindAProxy(t *testing.T) {
+	for words, want := range map[string]string{"DOMAIN=a.example HTTPS=proxy": "0.0.0.0", "DOMAIN=a.example HTTPS=proxy IP=10.0.0.1": "10.0.0.1", "": "127.0.0.1"} {
+		if c, err := loadWords(words); err != nil || c.RTMPIP().String() != want {
+			t.Errorf("%s: %s, %v", words, c.RTMPIP(), err)
+		}
+	}
+}

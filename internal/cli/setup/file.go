@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/user"
@@ -26,6 +27,7 @@ type File struct {
 	Path      string
 	Variables map[string]string
 
+	data  []byte
 	blank bool // it has nothing of the user's
 }
 
@@ -47,28 +49,51 @@ func ReadFile(path string) (File, error) {
 		f.Variables[v.Name] = v.Value
 	}
 	sum := sha256.Sum256(data)
-	f.blank = len(data) == 0 || hex.EncodeToString(sum[:]) == templateSum
+	f.data, f.blank = data, len(data) == 0 || hex.EncodeToString(sum[:]) == templateSum
 	return f, nil
 }
 
 // Add appends text in place, which keeps the file's owner and any link to it. It restricts the file first.
+// After a failure, as on a full disk, the file has its earlier text, so that a second run sees no half of the settings.
 func (f File) Add(text string) error {
-	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
-	if f.blank {
-		flags, text = flags|os.O_TRUNC, Header+text
-	}
-	file, err := os.OpenFile(f.Path, flags, 0o600)
+	file, err := os.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	err = restrict(file)
+	if err == nil {
+		err = f.write(file, text)
+	}
+	return errors.Join(err, file.Close())
+}
+
+// appender is an os.File with O_APPEND.
+type appender interface {
+	io.StringWriter
+	Truncate(size int64) error
+	Sync() error
+}
+
+func (f File) write(file appender, text string) error {
+	kept := f.data
+	if f.blank {
+		kept, text = nil, Header+text
+	}
+	err := file.Truncate(int64(len(kept)))
 	if err == nil {
 		_, err = file.WriteString(text)
 	}
 	if err == nil {
 		err = file.Sync()
 	}
-	return errors.Join(err, file.Close())
+	if err != nil {
+		undone := file.Truncate(int64(len(kept)))
+		if undone == nil {
+			_, undone = file.WriteString(string(f.data[len(kept):]))
+		}
+		return errors.Join(err, undone)
+	}
+	return nil
 }
 
 // restrict leaves access to the owner, and to the group if that is the service's.

@@ -43,6 +43,8 @@ type Plan struct {
 	Fresh bool
 	// TookProxy says that the proxy was chosen because port 443 is taken.
 	TookProxy bool
+	// Obstacle says why the server may be unable to open its port.
+	Obstacle string
 	// Omitted are the recommended variables that a file which is in use lacks.
 	Omitted []string
 }
@@ -176,16 +178,20 @@ func (p *planner) setHTTPS(typed, name string) error {
 		mode = c.HTTPS
 	}
 	if !p.Fresh || p.has("FJ_HTTPS") {
-		stored := cmp.Or(p.env["FJ_HTTPS"], config.HTTPSACME)
-		if old, _ := p.read("FJ_HTTPS", stored); mode != "" && mode != old.HTTPS {
+		stored, has := p.env["FJ_HTTPS"]
+		old, _ := p.read("FJ_HTTPS", cmp.Or(stored, config.HTTPSACME))
+		switch {
+		case mode == "" || mode == old.HTTPS:
+			return nil
+		case has:
 			return conflict("FJ_HTTPS", stored, mode)
 		}
-		return nil
+		return fmt.Errorf("the server of this file serves HTTPS itself, and fjord init does not change that. Add the line FJ_HTTPS=%s yourself", mode)
 	}
 	_, notAddress := netip.ParseAddr(name)
 	switch {
 	case mode != "", p.has("FJ_SSL_CERT_PATH"):
-	case notAddress == nil:
+	case notAddress == nil, isPrivateName(name) && !p.has("FJ_ACME_DIRECTORY"):
 		mode = config.HTTPSSelfSigned
 	case !p.has("FJ_PORT") && p.machine.PortTaken(443):
 		mode, p.TookProxy = config.HTTPSProxy, true
@@ -201,11 +207,21 @@ func (p *planner) setHTTPS(typed, name string) error {
 			p.add("FJ_REDIRECT_PORT", "0", "Port 80 is not used.")
 		}
 	default:
+		if !p.has("FJ_PORT") && p.machine.PortTaken(443) {
+			p.Obstacle = "Another program has port 443. Stop it before you start Fjord."
+		} else if !p.has("FJ_PORT") && !p.machine.LowPorts {
+			p.Obstacle = "Port 443 needs root, or the service that `make install` and the Debian package provide."
+		}
 		return nil
 	}
 	// Not 50000 as for UDP: an outgoing connection could have that port when the server starts.
 	p.add("FJ_WEBRTC_TURN_TCP_PORT", p.freePort(3478), "This port carries the media of clients whose network blocks UDP.")
 	return nil
+}
+
+// isPrivateName reports whether no public CA certifies a name.
+func isPrivateName(name string) bool {
+	return slices.ContainsFunc([]string{".local", ".lan", ".internal", ".home.arpa"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
 func (p *planner) freePort(first int) string {

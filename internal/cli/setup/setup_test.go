@@ -1,10 +1,12 @@
 package setup
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/fjord-media/fjord/config"
@@ -80,6 +82,9 @@ func TestChoiceOfHTTPS(t *testing.T) {
 		{Request{Name: "http://192.0.2.1/"}, machine(), config.HTTPSSelfSigned, "192.0.2.1", "open https://192.0.2.1 once"},
 		{Request{Name: "2001:db8::1"}, machine(443), config.HTTPSSelfSigned, "[2001:db8::1]:8443", "Open TCP ports 8443 and 3478"},
 		{Request{Name: "192.0.2.1"}, unprivileged, config.HTTPSSelfSigned, "192.0.2.1:8443", "https://192.0.2.1:8443/dashboard"},
+		{Request{Name: "studio.local"}, machine(), config.HTTPSSelfSigned, "studio.local", "accept the self-signed certificate"},
+		{Request{Name: "a.example", HTTPS: "acme"}, machine(443), "", "a.example", "Another program has port 443"},
+		{Request{Name: "a.example"}, unprivileged, "", "a.example", "Port 443 needs root"},
 		{Request{Name: "a.example", Servers: "192.0.2.1, 192.0.2.2"}, machine(), "", "a.example", "4369 and 9000"},
 	} {
 		plan, err := New(c.r, map[string]string{}, c.m)
@@ -131,7 +136,7 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{"", Request{Name: "a.example", Servers: "192.0.2.1:9000"}, "--servers: "},
 		{"", Request{Name: "a.example", Apps: []string{"ftp://a.example"}}, "--app: "},
 		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
-		{inUse, Request{HTTPS: "proxy"}, "FJ_HTTPS"},
+		{inUse, Request{HTTPS: "proxy"}, "Add the line FJ_HTTPS=proxy"},
 		{inUse + "FJ_CHECK_ORIGIN=b.example\n", Request{Apps: []string{"c.example"}}, "already has FJ_CHECK_ORIGIN"},
 		{inUse + "FJ_CLUSTER_SERVERS=192.0.2.1\n", Request{Servers: "192.0.2.2"}, "already has FJ_CLUSTER_SERVERS"},
 		{inUse + "FJ_PORT=x\n", Request{Apps: []string{"c.example"}}, "FJ_PORT"},
@@ -141,6 +146,36 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		_, text, err := initialize(t, fileWith(t, c.file), c.r, machine())
 		if err == nil || !strings.Contains(err.Error(), c.want) || text != c.file {
 			t.Errorf("%+v: %v, want %q; the file has %q", c.r, err, c.want, text)
+		}
+	}
+}
+
+// fullDisk is a file that holds at most 100 bytes.
+type fullDisk struct{ text string }
+
+func (d *fullDisk) Sync() error { return nil }
+
+func (d *fullDisk) Truncate(size int64) error {
+	d.text = d.text[:size]
+	return nil
+}
+
+func (d *fullDisk) WriteString(text string) (int, error) {
+	n := min(len(text), 100-len(d.text))
+	d.text += text[:n]
+	if n < len(text) {
+		return n, syscall.ENOSPC
+	}
+	return n, nil
+}
+
+func TestFullDiskLeavesTheFile(t *testing.T) {
+	const before = "# a comment\n"
+	for _, blank := range []bool{false, true} {
+		disk := &fullDisk{before}
+		err := File{data: []byte(before), blank: blank}.write(disk, strings.Repeat("A=1\n", 50))
+		if !errors.Is(err, syscall.ENOSPC) || disk.text != before {
+			t.Errorf("%v, and the file has %q", err, disk.text)
 		}
 	}
 }

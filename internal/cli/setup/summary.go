@@ -47,6 +47,9 @@ func (s Summary) Print(w io.Writer) {
 		say("Your backend may rely on the present behavior, so these recommended settings were not added: %s. `fjord init --print %s` shows them.",
 			strings.Join(s.Omitted, ", "), c.Domain)
 	}
+	if s.Obstacle != "" {
+		say("%s", s.Obstacle)
+	}
 	if s.MissingFFmpeg {
 		say("ffmpeg is not installed. Without it, a recording has no video of the whole meeting, and a stream shows one participant.")
 	}

@@ -21,7 +21,7 @@ func rtmpPorts(cfg config.Config) []httpapi.Port {
 		return nil
 	}
 	p := httpapi.Port{
-		Name: "rtmp", For: httpapi.ForClients, Protocol: "tcp", Port: cfg.RTMPPort, Listens: cfg.IP.String(),
+		Name: "rtmp", For: httpapi.ForClients, Protocol: "tcp", Port: cfg.RTMPPort, Listens: cfg.RTMPIP().String(),
 		Variables: httpapi.PortVariables{Port: "FJ_RTMP_PORT", Listens: "FJ_IP", Reached: "FJ_RTMP_URL"},
 	}
 	if u, err := url.Parse(RTMPURL(cfg)); err == nil && toldHost(u.Host) != "" {

@@ -36,7 +36,7 @@ func EnsureSelfSigned(cfg config.Config, now time.Time, log *slog.Logger) error 
 	if err != nil {
 		return fmt.Errorf("create the certificate of FJ_HTTPS=self-signed: %w", err)
 	}
-	log.Info(fmt.Sprintf("Created a self-signed certificate for %s, of which browsers will warn (%s)", cfg.Domain, s.path))
+	log.Info(fmt.Sprintf("Created a self-signed certificate for %s, of which browsers will warn. %s has it, with its private key", cfg.Domain, s.path))
 	return nil
 }
 

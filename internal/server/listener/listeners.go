@@ -84,7 +84,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Listeners,
 		return nil, errors.Join(err, f.api.Close(), f.metrics.Close())
 	}
 	if cfg.RTMPPort != 0 {
-		if f.rtmp, err = listen(ctx, "FJ_RTMP_PORT", "FJ_IP", cfg.IP, cfg.RTMPPort); err != nil {
+		if f.rtmp, err = listen(ctx, "FJ_RTMP_PORT", "FJ_IP", cfg.RTMPIP(), cfg.RTMPPort); err != nil {
 			return nil, errors.Join(err, f.Close(ctx))
 		}
 	}
