@@ -205,8 +205,8 @@ func (d *director) stopComposer(end int64) {
 
 // plan adapts to the room's tracks, and returns a channel that is closed when they change.
 func (d *director) plan() <-chan struct{} {
-	tracks, changed := d.seat.Tracks()
-	tracks = d.followMoves(tracks)
+	published, changed := d.seat.Tracks()
+	tracks := d.followMoves(slices.Clone(published))
 	if d.FFmpeg == "" {
 		preferH264(tracks)
 	}
@@ -242,7 +242,7 @@ func (d *director) plan() <-chan struct{} {
 	d.spotlight.follow(slices.Concat(videos, d.attendees.speakersWithout(videos)), tracks, now)
 	switch {
 	case available && needed:
-		d.planComposed(videos, now, problems)
+		d.planComposed(videos, published, now, problems)
 	case d.ConstantSize:
 		d.subscribe(nil)
 	default:
@@ -273,7 +273,7 @@ func (d *director) videos(tracks []*sfu.Track, canDecode bool, problems map[stri
 	return videos
 }
 
-func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[string]error) {
+func (d *director) planComposed(videos, published []*sfu.Track, now int64, problems map[string]error) {
 	if d.successor = nil; d.composer == nil {
 		d.composer, d.composerSince = d.startComposer(), now
 	}
@@ -291,7 +291,7 @@ func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[str
 			s.tile = d.composer.newTile(of)
 		}
 	}
-	d.showTiles(chosen, now, problems)
+	d.showTiles(chosen, published, now, problems)
 	switch {
 	case d.composing:
 	case d.ConstantSize:
@@ -309,8 +309,9 @@ func (d *director) planComposed(videos []*sfu.Track, now int64, problems map[str
 
 var errNoKeyFrame = errors.New("it has sent no keyframe")
 
-// showTiles gives the composer its scene.
-func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string]error) {
+// showTiles gives the composer its scene. published must be the list from which tracks were chosen: a track
+// that is only in a newer one would count as muted, and its predecessor would lose its place.
+func (d *director) showTiles(tracks, published []*sfu.Track, now int64, problems map[string]error) {
 	next := scene{from: now}
 	var slots []slot
 	for _, t := range tracks {
@@ -331,7 +332,6 @@ func (d *director) showTiles(tracks []*sfu.Track, now int64, problems map[string
 		}
 	}
 	if d.ConstantSize {
-		published, _ := d.seat.Tracks()
 		slots = keepSlots(d.slots, append(slots, d.attendees.placeholders(slots, now)...), published, now)
 		d.slots = slots
 	}
@@ -384,7 +384,7 @@ func (d *director) planPassed(tracks, videos []*sfu.Track, now int64, problems m
 		s.requestKeyFrame(now, keyFramePeriod)
 	}
 	if d.composing {
-		d.showTiles(videos, now, problems)
+		d.showTiles(videos, tracks, now, problems)
 	}
 }
 
