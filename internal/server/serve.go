@@ -76,7 +76,7 @@ type server struct {
 
 	forced <-chan struct{} // closed by a second signal
 
-	quickRestart bool // the rooms are stored, and their calls wait for the next start
+	quickRestart atomic.Bool // the rooms are stored, and their calls wait for the next start
 }
 
 // Serve runs the server until signals stop it, a listener fails or the
@@ -122,8 +122,8 @@ func (s *server) wait(signals Shutdown) error {
 	for {
 		select {
 		case <-stop:
-			s.quickRestart = s.drain.StoreRoomsForRestart(signals.Force)
-			if s.quickRestart {
+			if s.drain.StoreRoomsForRestart(signals.Force) {
+				s.quickRestart.Store(true)
 				return nil
 			}
 			if s.cfg.DrainTimeout <= 0 {
@@ -286,7 +286,7 @@ func (s *server) stop(ctx context.Context) error {
 	}
 	var uploadLimit time.Duration
 	hookTime := delivery.HookTime
-	if s.quickRestart {
+	if s.quickRestart.Load() {
 		uploadLimit, hookTime = drain.QuickDeliveryTime, drain.QuickDeliveryTime
 	}
 	left := drain.StopTime
