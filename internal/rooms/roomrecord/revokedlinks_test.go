@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -59,6 +60,38 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	}
 	if d.revoke(t, edition-1); !d.Meeting().Revokes(edition) {
 		t.Error("the request of a node whose clock is behind has revoked nothing")
+	}
+}
+
+func TestRevocationEmptiesTheWaitingRoomOfGuests(t *testing.T) {
+	for _, admission := range []admit.Command{
+		{Tool: admit.AdmitAll},
+		{Tool: admit.Admit, Target: "early"},
+		{Tool: admit.Configure, Settings: map[string]int{admit.WaitingRoom: 0}},
+	} {
+		d := newDesk(room.Config{})
+		if err := d.edit().host(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.WaitingRoom: 1}}}); err != nil {
+			t.Fatal(err)
+		}
+		early, late := invited("early", false), invited("late", false)
+		if _, err := d.edit().AddPeer("early", early); !errors.Is(err, admit.ErrWaiting) {
+			t.Fatal(err)
+		}
+		d.pass(time.Second)
+		late.Entry.Edition = d.Meeting().NextEdition(d.now.UnixMicro())
+		d.revoke(t, late.Entry.Edition)
+		if _, err := d.edit().AddPeer("late", late); !errors.Is(err, admit.ErrWaiting) {
+			t.Fatal(err)
+		}
+		if waiting := d.Meeting().Waiting(d.now.UnixMicro()); !slices.Equal(waiting, []string{"late"}) {
+			t.Errorf("the waiting room lists %v", waiting)
+		}
+		if err := d.edit().host(room.HostAction{Command: admission}); (err != nil) != (admission.Target != "") {
+			t.Errorf("%s: %v", admission.Tool, err)
+		}
+		if _, err := d.edit().AddPeer("early", early); !errors.Is(err, room.ErrTokenRevoked) {
+			t.Errorf("after %s, the guest with the revoked link gets %v", admission.Tool, err)
+		}
 	}
 }
 

@@ -149,7 +149,7 @@ func (v Visitor) merge(o Visitor) Visitor {
 func (v Visitor) forgotten(now int64) bool { return now-v.Seen > rememberedFor }
 
 func (m Meeting) status(id string, now int64) Status {
-	if v := m.Visitors[id]; !v.forgotten(now) && v.Status != entered {
+	if v := m.Visitors[id]; !v.forgotten(now) && v.Status != entered && !m.waitsWithRevokedLink(v) {
 		return v.Status
 	}
 	return ""
@@ -168,7 +168,7 @@ func (m Meeting) Knows(id string, now int64) bool { return m.status(id, now) != 
 // Waiting lists the ids of the visitors whose clients still retry, the oldest first.
 func (m Meeting) Waiting(now int64) (ids []string) {
 	for id, v := range m.Visitors {
-		if v.Status == waiting && now-v.Seen <= listedFor {
+		if v.Status == waiting && now-v.Seen <= listedFor && !m.waitsWithRevokedLink(v) {
 			ids = append(ids, id)
 		}
 	}

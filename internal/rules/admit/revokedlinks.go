@@ -16,9 +16,15 @@ func (m Meeting) Revokes(edition int64) bool { return edition < m.Edition() }
 func (m Meeting) NextEdition(now int64) int64 { return max(now, m.Edition()+1) }
 
 // RefusesGuest reports whether a revocation keeps out a guest that has no peer. It spares a session that
-// has begun since, because that one's guest was in the call, or a host has admitted it.
+// has begun since, because that one's guest was in the call.
 func (m Meeting) RefusesGuest(id string, edition, now int64) bool {
 	return m.Revokes(edition) && (!m.HasSession(id, now) || m.Visitors[id].At < m.Edition())
+}
+
+// waitsWithRevokedLink reports whether a guest was in the waiting room at the last revocation. Hosts
+// cannot admit it, because that would begin a session. A visitor with an identity has a join token.
+func (m Meeting) waitsWithRevokedLink(v Visitor) bool {
+	return v.Status == waiting && v.Identity == "" && v.At < m.Edition()
 }
 
 // revoke changes nothing if it is repeated. It also takes effect if the requesting node has missed a later edition.
