@@ -168,6 +168,7 @@ func TestInviteMakesLinksThatJoin(t *testing.T) {
 	for args, want := range map[string]string{
 		"invite|Café Q3/Q4": "write Cafe-Q3-Q4", "stream-key|team|meeting": "write team-meeting", "invite|会议": "only letters (a to z, A to Z)",
 		"invite|--valid=31d|a": "to 30d", "invite|--valid=7|a": "such as 7d", "invite": "Usage: fjord invite",
+		"invite|--revoke|standpu": `no room "standpu"`,
 	} {
 		status, _, stderr := l.fjord(strings.Split(args, "|")...)
 		if status == 0 || !strings.Contains(stderr, want) {

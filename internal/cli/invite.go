@@ -36,7 +36,11 @@ func inviteCommand() command {
 		name: "invite", args: "[flags] ROOM", summary: "print links to a call for guests and for hosts; creates a missing room",
 		uses: localAPIVariables(),
 		run: func(c call) int {
-			return runWithRoom(c, "invite", func(server restClient, r openedRoom) error { return a.run(c, server, r) })
+			open := openRoom
+			if a.revoke { // a mistyped name must not look like a revocation
+				open = existingRoom
+			}
+			return runWithRoom(c, "invite", open, func(server restClient, r openedRoom) error { return a.run(c, server, r) })
 		},
 		flags: []urfave.Flag{
 			valueFlag("valid", "time", "how long the links last: from 1s to 30d, such as 1d12h, or forever for as long as the room exists (default 24h)", a.setLifetime),

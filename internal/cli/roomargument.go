@@ -15,8 +15,11 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// runWithRoom runs a command whose only argument is a room, which it creates if necessary.
-func runWithRoom(c call, name string, run func(restClient, openedRoom) error) int {
+// roomOpener is openRoom or existingRoom.
+type roomOpener func(restClient, room.ID) (openedRoom, error)
+
+// runWithRoom runs a command whose only argument is a room.
+func runWithRoom(c call, name string, open roomOpener, run func(restClient, openedRoom) error) int {
 	if len(c.args) != 1 || strings.TrimSpace(c.args[0]) == "" {
 		if len(c.args) > 1 {
 			_, _ = fmt.Fprintf(c.stderr, "fjord %s: %v\n", name, invalidRoomID(strings.Join(c.args, " ")))
@@ -25,7 +28,7 @@ func runWithRoom(c call, name string, run func(restClient, openedRoom) error) in
 		return exitUsage
 	}
 	return runWithServer(c, name, func(server restClient) error {
-		r, err := openRoom(server, room.ID(c.args[0]))
+		r, err := open(server, room.ID(c.args[0]))
 		if err != nil {
 			return err
 		}
@@ -45,7 +48,7 @@ type openedRoom struct {
 
 func (r openedRoom) path() string { return "/room/" + url.PathEscape(string(r.ID)) }
 
-// openRoom looks before it creates, because a draining server still has rooms, and LiveKit's rooms may have any name.
+// openRoom creates a missing room. It looks first, because a draining server still has rooms, and LiveKit's rooms may have any name.
 func openRoom(server restClient, id room.ID) (openedRoom, error) {
 	r, found, err := findRoom(server, id)
 	if found || err != nil {
@@ -70,6 +73,14 @@ func openRoom(server restClient, id room.ID) (openedRoom, error) {
 		return r, err
 	}
 	return r, fmt.Errorf("the room %s was deleted right after its creation", id)
+}
+
+func existingRoom(server restClient, id room.ID) (openedRoom, error) {
+	r, found, err := findRoom(server, id)
+	if !found && err == nil {
+		err = fmt.Errorf("there is no room %q", id)
+	}
+	return r, err
 }
 
 func findRoom(server restClient, id room.ID) (r openedRoom, found bool, err error) {

@@ -49,7 +49,7 @@ func streamKeyCommand() command {
 		name: "stream-key", args: "[flags] ROOM", summary: "print a URL and a key with which an encoder such as OBS publishes; creates a missing room",
 		uses: localAPIVariables(),
 		run: func(c call) int {
-			return runWithRoom(c, "stream-key", func(server restClient, r openedRoom) error { return a.run(c, server, r) })
+			return runWithRoom(c, "stream-key", openRoom, func(server restClient, r openedRoom) error { return a.run(c, server, r) })
 		},
 		flags: []urfave.Flag{
 			nameFlag("identity", "name", "the encoder's name in the call; with the same name, the command prints the same key again (default: a new peer named Encoder)", &a.identity, "Studio"),
