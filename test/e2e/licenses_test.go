@@ -23,8 +23,12 @@ func TestLicensesOfTheImage(t *testing.T) {
 	}
 	wanted := []string{"gnu lesser general public license", "======== go/license", "======== http/assets/swagger/notice"}
 	for line := range strings.Lines(string(modules)) {
-		if fields := strings.Fields(line); len(fields) > 2 && fields[0] == "dep" {
+		switch fields := strings.Fields(line); {
+		case len(fields) < 3:
+		case fields[0] == "dep":
 			wanted = append(wanted, "======== "+fields[1]+"@")
+		case fields[0] == "=>": // the code comes from the replacement of the module above
+			wanted[len(wanted)-1] = "======== " + fields[1] + "@"
 		}
 	}
 	plain := strings.ToLower(strings.ReplaceAll(string(text), "!", "")) // the module cache escapes capitals
