@@ -139,7 +139,7 @@ func (s *oldServer) join(i int) {
 	s.must(err)
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
-	socket, _, err := websocket.Dial(ctx, s.API+"/socket/peer/websocket", nil) //nolint:bodyclose // the websocket has the body
+	socket, _, err := websocket.Dial(ctx, s.API+"/socket/peer/websocket", nil)
 	s.must(err)
 	s.must(socket.Write(ctx, websocket.MessageBinary, request))
 	_, frame, err := socket.Read(ctx)

@@ -3,6 +3,7 @@
 package rawio
 
 import (
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -67,6 +68,6 @@ func (r *rawReader) once(fd uintptr) bool {
 		read, r.told = ReadTold, time.Now()
 	}
 	r.n, r.err = read(fd, r.buf)
-	r.again = r.err == syscall.EAGAIN
+	r.again = errors.Is(r.err, syscall.EAGAIN)
 	return !r.again
 }
