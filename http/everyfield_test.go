@@ -113,7 +113,8 @@ func sampleOf(name string, s *operations.Schema) any {
 	}
 	object := map[string]any{}
 	for name, property := range s.Properties {
-		if maps.Copy(object, companions[name]); slices.Contains(s.Required, name) {
+		maps.Copy(object, companions[name])
+		if slices.Contains(s.Required, name) {
 			object[name] = sampleOf(name, property)
 		}
 	}
@@ -152,7 +153,8 @@ func (l fieldLab) vary(in operations.Input, s *operations.Schema, within func(ob
 	for name, property := range s.Properties {
 		with := func(key string, v any) any {
 			object, _ := sampleOf("", s).(map[string]any)
-			if delete(object, name); key != "" {
+			delete(object, name)
+			if key != "" {
 				object[key] = v
 			}
 			return within(object)

@@ -51,14 +51,17 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	cfg.Entry.Edition = edition
 	d.connect(t, "new", cfg)
 	d.report("new", room.PeerDisconnected{})
-	if d.pass(time.Minute); d.hasSession("new") {
+	d.pass(time.Minute)
+	if d.hasSession("new") {
 		t.Error("holders of a valid link can add any number of sessions")
 	}
 
-	if d.revoke(t, edition); d.Meeting().Revokes(edition) {
+	d.revoke(t, edition)
+	if d.Meeting().Revokes(edition) {
 		t.Error("a repeated request has revoked its own links")
 	}
-	if d.revoke(t, edition-1); !d.Meeting().Revokes(edition) {
+	d.revoke(t, edition-1)
+	if !d.Meeting().Revokes(edition) {
 		t.Error("the request of a node whose clock is behind has revoked nothing")
 	}
 }

@@ -18,8 +18,8 @@ func TestUnknownNamesWarn(t *testing.T) {
 		return in, nil
 	})
 	for fields, names := range map[string][]string{
-		`"transport":"SIP_TRANSPORT_TLS","authPassword":"a","headers":{"X-A":"b"}`:             nil,
-		`"transport":"hunter2","media_encryption":"hunter2","headers":{"X-A":"b"}`:             {"trunk.transport", "trunk.media_encryption"},
+		`"transport":"SIP_TRANSPORT_TLS","authPassword":"a","headers":{"X-A":"b"}`:          nil,
+		`"transport":"hunter2","media_encryption":"hunter2","headers":{"X-A":"b"}`:          {"trunk.transport", "trunk.media_encryption"},
 		`"auth_pasword":"hunter2","media":{"encrypt":"hunter2"},"transport":3,"numbers":[]`: {"trunk.auth_pasword", "trunk.media.encrypt"},
 	} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/a/B", strings.NewReader(`{"trunk":{"name":"kept",`+fields+`}}`))
