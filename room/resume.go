@@ -11,6 +11,7 @@ import (
 
 // The media of a client that can resume outlive its websocket for ResumeWait, unless no packet has
 // arrived for ResumeSilence. Clients send RTCP every second.
+// Meanwhile, another client with the same token may take the session's place.
 const (
 	ResumeWait    = 15 * time.Second
 	ResumeSilence = 4 * time.Second

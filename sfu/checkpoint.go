@@ -16,6 +16,9 @@ import (
 //
 // Invariant: a checkpoint has no SRTP keys, and the client knows exactly what it says. It is withdrawn
 // before any event that outdates it.
+//
+// So a session has none during a negotiation, for some seconds after a change in its room, and in a room
+// of more than about 100 participants with audio and video (maxCheckpoint). Its client must then join again.
 
 // Each change in a room outdates the checkpoints of all its sessions, and they share their connection
 // with the nodes' heartbeats. So their size and rate are bounded.

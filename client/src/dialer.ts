@@ -65,6 +65,9 @@ interface DialOptions {
  * A single name may have several IP addresses. Chromium caches their order, and tries the second only when
  * TCP gives up on the first. So after an attempt that hangs, the next adds a dot to the name, which
  * causes a new lookup. If attempts keep timing out, one stays open until the browser ends it.
+ *
+ * The dot helps only if the name server rotates its records, and the servers accept that name. Fjord's own
+ * HTTPS does not, and neither does a Content-Security-Policy that lists only the plain name.
  */
 export class Dialer {
   failures = 0;

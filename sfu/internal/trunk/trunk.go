@@ -4,6 +4,9 @@
 // A trunk has a few RTP streams, its lanes, each with sequence numbers of its own. A header
 // extension says whose packet it is. So no number is used twice under a key however tracks come and
 // go, and a gap is always a loss on this hop: nobody is asked for what they never had.
+//
+// A trunk does not pace keyframes, and does not drop temporal or SVC layers. Video that it has paused
+// resumes when the path has capacity again.
 package trunk
 
 import (
