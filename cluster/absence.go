@@ -22,6 +22,7 @@ import (
 // Without replicas, the other nodes report the rooms of an absent node as crashed. The backend may
 // then delete those rooms or their peers. This file records that in tombstones, and yield.go applies
 // them on the node that returns. Release 0.5.0 also records the creation of a room that way.
+// An absent room also ends when a later room with its id is deleted or reaches its peerless timeout.
 //
 // A deletion is recorded also when no node seems to be absent, because a node may be unknown to this one,
 // may have yet to hand its room over, or may later return to a backup.

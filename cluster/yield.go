@@ -224,6 +224,7 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) err
 
 // handOver gives the newer room of another node all that the backend has not deleted. It gives nothing unless
 // both nodes were recording deletions when that room was created, which the other node checks for itself.
+// A node with an empty disk that had not yet met another cannot rule out a deletion, so the older room then ends.
 func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holding, newer int64) error {
 	if err := a.apply(ctx, to.Node, map[room.ID]room.Holding{h.ID: h}, true); err != nil {
 		return err

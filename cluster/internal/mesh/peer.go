@@ -108,6 +108,7 @@ func (p *peer) relevant(now time.Time) bool {
 
 // sought says whether the peer is still to be linked. Shells and other nodes that
 // are no media servers come and go, and find us themselves.
+// So a BEAM node that leaves with global:disconnect/0 stays out, unless a strategy lists it.
 func (p *peer) sought(now time.Time) bool {
 	switch {
 	case p.State == Up, p.State == Dialling, p.Wanted, len(p.reportedBy) > 0:

@@ -13,6 +13,8 @@ import (
 
 // An identity has two peers if both sides of a network partition have added one, or two rooms with one id.
 // The owner gives each the backend's decisions about the other, and ends the one that nothing needs.
+// A peer is needed while it is connected, or has a stream key or a peer token. The backend can still use the id
+// of the ended peer for the remaining one, but a token from refresh_token for that id stops working.
 
 const (
 	// mergedMark is an entry of Muted. It marks a tombstone whose identity continues as another peer, so

@@ -11,6 +11,13 @@ import (
 
 // An id has two rooms if it was created while its first room was out of reach. The two become one, which
 // has the later life and continues the earlier one.
+//
+// Without spanning rooms, the merge omits what the backend has deleted. If only a third node knows of a deletion
+// and is down, the deleted peers and links work until it returns (EndAbsorbed). The links that the older
+// room's node has issued still work at that node, also with routing off.
+//
+// With spanning rooms, both rooms can end if the newer one's node has never had the older one, and the
+// newer one times out shortly before the nodes reconnect.
 
 // Export returns the records of a room.Absorb, also for a room that is not persistent.
 func (e *Edit) Export() map[string][]byte {

@@ -140,6 +140,7 @@ func (c PeerConfig) Supersedes(existing Identity, t TokenTimes) bool {
 // Removed is the time up to which tokens are refused after the backend has removed the peer: now by
 // the clock of the backend. When the peer ends otherwise that time is Changed, because an older
 // token would restore what was changed.
+// If this node's clock was behind and is then corrected, the user may need a new token.
 func (t TokenTimes) Removed(now time.Time) int64 {
 	return max(now.UnixMilli()+t.Ahead, t.Issued, t.Changed)
 }
