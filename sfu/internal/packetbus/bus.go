@@ -35,6 +35,8 @@ const (
 	// stallLimit is how long senders wait for a node that acknowledges nothing.
 	stallLimit = 3 * time.Second
 	// holdLimit is how long a packet waits for its sender to be listed, and a fence for a silent stream.
+	// While UDP is blocked between two nodes, a packet can therefore precede its sender's join. On the way to the
+	// client, either can also overtake the other, because packets use the data channel and joins the websocket.
 	holdLimit = 5 * time.Second
 	// lingerTime is how long a node still gets packets after it has left the room. It may return.
 	lingerTime = 10 * time.Second

@@ -198,6 +198,8 @@ func (t *Tracker) removeReturned(ctx context.Context, rooms Rooms, r record) {
 	}
 }
 
+// checkOutputs notes the outputs that have vanished or returned. If a room returns after its egress has failed,
+// the egress runs for up to sweepPeriod more, and only the list shows its new result.
 func (t *Tracker) checkOutputs(r record, components []room.Component, now time.Time) {
 	for kind, o := range r.Outputs {
 		runs := o.isAmong(components)

@@ -44,6 +44,7 @@ func (r Rooms) CheckEgress(req *lkpb.CreateRoomRequest) error {
 
 // ensureWithEgress starts the egress once, because only one request creates the room. No later request
 // would start it, so this one continues when its client has left.
+// If this node is killed between the creation and the start, the room has no egress.
 func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkpb.CreateRoomRequest, get func(context.Context) (room.Room, error)) (room.Room, error) {
 	ctx, created := context.WithoutCancel(ctx), false
 	c.Created = func() { created = true }

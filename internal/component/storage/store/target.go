@@ -101,6 +101,8 @@ func (t Target) address() s3config.Address {
 // Foreign is TargetOf, but also nil if the request means the node's own bucket. The node's credentials then
 // apply, and they are never sent to an endpoint that a request has chosen. A request with neither keys nor an
 // endpoint means that on every node, so its recording continues after a move to a node with another bucket or none.
+// One with the first node's endpoint uploads there without keys after such a move, and keeps its file on
+// the disk while the store refuses.
 func (u *Uploads) Foreign(v any) *Target {
 	t := TargetOf(v)
 	if t != nil && !t.hasKeys() && (t.Endpoint == "" || u.isOwn(*t)) {
