@@ -203,6 +203,8 @@ func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 }
 
 // endMeeting keeps the room, and so its invitations.
+// A peer with a stream key stays, because its removal would revoke the key. So does one that the
+// backend has added, if it is not connected.
 func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
 	err := room.Moderate(c.Request.Context(), a.Peers, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
 	if errors.Is(err, admit.ErrNoHostTools) { // the meeting continues, and so must its recording

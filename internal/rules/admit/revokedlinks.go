@@ -10,6 +10,7 @@ func (m Meeting) Edition() int64 { return m.Settings[revokedLinks].At }
 
 // Revokes reports whether the invitations of an edition are revoked. A later edition is valid, because this
 // node may not have received it yet.
+// A node that was cut off also refuses the links that it has made meanwhile, once it reconnects.
 func (m Meeting) Revokes(edition int64) bool { return edition < m.Edition() }
 
 // NextEdition is the Command.Edition for a revocation at a time.

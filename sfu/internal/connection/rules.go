@@ -19,6 +19,12 @@ type Rules struct {
 
 // MutedSource is the entry of Rules.Muted that also mutes the replacements of a track. It guesses the
 // source where the client names none.
+//
+// With the track's id, which is muted too, a mute applies after a reconnect to:
+//   - Fjord's client: all tracks of the same kind and source, until the backend unmutes one.
+//   - WHIP: the track at the same position in the offer.
+//   - Fishjam's SDKs: the track with the same metadata if the peer keeps its tracks, or else the first new
+//     tracks of the same kind. Metadata whose type contains "screen" make a separate kind.
 func MutedSource(t forward.TrackInfo) string {
 	switch {
 	case t.Source != "":
