@@ -1,5 +1,9 @@
 // Package allocator divides a subscriber's video budget among its video tracks. It reads no
 // clock: times are monotonic nanoseconds that the caller passes.
+//
+// As the budget falls, a camera goes to half its frame rate, and then to the next resolution. At the lowest, it
+// loses more frames and then pauses. A screen share loses frame rate and then resolution if it has such layers.
+// It is then delayed, pauses below 100 kbit/s, and resumes from leastScreen.
 package allocator
 
 // Priority orders the tracks of a subscriber. Audio is not allocated: the caller subtracts it

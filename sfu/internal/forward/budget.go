@@ -264,6 +264,8 @@ func (d *downlink) refillRepairs(now int64) {
 }
 
 // probe sends the padding that the estimator asks for.
+// A client without RTX cannot be probed. It gets full video again after 2 s, and after up to 30 s
+// while its link stays narrow.
 func (d *downlink) probe(now int64) {
 	b := &d.bandwidth
 	list := *d.list.Load()

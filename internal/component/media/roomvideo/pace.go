@@ -50,6 +50,8 @@ type pace struct {
 	roseAt    int64         // 0: the last change was a drop
 }
 
+// quality is that of the present level. A recording or an RTMP stream has a constant size, and so loses only
+// frames. HLS ends at a third of its size. Some tiles then show only keyframes (role.sparse).
 func (p *pace) quality() quality {
 	if p.constantSize {
 		return quality{p.full, min([...]int{fullRate, 16, 12, 8, 4}[p.level], cmp.Or(p.maxRate, fullRate))}
