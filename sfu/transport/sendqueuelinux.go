@@ -27,6 +27,13 @@ const (
 // sendQueue holds the packets for which a socket's send buffer has no room, so that a burst is delayed
 // instead of lost, and no sender waits. Video leaves only while no other packet is waiting.
 //
+// No sender may wait, because the readers and the trunks send too. A full link does not start the overload
+// rule: this queue already protects the audio, and congestion control needs the video to measure the link.
+//
+// The socket has no IP_RECVERR, with which the kernel would report the drops of an interface's queue. A queue
+// for one flow or one destination would then hold up the packets of all other clients. So a queue that is
+// shorter than the send buffer drops audio and video alike, until congestion control has reduced the video.
+//
 // Invariant: while the queue has a packet, every further one goes through it. The video of one route
 // has one lane, and so stays in order.
 type sendQueue struct {

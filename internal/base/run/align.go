@@ -18,6 +18,7 @@ const CoarseStep = 250 * time.Millisecond
 // Coarse shortens a wait by less than CoarseStep, so that its end needs no wakeup of its own. It is for
 // the periodic work of each client, whose timers would otherwise be spread evenly. A shorter wait than
 // CoarseStep ends at the next step.
+// At a few actions a second, waking the process costs more than the action, because the CPU's caches are cold.
 func Coarse(wait time.Duration) time.Duration {
 	now := time.Now()
 	return Aligned(now.Add(max(wait-CoarseStep, 0)), CoarseStep).Sub(now)

@@ -2,6 +2,10 @@
 //
 // Go has no priorities. It runs all ready goroutines in turn, and polls the network only when none is
 // ready, or every 10 ms. With many busy goroutines, each step of a request would wait for all of them.
+//
+// Each receiver of a transfer has a goroutine of Pion, which sends up to 256 KiB at once. A lower budget of
+// deliveries would protect requests too, but would slow files on an idle node. Without any idle time,
+// transfers still get a millisecond in every 10 to 30 ms. TestBenchIsolation measures the result.
 package lowpriority
 
 import (
