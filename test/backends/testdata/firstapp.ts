@@ -1,4 +1,4 @@
-// docs/start/first-app.md with a generated client. It prints the peer's token, and goes on when the peer has connected.
+// docs/guides/peer-tokens.md with a generated client. It prints the peer's token, and goes on when the peer has connected.
 import createClient from "openapi-fetch";
 import type { components, paths } from "./fjord.js";
 

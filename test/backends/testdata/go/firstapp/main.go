@@ -1,4 +1,4 @@
-// Command firstapp is docs/start/first-app.md with a client that is generated into this package. It prints
+// Command firstapp is docs/guides/peer-tokens.md with a client that is generated into this package. It prints
 // the peer's token, and goes on when the peer has connected.
 package main
 
