@@ -37,6 +37,7 @@ var (
 	// by its own recent jitter, so a bad network of one source does not delay the others.
 	Conversation = Mode{jitter: 5 * time.Millisecond, maxLead: 500 * time.Millisecond, slew: 50_000, spike: 200 * time.Millisecond}
 	// Recorded is for files. They can wait, so only drift changes their audio, and not latency.
+	// The files of a room stay in sync unless media arrive later than the slack. That file then catches up slowly.
 	Recorded = Mode{slack: jump, reportedSlack: 4 * time.Second, maxLead: 30 * time.Second, slew: 2_000}
 )
 
