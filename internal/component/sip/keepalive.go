@@ -15,6 +15,7 @@ import (
 // While the node expects requests from a server, it sends that server a ping on every transport, so that
 // firewalls keep the path open. It closes a connection on which a reply is overdue and nothing else has
 // arrived. The connection's users then replace it, as they do after the server has closed it.
+// A pause of up to 5 s closes no connection.
 const (
 	ping = "\r\n\r\n" // RFC 5626 §3.5.1
 
@@ -28,6 +29,7 @@ const (
 	// transactionTimeout, so that the request fails with its connection and can be retried.
 	requestTimeout = transactionTimeout - 2*time.Second
 	// ackTimeout is for TCP's acknowledgements, which also come from a server that sends no pongs.
+	// It needs Linux. Elsewhere, only the next request reveals that such a server has gone silent.
 	ackTimeout = 20 * time.Second
 )
 

@@ -78,6 +78,7 @@ func (b *binding) ended() bool {
 
 // registrar registers each account from one node, because many providers keep only the latest binding.
 // Every node computes the best claim, and its owner begins once no other node holds the account.
+// During a network partition, one node on each side registers.
 type registrar struct {
 	service *Service
 	wake    chan struct{}
