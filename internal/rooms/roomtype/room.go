@@ -20,6 +20,7 @@ type Config struct {
 	// Persistent has the room return after a restart until it is deleted. See also Retain.
 	Persistent bool `json:",omitzero"`
 	// DefaultWebhook says that WebhookURL is a copy of the default, which a later default replaces.
+	// REST keeps showing the copy, and a node without a default posts to it.
 	DefaultWebhook bool `json:",omitzero"`
 	// Region is where a cluster should create the room (see ReadRegion). The room does not keep it.
 	Region string `json:"-"`
