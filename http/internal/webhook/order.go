@@ -13,6 +13,8 @@ import (
 //
 // A refusal of one event looks like a deploy that refuses all, until the receiver accepts something.
 // Until then a refused event is held: it keeps its place, and is retried before each new event.
+// So after a receiver has refused everything, each room's events arrive in order. A single one can still
+// arrive early, which a receiver avoids by responding with 503.
 
 const (
 	// refusalWait and serverErrorWait bound how long held events delay a new one.

@@ -64,6 +64,7 @@ func secondKey(first, part string) string {
 
 // alternativeKey keeps a file that lacks a part from replacing a preliminary file, which may be the
 // only copy of that part. The node that has uploaded it may have had no other node to tell.
+// With a write-only policy, the store must support If-None-Match to report that the first key is taken.
 func alternativeKey(job ledger.Job) string {
 	if !job.Lacking || key(job) == "" || len(job.Joined) > 0 {
 		return ""

@@ -19,6 +19,7 @@ import (
 
 const (
 	// maxPending is how many connections may be unauthenticated, each for openingLimit.
+	// Together they hold at most 100 MB.
 	maxPending   = 256
 	openingLimit = 10 * time.Second
 	acceptRetry  = 100 * time.Millisecond

@@ -22,6 +22,9 @@ const (
 )
 
 // closeInCluster covers the end of all nodes. Otherwise a survivor has reported the rooms, or serves them.
+// The closing events can then come absenceWait after the start, and a node that starts alone sends them only after
+// its first request. They are missing if the log has dropped the matching peer_connected or room_created. A connection
+// gets no report if its node is lost with its disk, at the same time as the one node that has a copy.
 func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
 	for round, turn := 0, 0; len(ids) > 0 && round < turn+closingRounds; {
 		select {

@@ -14,6 +14,7 @@ import (
 
 // progress is how far a transfer is. Without it, the transfer compares or sends files again. It is durable all the
 // same: a stream that may not read its bucket would take its own objects for another's, and move to a second prefix.
+// A lost response can still send such a first stream to the second prefix.
 type progress struct {
 	// Apart says that an earlier stream has the entry's prefix, or that the file goes to Entry.Alternative.
 	Apart bool      `json:"apart,omitempty"`
