@@ -19,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -232,4 +233,30 @@ func TestWebhookTopicsAreThoseOfRooms(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "one or more of: "+strings.Join(room.Topics(), ", ")) {
 		t.Errorf("a misspelled topic: %v", err)
 	}
+}
+
+// The earlier run had deleted the journal, and then crashed.
+func TestUnreportedOutcomeIsReportedAtTheStart(t *testing.T) {
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		hooks, url := signedWebhook(t)
+		env := map[string]string{
+			"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_WEBHOOK_TOPICS": "recording", "FJ_WEBHOOK_SECRET": base64.StdEncoding.EncodeToString(make([]byte, 32)),
+		}
+		stop := func(r *running) {
+			if err := r.server.stop(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}
+		r := startServer(t, env)
+		r.state.Put(statestore.Outcomes, "unreported", "hls/r/c/p",
+			fmt.Appendf(nil, `{"journal":"gone/upload.json","room":"r","component":"c","kind":"hls","part":"p","uploaded":true,"webhook":%q}`, url))
+		stop(r)
+		r = startServer(t, env)
+		defer stop(r)
+		hooks.await(t, "hls_uploaded r")
+		hooks.await(t, "recording_finished r c")
+		if r.state.HasRecords(statestore.Outcomes) {
+			t.Error("the next start would report it again")
+		}
+	})
 }

@@ -43,6 +43,7 @@ func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 	return recordings.New(ctx, recordings.Options{
 		Config: s.cfg, Spans: s.spans(), Logger: s.log, Disk: s.disk, Nodes: &s.nodes, Group: s.group, OldKeys: s.keys.OldUploadKeys(),
 		Cluster: s.nodes.cluster.Load, Draining: func() bool { return s.rooms.Draining() }, Publish: s.delivery.Publish,
+		State: s.state, FlushEvents: s.delivery.FlushEvents,
 		Progress:      func(p component.Progress) { s.frontend.reportProgress(p) },
 		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },
 	})

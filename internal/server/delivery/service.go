@@ -206,5 +206,8 @@ func (s *Service) handOverEvents(ctx context.Context) {
 	s.events.group.Stop()
 }
 
+// FlushEvents queues the event log's changes for the state file at once.
+func (s *Service) FlushEvents() { s.events.log.Flush() }
+
 // Close follows the stop of the rooms and the cluster.
 func (s *Service) Close(ctx context.Context) error { return s.events.close(ctx) }

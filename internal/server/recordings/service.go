@@ -24,6 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/services/archive"
 	"github.com/fjord-media/fjord/internal/services/diskcopy"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -35,6 +36,7 @@ type Options struct {
 	Disk   diskspace.Disk // of FJ_RESOURCES_BASE_PATH
 	Nodes  nodes.Cluster
 	Group  *run.Group
+	State  *statestore.Store // nil: the node runs in memory
 	// OldKeys open the journals of uploads that earlier runs have sealed.
 	OldKeys [][]byte
 	// Cluster returns nil until the cluster has started, and components are restored before then.
@@ -42,6 +44,8 @@ type Options struct {
 	Draining func() bool
 	// Publish sends an event to the sockets of all nodes, and to a webhook URL.
 	Publish func(url string, e room.Event)
+	// FlushEvents queues the published events for State.
+	FlushEvents func()
 	// Progress takes that of meeting files, and FlushProgress sends the last of it when the node stops.
 	Progress      component.Reporter
 	FlushProgress func(context.Context)
@@ -60,11 +64,14 @@ type Service struct {
 	main   *slog.Logger
 	served *streams
 	joiner recording.Joiner
+
+	unreported unreported
 }
 
 // New comes before the rooms, whose components write through it.
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{opts: &o, main: o.Logger.Slog("main")}
+	s.unreported = unreported{root: o.Config.ResourcesBasePath, state: o.State, flushEvents: o.FlushEvents, log: s.main}
 	s.Uploads, s.Library = s.newUploads(ctx), &recording.Library{Root: o.Config.ResourcesBasePath, AwaitsJoin: s.Ledger.AwaitsJoin}
 	s.Streams.Resources = o.Config.ResourcesBasePath // also without the component, a node serves the streams that it has
 	s.Streams.Nodes = o.Nodes

@@ -10,15 +10,23 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// RecordingOutcome notifies backends that a recording is complete or has failed. It does not block.
+// settle takes every outcome of this node's uploads.
+func (s *Service) settle(o store.Outcome) {
+	s.Ledger.Settle(o)
+	s.unreported.drop(o) // the ledger has stored it, if it has not reported it
+}
+
+// RecordingOutcome notifies backends that a recording is complete or has failed. It waits for the state file.
 func (s *Service) RecordingOutcome(o store.Outcome) {
 	if o.Err == nil && o.Problem != "" {
 		s.main.Warn("A recording has finished, but lacks media", "room_id", o.Room, "component_id", o.Component, "reason", o.Problem)
 	}
-	for _, e := range outcomeEvents(o, cmp.Or(o.Address, s.opts.Config.Host)) {
-		s.opts.Publish(o.Webhook, e)
-		s.noteHostRecording(e)
-	}
+	s.unreported.replace(o, func() {
+		for _, e := range outcomeEvents(o, cmp.Or(o.Address, s.opts.Config.Host)) {
+			s.opts.Publish(o.Webhook, e)
+			s.noteHostRecording(e)
+		}
+	})
 }
 
 // outcomeEvents returns Fishjam's event for an outcome, if it has one, and then Fjord's.

@@ -40,6 +40,7 @@ const (
 	Tombstones  Table = "tombstones"
 	Shared      Table = "shared" // see package sharedrecord
 	Clock       Table = "clock"
+	Outcomes    Table = "outcomes" // of recordings, until they are reported
 	// LocalRoomsV1 is empty once package roomstore has converted a file of version 1.
 	LocalRoomsV1 Table = "rooms"
 )
@@ -74,6 +75,8 @@ type Store struct {
 	clock clock
 
 	backups sync.Mutex // one copy at a time bounds their memory
+
+	gathering sync.RWMutex // taken before mu; see Together
 
 	mu      sync.Mutex
 	queued  batch
@@ -130,6 +133,15 @@ func (s *Store) Update(table Table, group string, records map[string][]byte) {
 // Replace is Drop and Update, which reach the disk together.
 func (s *Store) Replace(table Table, group string, records map[string][]byte) {
 	s.queue(groupKey{table, group}, func(c *change) { c.apply(&change{dropped: true, records: records}) })
+}
+
+// Together has all that queue queues reach the disk in one commit. No commit begins meanwhile, so queue must not block.
+func (s *Store) Together(queue func()) {
+	if s != nil {
+		s.gathering.RLock()
+		defer s.gathering.RUnlock()
+	}
+	queue()
 }
 
 func (s *Store) queue(key groupKey, edit func(*change)) {
@@ -273,6 +285,8 @@ func (s *Store) writeQueued() error {
 
 // beginCommit takes the queued changes, or returns nil if there are none.
 func (s *Store) beginCommit() batch {
+	s.gathering.Lock()
+	defer s.gathering.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.queued

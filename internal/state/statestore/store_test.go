@@ -2,6 +2,7 @@ package statestore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -238,4 +239,18 @@ func TestNewerVersion(t *testing.T) {
 	if !errors.Is(err, ErrUnreadable) || !errors.Is(err, ErrNewer) || !strings.Contains(err.Error(), path+": it has version 4") || !bytes.Equal(after, newer) {
 		t.Error(err)
 	}
+}
+
+func TestTogetherHoldsBackCommits(t *testing.T) {
+	s := open(t, t.TempDir(), "", 1)
+	must(t, s.Flush(t.Context()))
+	s.Together(func() {
+		s.Put(Keys, "a", "first", []byte("1"))
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if s.Flush(ctx) == nil {
+			t.Error("the first change was committed alone")
+		}
+	})
+	must(t, s.Flush(t.Context()))
 }

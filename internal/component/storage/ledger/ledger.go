@@ -35,7 +35,7 @@ type Options struct {
 	Address string
 	Uploads Uploads
 	Stored  func(room, part string) bool // whether this node's disk has a part
-	Report  func(store.Outcome)          // must not block
+	Report  func(store.Outcome)          // may wait for the disk
 	Joiner  Joiner
 	Logger  *slog.Logger
 }

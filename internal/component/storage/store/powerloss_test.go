@@ -2,6 +2,7 @@ package store
 
 import (
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
@@ -43,5 +44,21 @@ func TestUploadContinuesAfterAPowerLoss(t *testing.T) {
 	prefix := startNode(t, Options{Root: disk.Synced()}).uploaded()
 	if prefix != "r" || len(s.contents()) != len(streamFiles(0)) {
 		t.Errorf("the stream is below %s, and the bucket has %q", prefix, s.contents())
+	}
+}
+
+func TestOutcomeIsAnnouncedWhileItsJournalExists(t *testing.T) {
+	for _, e := range []Entry{{Kind: kindHLS, Local: true, Keep: true}, newFakeStore(t).hls()} {
+		announced := make(chan Outcome, 1)
+		n := startNode(t, Options{Ending: func(journal string, o Outcome) {
+			if _, err := os.Stat(journal); err != nil {
+				t.Error(err)
+			}
+			announced <- o
+		}})
+		n.record("one", e, streamFiles(0))
+		if o := n.outcome(); len(announced) != 1 || <-announced != o {
+			t.Errorf("%+v was not announced", o)
+		}
 	}
 }

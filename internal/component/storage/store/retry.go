@@ -134,15 +134,16 @@ func (u *Uploads) inSlot(ctx context.Context, attempt func(context.Context) erro
 
 // arrived deletes what is not kept, now that the bucket has all files.
 func (up *Upload) arrived(x *transfer) {
-	if err := up.forget(!up.entry.Keep); err != nil {
-		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
-	}
 	o := up.outcome(nil)
 	prefix := x.prefix()
 	if only := up.entry.Selection.Only; only != "" {
 		prefix, _ = x.key(only)
 	}
 	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+prefix, true
+	up.uploads.options.Ending(up.journal, o)
+	if err := up.forget(!up.entry.Keep); err != nil {
+		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
+	}
 	switch {
 	case o.NothingElse && o.Err != nil:
 		up.log().Error("Part of a recording is incomplete. It stays on disk until the meeting file is joined", "reason", o.Err)

@@ -31,7 +31,9 @@ type Options struct {
 	Key     []byte
 	OldKeys [][]byte // open the journals of earlier runs
 	Report  func(Outcome)
-	Logger  *slog.Logger
+	// Ending gets the last outcome before the journal is deleted, and Report gets it afterwards.
+	Ending func(journal string, o Outcome)
+	Logger *slog.Logger
 	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
 	Paused func(*Upload, Entry)
 }
@@ -81,6 +83,9 @@ func New(ctx context.Context, o Options) *Uploads {
 	}
 	if o.Report == nil {
 		o.Report = func(Outcome) {}
+	}
+	if o.Ending == nil {
+		o.Ending = func(string, Outcome) {}
 	}
 	return &Uploads{
 		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
@@ -197,6 +202,7 @@ func (up *Upload) queue() {
 			if empty && o.Err == nil {
 				o.Err = ErrNoMedia
 			}
+			u.options.Ending(up.journal, o)
 			if err := up.forget(empty && !e.Keep); err != nil {
 				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
