@@ -43,7 +43,8 @@ func checkPorts(c call, cfg config.Config, address string) int {
 		if needed && tried[i] != nil && !errors.Is(tried[i], errNotTried) {
 			status = exitFailure
 		}
-		_, _ = fmt.Fprintf(c.stdout, "%-6s  %s %s, for %s%s\n", verdictOf(needed, tried[i]), strings.ToUpper(p.Protocol), diagnostics.NumberOf(p), diagnostics.NeederOf(p), remarkOn(needed, tried[i]))
+		_, _ = fmt.Fprintf(c.stdout, "%-6s  %s %s, for %s%s\n", verdictOf(needed, tried[i]), strings.ToUpper(p.Protocol), diagnostics.NumberOf(p),
+			diagnostics.NeederOf(p)+diagnostics.ProxyOf(p), remarkOn(needed, tried[i]))
 	}
 	return status
 }

@@ -24,6 +24,8 @@ type command struct {
 	run  func(c call) int
 	// writesEnvFile says that --env-file names its output.
 	writesEnvFile bool
+	// connectsToNode says that the first argument names an Erlang node.
+	connectsToNode bool
 }
 
 // commands is the table of subcommands. The flags hold state: use a table for one run only.

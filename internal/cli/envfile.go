@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,6 +30,8 @@ func envFileFlag(cmd command) urfave.Flag {
 		usage = "the file to write (default " + installedEnvFile + " if the service is installed, else ./fjord.env)"
 	} else if cmd.defaultsToInstalled() {
 		usage += " (default " + installedEnvFile + ")"
+	} else if cmd.connectsToNode {
+		usage += " (default " + installedEnvFile + " for the nodes of its cluster)"
 	}
 	f := &urfave.StringSliceFlag{Name: envFileFlagName, Usage: usage, TakesFile: true}
 	f.SetStringer(func(urfave.Flag) string { return "--" + envFileFlagName + "=<path>\t" + usage })
@@ -65,7 +68,8 @@ func runWithEnvFiles(c call, cmd command, paths []string) int {
 		c.envFiles = paths
 		return cmd.run(c)
 	}
-	implicit := len(paths) == 0 && c.installed != "" && cmd.defaultsToInstalled() && !namesAnotherServer(c, cmd)
+	implicit := len(paths) == 0 && c.installed != "" && !namesAnotherServer(c, cmd) &&
+		(cmd.defaultsToInstalled() || cmd.connectsToNode && namesInstalledNode(c))
 	if implicit {
 		paths = []string{c.installed}
 	}
@@ -94,13 +98,38 @@ func runWithEnvFiles(c call, cmd command, paths []string) int {
 // service's, they would describe neither.
 func namesAnotherServer(c call, cmd command) bool {
 	locates := localAPIVariables()
-	if cmd.name == "config" || cmd.name == "token" {
+	if cmd.name == "config" || cmd.name == "token" || cmd.connectsToNode {
 		locates = cmd.uses
 	}
 	return slices.ContainsFunc(config.Variables(), func(v config.Variable) bool {
 		flagged := slices.ContainsFunc(c.settings, func(s string) bool { return strings.HasPrefix(s, "--"+v.Flag()+"=") })
 		return locates(v) && (flagged || isSet(c, v.Name))
 	})
+}
+
+// namesInstalledNode reports whether the first argument is a node of the service's cluster. Any other node gets the
+// default cookie, on which released scripts rely. A file that the user may not read counts, so that a failure advises sudo.
+func namesInstalledNode(c call) bool {
+	data, err := c.sys.ReadFile(c.installed)
+	if err != nil || len(c.args) == 0 {
+		return errors.Is(err, fs.ErrPermission)
+	}
+	file, _ := envfile.Parse(data) // a damaged file describes no cluster
+	env := map[string]string{}
+	for _, v := range file.Variables {
+		env[v.Name] = v.Value
+	}
+	sys := c.sys
+	sys.LookupEnv, sys.Environ = config.Env(env).LookupEnv, config.Env(env).Environ
+	cfg, _, err := config.Load(sys, nil)
+	return err == nil && isMember(cfg.Dist, c.args[0])
+}
+
+// isMember resolves no DNS name, so any address may be among those of a name.
+func isMember(d config.Dist, node string) bool {
+	alive, host, _ := strings.Cut(node, "@")
+	found := slices.ContainsFunc(d.Queries, func(query string) bool { return query == host || net.ParseIP(query) == nil })
+	return d.Enabled && (node == d.NodeName || slices.Contains(d.Nodes, node) || found && strings.HasPrefix(d.NodeName, alive+"@"))
 }
 
 // isSet reports whether the environment has a variable in any of its spellings.

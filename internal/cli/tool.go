@@ -15,7 +15,7 @@ import (
 func nodeCommand(name, args, summary string, run func(c call, timeout time.Duration) int) command {
 	var timeout time.Duration
 	return command{
-		name: name, args: "[flags] " + args, summary: summary, flags: []urfave.Flag{timeoutFlag(&timeout)},
+		name: name, args: "[flags] " + args, summary: summary, flags: []urfave.Flag{timeoutFlag(&timeout)}, connectsToNode: true,
 		uses: someVariables(
 			"FJ_CLUSTER_SECRET", "FJ_CLUSTER_SECRET_FILE",
 			"FJ_DIST_MODE", "FJ_DIST_NODE_NAME", "FJ_DIST_COOKIE", "FJ_DIST_COOKIE_FILE", "ERL_EPMD_PORT", "FJ_DIST_EPMD", "FJ_DIST_PEER_PORT",

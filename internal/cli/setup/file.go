@@ -62,9 +62,21 @@ func (f File) Add(text string) error {
 	}
 	err = restrict(file)
 	if err == nil {
+		err = f.checkUnchanged()
+	}
+	if err == nil {
 		err = f.write(file, text)
 	}
 	return errors.Join(err, file.Close())
+}
+
+// checkUnchanged refuses a file that was edited while the command waited for answers, because write would cut the edit off.
+func (f File) checkUnchanged() error {
+	data, err := os.ReadFile(f.Path)
+	if err == nil && !bytes.Equal(data, f.data) {
+		err = fmt.Errorf("%s has changed meanwhile, so nothing was added. Run the command again", f.Path)
+	}
+	return err
 }
 
 // appender is an os.File with O_APPEND.

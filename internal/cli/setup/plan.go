@@ -189,11 +189,12 @@ func (p *planner) setHTTPS(typed, name string) error {
 		return fmt.Errorf("the server of this file serves HTTPS itself, and fjord init does not change that. Add the line FJ_HTTPS=%s yourself", mode)
 	}
 	_, notAddress := netip.ParseAddr(name)
+	taken := p.machine.PortTaken(443)
 	switch {
 	case mode != "", p.has("FJ_SSL_CERT_PATH"):
 	case notAddress == nil, isPrivateName(name) && !p.has("FJ_ACME_DIRECTORY"):
 		mode = config.HTTPSSelfSigned
-	case !p.has("FJ_PORT") && p.machine.PortTaken(443):
+	case !p.has("FJ_PORT") && taken:
 		mode, p.TookProxy = config.HTTPSProxy, true
 	}
 	switch mode {
@@ -202,21 +203,29 @@ func (p *planner) setHTTPS(typed, name string) error {
 		p.add("FJ_PORT", p.freePort(8080), "The proxy passes requests to this port.")
 	case config.HTTPSSelfSigned:
 		p.add("FJ_HTTPS", mode, "Fjord signs its own certificate, of which browsers warn.")
-		if !p.machine.LowPorts || p.machine.PortTaken(443) {
+		if !p.machine.LowPorts || taken {
 			p.add("FJ_PORT", p.freePort(8443), "Port 443 is taken, or needs root.")
 			p.add("FJ_REDIRECT_PORT", "0", "Port 80 is not used.")
 		}
 	default:
-		if !p.has("FJ_PORT") && p.machine.PortTaken(443) {
-			p.Obstacle = "Another program has port 443. Stop it before you start Fjord."
-		} else if !p.has("FJ_PORT") && !p.machine.LowPorts {
-			p.Obstacle = "Port 443 needs root, or the service that `make install` and the Debian package provide."
-		}
+		p.Obstacle = p.obstacle(taken)
 		return nil
 	}
 	// Not 50000 as for UDP: an outgoing connection could have that port when the server starts.
 	p.add("FJ_WEBRTC_TURN_TCP_PORT", p.freePort(3478), "This port carries the media of clients whose network blocks UDP.")
 	return nil
+}
+
+// obstacle is Plan.Obstacle for a server that provides HTTPS on the default port.
+func (p *planner) obstacle(taken bool) string {
+	switch {
+	case p.has("FJ_PORT"):
+	case taken:
+		return "Another program has port 443. Stop it before you start Fjord."
+	case !p.machine.LowPorts:
+		return "Port 443 needs root, or the service that `make install` and the Debian package provide."
+	}
+	return ""
 }
 
 // isPrivateName reports whether no public CA certifies a name.

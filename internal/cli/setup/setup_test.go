@@ -180,6 +180,18 @@ func TestFullDiskLeavesTheFile(t *testing.T) {
 	}
 }
 
+func TestEditDuringTheCommandIsKept(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "fjord.env")
+	f, err := ReadFile(path)
+	if err := errors.Join(err, os.WriteFile(path, []byte("FJ_PORT=1\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	err = f.Add("A=1\n")
+	if text, _ := os.ReadFile(path); err == nil || string(text) != "FJ_PORT=1\n" {
+		t.Errorf("%v, and the file has %q", err, text)
+	}
+}
+
 func TestOrigins(t *testing.T) {
 	for typed, want := range map[string]string{
 		"HTTPS://App.Example.com/call#x": "https://app.example.com",

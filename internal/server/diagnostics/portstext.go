@@ -37,15 +37,20 @@ func neededBy(who string, ports []httpapi.Port) string {
 			text = strings.ToUpper(p.Protocol) + " " + text
 		}
 		protocol = p.Protocol
-		if p.Name == "api" && toldElsewhere(p) {
-			text += " (through " + p.Reached + ")"
-		}
-		list = append(list, text)
+		list = append(list, text+ProxyOf(p))
 	}
 	if n := len(list); n > 1 {
 		list = []string{strings.Join(list[:n-1], ", ") + " and " + list[n-1]}
 	}
 	return strings.Join(list, "")
+}
+
+// ProxyOf names the address through which clients reach the API's port, if that is another one.
+func ProxyOf(p httpapi.Port) string {
+	if p.Name == "api" && toldElsewhere(p) {
+		return " (through " + p.Reached + ")"
+	}
+	return ""
 }
 
 // toldElsewhere says whether clients are sent to another port than this one, such as
