@@ -23,7 +23,7 @@ func (s *exchange) memberChanged(c membership.Change) {
 		if m := ms.byName[name]; m != nil {
 			s.replica.Streams.Disconnect(m.node)
 			delete(ms.byName, name)
-			s.signaling.websockets.endWaits(name)
+			s.signaling.websockets.lose(name)
 		}
 		if s.links.forget(name); c.Kind == membership.Connected && !s.left {
 			s.hello(name)
@@ -43,7 +43,7 @@ func (s *exchange) memberChanged(c membership.Change) {
 		s.signaling.websockets.loseSilent(name)
 	case membership.Stopped, membership.Died:
 		s.opts.Relay.Disconnect(name)
-		s.signaling.websockets.endWaits(name)
+		s.signaling.websockets.lose(name)
 	case membership.Forgotten:
 		delete(s.placer.regions, name)
 	}

@@ -81,7 +81,7 @@ func (r *forwardedSocket) Gone(reason error) {
 	d.sendTo(r.key, gone)
 }
 
-// isWaiting reports whether only endWaits gives up on the media node. websockets.mu is held.
+// isWaiting reports whether the join continues for up to sessionWait of silence. websockets.mu is held.
 func (r *forwardedSocket) isWaiting() bool { return r.waits && !r.joined }
 
 // isRecent reports whether a client that does not retry may still be connecting, so that a close would end its session.

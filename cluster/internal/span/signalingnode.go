@@ -104,9 +104,6 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 
 // sessionWait is how long a media node may be silent before the clients that can only resume give up their sessions.
 // It covers a pause of 5 s, the heartbeat before it, and a distant node's response.
-//
-// A pause of more than 3 s can still end a session that is just starting, or that is moving away from the paused
-// node. A peer that has joined during the pause may then be reported as disconnected although it is connected.
 const sessionWait = 5*time.Second + 2*beatPeriod
 
 // mayHaveSession reports whether a peer's media are on another node that runs, or may be only paused. s.mu is held.
@@ -151,7 +148,7 @@ func (s *signalingNode) hasSuccessor() bool {
 func (s *signalingNode) leaveSilentNodes(now time.Time) {
 	for name, m := range s.members.byName {
 		if !m.mayRun() {
-			s.websockets.endWaits(name)
+			s.websockets.lose(name)
 		}
 		if s.members.isQuiet(m.node, now) {
 			m.quietAt = now

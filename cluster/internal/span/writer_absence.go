@@ -15,9 +15,6 @@ func (s *writer) Deleted(id room.ID) bool {
 
 // DeleteUnknown precedes the response "not found" to the deletion of a room, or of its peer. While a
 // node is absent, it leaves a tombstone for what that node may have created.
-//
-// Beside a silent node, "not found" replaces 503 once that node has sent no heartbeat for 3 s, provided
-// that this one reaches at least half of the cluster.
 func (s *writer) DeleteUnknown(ctx context.Context, id room.ID, peer string) error {
 	absent := s.anyAbsent()
 	if err := s.startup.awaitUpdates(ctx); err != nil { // a node may be falling silent, or may have just returned

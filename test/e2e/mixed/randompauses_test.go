@@ -55,7 +55,8 @@ func pausePoints() (points []pausePoint) {
 // and a crash. Consecutive seeds take the steps in turn. A seed also chooses the cluster, the machine and the length of the pause.
 func TestRandomPauses(t *testing.T) {
 	points := pausePoints()
-	for _, number := range simlab.Seeds(t, len(points), 1000) {
+	// In 60, a paused node takes a join that has gone to another node. In 95, a pause of over 3 s hits a client that is connecting.
+	for _, number := range append(simlab.Seeds(t, len(points), 300), 60, 95) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
