@@ -114,12 +114,12 @@ func (o Options) region() string {
 // mediaLoad is nil for a node without media.
 type mediaLoad = unexported.Value[mediaload.Source]
 
-// measureResources returns a function that reads this node's.
+// measureResources returns a function that reads this node's. The node logs when it cannot keep up.
 func (c *Cluster) measureResources(opts Options) func() placement.Resources {
 	var cpu cpuload.Meter
 	cpu.Start(c.group)
 	busy := func() bool { return placement.Resources{CPUPercent: cpu.Percent()}.Busy() }
-	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), BusyCPU: busy, Log: c.log}
+	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), BusyCPU: busy, Log: c.log, Standalone: c.node == nil}
 	if watcher.Media != nil {
 		c.group.GoRestarting("saturation", watcher.Run)
 	}

@@ -164,6 +164,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 	if n == nil {
 		c.local = hostedRooms(opts.Local, opts)
 		c.bus.connect("", c.local.note, nil)
+		c.measureResources(opts) // only for the log
 	} else if err := c.distribute(opts); err != nil {
 		c.group.Stop()
 		return nil, fmt.Errorf("start cluster: %w", err)

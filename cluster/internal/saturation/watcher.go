@@ -24,6 +24,8 @@ type Watcher struct {
 	Media   mediaload.Source
 	BusyCPU func() bool // the process uses most of its CPUs, or is throttled
 	Log     *slog.Logger
+	// Standalone is set for a server without a cluster, whose log must not say that calls go elsewhere.
+	Standalone bool
 
 	saturated atomic.Bool
 
@@ -69,10 +71,14 @@ func (w *Watcher) read(root fs.FS) reading {
 
 func (w *Watcher) note(c cause, now time.Time) {
 	w.state = w.state.after(c != none, now)
+	avoided, used := ", so placement avoids it", ", so placement uses it"
+	if w.Standalone {
+		avoided, used = "", ""
+	}
 	switch was := w.saturated.Swap(w.state.saturated); {
 	case w.state.saturated && !was:
-		w.Log.Warn("this node cannot keep up with its media, so placement avoids it", "cause", string(c))
+		w.Log.Warn("this node cannot keep up with its media"+avoided, "cause", string(c))
 	case was && !w.state.saturated:
-		w.Log.Info("this node keeps up with its media again, so placement uses it")
+		w.Log.Info("this node keeps up with its media again" + used)
 	}
 }
