@@ -88,6 +88,7 @@ func (d *downTrack) locked(change func()) {
 func (d *downTrack) stop() {
 	d.choice.current, d.behind, d.stalled = none, 0, false
 	d.down.pacing.discard(d)
+	clear(d.retries) // none of them is queued now
 }
 
 // selection is the layers of a variant that are granted and wanted. d.mu is held.

@@ -80,6 +80,9 @@ func (p *pacing) drain() {
 		out.Aim(route)
 	}
 	for next, ok := p.pop(t.Now()); ok; next, ok = p.pop(t.Now()) {
+		if next.retransmission {
+			next.track.locked(func() { next.track.retries.dequeued(uint16(next.numbers.extended), t.Now()) })
+		}
 		if route != nil {
 			next.write(out)
 		}

@@ -15,6 +15,9 @@ import (
 const (
 	// maxRetries is how many NACKs for one packet are answered.
 	maxRetries = 3
+	// maxScreenRetries is higher, because the first answers are lost with the burst that reveals a narrow
+	// link, and a screen's keyframe then takes seconds.
+	maxScreenRetries = 10
 	// repeatSpacing is the least time between two answers while the RTT is unknown or shorter.
 	repeatSpacing = int64(20 * time.Millisecond)
 )
@@ -35,6 +38,7 @@ type retries []retry
 type retry struct {
 	sequence uint16
 	count    uint8
+	queued   bool // the last answer waits in the pacer; of screen shares only
 	at       int64
 }
 
@@ -48,6 +52,16 @@ func (r *retries) of(sequence uint16) *retry {
 		*e = retry{sequence: sequence}
 	}
 	return e
+}
+
+// dequeued starts the wait for the next answer, when the last one leaves the pacer.
+func (r retries) dequeued(sequence uint16, now int64) {
+	if r == nil {
+		return
+	}
+	if e := &r[sequence%historySize]; e.sequence == sequence && e.queued {
+		e.queued, e.at = false, now
+	}
 }
 
 // resend answers a NACK.
@@ -77,11 +91,15 @@ func (d *downTrack) resend(numbers []uint16, now int64, out *transport.Batch) (b
 	spacing := max(d.down.roundTrip.Load()*3/4, repeatSpacing) // the client's RTT may be lower than ours
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	limit := uint8(maxRetries)
+	if d.audio == nil && d.track.screen.Load() {
+		limit = maxScreenRetries
+	}
 	for i, n := range numbers {
 		r := d.retries.of(n)
 		switch {
-		case r.count > 0 && now-r.at < spacing:
-		case r.count >= maxRetries:
+		case r.queued || r.count > 0 && now-r.at < spacing:
+		case r.count >= limit:
 			d.link.tally.Refused.Add(1)
 			broken = broken || d.needs(n)
 		case d.audio != nil:
@@ -128,6 +146,10 @@ func (d *downTrack) resendVideo(sequence uint16, r *retry, now int64, out *trans
 	for ; (sent == 0 || sent < b.copies && b.spares.Take(wireSize(p))) && b.repairs.Take(wireSize(p)); sent++ {
 		if !d.down.pacing.hold(pacedPacket{d, p, numbers, true}) {
 			d.repeat(p, numbers, out)
+		} else {
+			// A screen's repairs can fill the pacer for several RTTs. Answers to the NACKs of that time would
+			// delay the other repairs, and use up the retries of a packet that has not left yet.
+			r.queued = d.track.screen.Load()
 		}
 	}
 	if sent == 0 {

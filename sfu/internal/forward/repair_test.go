@@ -45,6 +45,42 @@ func TestRetransmissionLimits(t *testing.T) {
 	expect("before the last keyframe", 400, 0, numbers[50:]...)
 }
 
+func TestScreenGetsMoreRetries(t *testing.T) {
+	s := newSubscriber(t, Video, "VP8")
+	s.track.screen.Store(true)
+	number, answers := s.deliver(0, s.packet(0, 0, true, vp8Payload(0, true, 1000))).SequenceNumber, 0
+	for range 2 * maxScreenRetries {
+		s.now += 50 * ms
+		answers += len(s.nack(number))
+	}
+	if answers != maxScreenRetries {
+		t.Errorf("%d answers", answers)
+	}
+}
+
+func TestQueuedRetransmissionIsNotRepeated(t *testing.T) {
+	s := newSubscriber(t, Video, "VP8")
+	s.down.roundTrip.Store(100 * ms)
+	number := s.deliver(0, s.packet(0, 0, true, vp8Payload(0, true, 1000))).SequenceNumber
+	s.retries.dequeued(number, s.now) // a backfill may leave the pacer before the first NACK
+	s.nack(number)
+	s.retries.of(number).queued = true
+	if s.now += 300 * ms; len(s.nack(number)) != 0 {
+		t.Error("repeated while it is queued")
+	}
+	s.retries.dequeued(number, s.now)
+	if s.now += 50 * ms; len(s.nack(number)) != 0 {
+		t.Error("repeated within an RTT after it has left")
+	}
+	if s.now += 50 * ms; len(s.nack(number)) != 1 {
+		t.Error("not repeated an RTT after it has left")
+	}
+	s.retries.of(number).queued = true
+	if s.stop(); s.retries.of(number).queued {
+		t.Error("a discarded packet blocks the next one with its number")
+	}
+}
+
 // A subscriber that asks all the time causes one keyframe in 5 s, and its last request is not lost.
 func TestKeyFrameBackoff(t *testing.T) {
 	var k keyFrameBackoff

@@ -75,7 +75,7 @@ func TestScreens(t *testing.T) {
 		longest, age, keyFrames float64 // the worst means that pass
 	}{
 		{"scroll", 3, 2.5, 9},
-		{"slides", 5, 1.5, 1}, // a slide must not be abandoned for a keyframe that is as large
+		{"slides", 4.2, 1.5, 0.2}, // a slide must not be abandoned for a keyframe that is as large
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var longest, age, keyFrames sample
@@ -88,5 +88,20 @@ func TestScreens(t *testing.T) {
 				t.Errorf("want at most %v s, %v s and %v keyframes", c.longest, c.age, c.keyFrames)
 			}
 		})
+	}
+}
+
+// A lost retransmission must be repeated after it has waited in the pacer, or each slide needs a keyframe.
+func TestSlidesUnderLoss(t *testing.T) {
+	s := scenarios(t)["slides"]
+	s.Steps[0].Down = []byte(`{"kbps": 1000, "loss": 5}`)
+	var longest, keyFrames sample
+	for _, seed := range seed.List(t, 3, 40) {
+		f := simulate(t, s, seed)
+		longest, keyFrames = append(longest, f.longest), append(keyFrames, f.keyFrames)
+	}
+	t.Logf("longest freeze %.2f ± %.2f s, %.1f keyframes", longest.mean(), longest.standardError(), keyFrames.mean())
+	if longest.mean() > 5 || keyFrames.mean() > 1 {
+		t.Error("want at most 5 s and 1 keyframe")
 	}
 }
