@@ -53,24 +53,28 @@ type repairLog struct {
 	needed    [repairPeriods]delayUnits // a ring by period
 	period    int64                     // the newest
 	changedAt int64                     // of the delay
+	second    delayUnits                // the result of target, which every frame needs; 0: out of date
 }
 
 // advance forgets the periods that are too old, and returns the current one.
 func (l *repairLog) advance(now int64) *delayUnits {
 	period := max(now/repairPeriod, l.period)
 	for p := max(l.period, period-repairPeriods) + 1; p <= period; p++ {
-		l.needed[p%repairPeriods] = 0
+		l.needed[p%repairPeriods], l.second = 0, 0
 	}
 	l.period = period
 	return &l.needed[period%repairPeriods]
 }
 
 func (l *repairLog) target(now int64) delayUnits {
-	l.advance(now)
+	if l.advance(now); l.second != 0 {
+		return l.second
+	}
 	longest, second := noDelay, noDelay
 	for _, needed := range l.needed {
 		longest, second = max(longest, needed), max(second, min(longest, needed))
 	}
+	l.second = second
 	return second
 }
 
@@ -79,7 +83,7 @@ func (o *playout) note(needed delayUnits, now int64) {
 		o.repairs = &repairLog{}
 	}
 	current := o.repairs.advance(now)
-	*current = max(*current, needed)
+	*current, o.repairs.second = max(*current, needed), 0
 }
 
 // adapt raises the delay at once, and lowers it gradually.
