@@ -17,6 +17,10 @@ const slotRest = int64(250 * time.Millisecond)
 // The room's ranking wakes it only while the speakers outnumber all its slots.
 const contestRetry = 200 * time.Millisecond
 
+// pairingPause is how long a slot's occupant must have been silent to yield it to the speaker whose video
+// is paired with it, although another slot is quieter. It outlasts the gaps in fluent speech.
+const pairingPause = int64(2 * time.Second)
+
 // assignAudio gives slots to the reserved tracks, and then by rank. Silent and muted tracks fill the
 // rest, so that in a small room nothing ever changes.
 func (p *pool) assignAudio(now int64) {
@@ -82,18 +86,29 @@ func (p *pool) current(t *forward.Track) bool { return p.takes(t) && p.catalog.T
 func (l *slot) vacant() bool { return l.track == nil && l.sending }
 
 // quietest is the audio slot that a track should get, and until when its occupant is audible.
+// A speaker prefers the slot that is paired with its video, because only there does it have lip sync.
 func (p *pool) quietest(t *forward.Track, reserved []*forward.Track, now int64) (best *slot, until int64) {
+	speaks := forward.AudibleUntil(t, now) > now
 	for i, l := range p.audio() {
 		u := int64(-1 - affinity(t, p.video(), i)) // an empty slot comes before all others
 		if l.track != nil {
 			u = forward.AudibleUntil(l.track, now)
 		}
-		if l.sending && (best == nil || u < until) && !slices.Contains(reserved, l.track) {
+		if !l.sending || slices.Contains(reserved, l.track) {
+			continue
+		}
+		if speaks && u <= now-pairingPause && affinity(t, p.video(), i) == paired {
+			return l, u
+		}
+		if best == nil || u < until {
 			best, until = l, u
 		}
 	}
 	return best, until
 }
+
+// paired is the highest affinity: the other slot has the same source.
+const paired = 3
 
 // affinity rates slot i for a track by the slot of the other kind that shares its stream.
 func affinity(t *forward.Track, partners []*slot, i int) int {
@@ -103,7 +118,7 @@ func affinity(t *forward.Track, partners []*slot, i int) int {
 	case partners[i].track == nil:
 		return 2
 	case sameSource(partners[i].track, t):
-		return 3
+		return paired
 	}
 	return 0
 }
