@@ -10,14 +10,16 @@ const { SERVERS = "fjord livekit", ROUNDS = 1, SEED = 1, POOL, OUT = `${tmpdir()
 const scenarios = JSON.parse(readFileSync(SCENARIOS));
 const chosen = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(scenarios).filter((name) => !scenarios[name].extra);
 for (const name of chosen) if (!scenarios[name]) throw new Error(`There is no scenario ${name}, only ${Object.keys(scenarios).join(", ")}.`);
+const CALL_PAGE_POOL = { audio: 5, video: 17 };
 const cpuTicks = () => readFileSync("/proc/stat", "utf8").split("\n")[0].split(/ +/).slice(1, 9).map(Number);
 
 /** One call: the publisher joins, then the subscriber; two seconds after it has the full resolution, the network turns bad. */
 async function call(hosts, name, server, seed) {
-  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen } = scenario;
+  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen, others } = scenario;
   const room = `${name}-${seed}`, camera = { ...CAMERA, ...scenario.camera, ...(screen && { height: 720 }) };
-  const roles = ["publisher", "subscriber", ...(screen ? ["strong"] : [])], pool = Boolean(POOL);
-  if (screen) hosts.strong ??= await startHost(3); // a second viewer, whose link stays wide
+  const meeting = others !== undefined, pool = meeting ? CALL_PAGE_POOL : POOL && { audio: 1, video: 1 };
+  const roles = ["publisher", "subscriber", ...(screen || meeting ? ["strong"] : [])];
+  if (roles.includes("strong")) hosts.strong ??= await startHost(3); // a second viewer or the other participants, whose link stays wide
   const shape = (role, { down, up }) => {
     const full = (changes) => changes && { delay: role === on ? rtt / 2 : 10, kbps: 20_000, queue: 200, ...changes };
     hosts[role].shape({ seed, down: full(down), up: full(up) });
@@ -30,10 +32,17 @@ async function call(hosts, name, server, seed) {
     await hosts[role].call("load", tickets[role]);
     shape(role, { down: {}, up: {} });
   }));
-  await hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, screen, ownLadder: !!scenario.camera });
+  const subscribe = () =>
+    hosts.subscriber.call("join", tickets.subscriber, { tileHeight: tile ?? Math.max(CAMERA.height, camera.height), adaptive, talks, pool, meeting, ages: Boolean(screen) });
+  if (meeting) { // the publisher comes last, when the others have taken their slots
+    await hosts.strong.call("attend", await Promise.all(Array.from({ length: others }, (_, i) => servers[server].ticket(room, `other${i}`))));
+    await subscribe();
+    await sleep(2000);
+  }
+  await hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, screen, meeting, ownLadder: !!scenario.camera });
   await hosts.publisher.call("reach", camera.height - 4, scenario.camera ? 5000 : 20_000);
   if (screen) await hosts.strong.call("join", tickets.strong, { tileHeight: camera.height });
-  await hosts.subscriber.call("join", tickets.subscriber, { tileHeight: tile ?? Math.max(CAMERA.height, camera.height), adaptive, talks, pool, ages: Boolean(screen) });
+  if (!meeting) await subscribe();
   await hosts.subscriber.call("reach", (tile ?? camera.height) - 4, scenario.camera ? 3000 : 10_000);
   await sleep(1000 * (scenario.wait ?? 2));
   await Promise.all(roles.map((role) => hosts[role].call("sample")));
@@ -62,7 +71,7 @@ await Promise.all(names.map((name) => startServer(name, OUT)));
 for (let seed = +SEED; seed < +SEED + +ROUNDS; seed++) {
   for (const name of chosen) for (const server of seed % 2 ? names : names.toReversed()) queue.push([name, server, seed]);
 }
-const hosts = { publisher: await startHost(1), subscriber: await startHost(2) };
+const hosts = { publisher: await startHost(1, chosen.some((name) => "others" in scenarios[name])), subscriber: await startHost(2) };
 let failed = 0;
 for (const next of queue) {
   try {

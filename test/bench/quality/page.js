@@ -1,4 +1,5 @@
 // Runs in Chromium: joins with the server's own client, and records what is sent and what is played.
+import { content, noteFrame, noteTrack } from "./content.js";
 import * as screens from "./screen.js";
 
 export { change, picture } from "./screen.js";
@@ -6,13 +7,14 @@ export { change, picture } from "./screen.js";
 const now = () => performance.timeOrigin + performance.now();
 const connections = [];
 const log = { frames: [], samples: [], descriptions: [], states: [] };
-let sdk, hangUp, readsAge;
+const SILENT_CAMERA = { width: 64, height: 48 };
+let sdk, hangUp, readsAge, inMeeting;
 
 window.RTCPeerConnection = class extends RTCPeerConnection {
   constructor(...args) {
     super(...args);
     connections.push(this);
-    this.addEventListener("track", ({ track }) => track.kind === "video" && watch(track));
+    this.addEventListener("track", ({ track }) => (track.kind === "video" ? watch(track) : inMeeting && noteTrack(track)));
   }
   async setRemoteDescription(description) {
     const at = now();
@@ -25,7 +27,10 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
 // getStats leaves out freezes of more than 5 s and those that have not ended, so each frame is noted.
 async function watch(track) {
   for await (const frame of new MediaStreamTrackProcessor({ track, maxBufferSize: 4 }).readable) {
-    log.frames.push([now(), frame.displayHeight, readsAge && screens.ageOf(frame)]);
+    if (frame.displayHeight > SILENT_CAMERA.height) {
+      log.frames.push([now(), frame.displayHeight, readsAge && screens.ageOf(frame)]);
+      if (inMeeting) noteFrame(frame);
+    }
     frame.close();
   }
 }
@@ -44,6 +49,7 @@ export async function sample() {
   }
   const sums = { at: now(), cpuLimited: 0, sending: 0 };
   for (const report of newest.values()) {
+    if (inMeeting && report.type === "inbound-rtp" && !(report.frameHeight > SILENT_CAMERA.height || report.totalAudioEnergy > 0.001)) continue; // not the speaker
     for (const name of counted[report.type].split(" ")) sums[`${report.kind}.${name}`] = (sums[`${report.kind}.${name}`] ?? 0) + (report[name] ?? 0);
     sums.cpuLimited = Math.max(sums.cpuLimited, report.qualityLimitationDurations?.cpu ?? 0);
     if (report.type === "outbound-rtp" && report.framesPerSecond) sums.sending = Math.max(sums.sending, report.frameHeight);
@@ -56,13 +62,13 @@ export async function sample() {
 // Laid out, so that clients choose a layer for it, but not painted: that would cost more than decoding.
 function tile(kind, height) {
   const element = document.body.appendChild(document.createElement(kind));
-  if (kind === "video") element.style = `width:${(height * 16) / 9}px;height:${height}px;visibility:hidden;vertical-align:top`;
+  if (kind === "video") element.style = `width:${(height * 16) / 9}px;height:${height}px;visibility:hidden;vertical-align:top${inMeeting ? ";position:absolute" : ""}`;
   return element;
 }
 
 const clients = {
   async fjord({ url, token }, { stream, tileHeight, svc, screen, pool }) {
-    const call = new sdk.Call({ pool: pool && { audio: 1, video: 1 } });
+    const call = new sdk.Call({ pool });
     const attached = new Set();
     hangUp = call.leave;
     call.camera.svc = svc && { codec: svc };
@@ -100,13 +106,14 @@ export async function load(ticket) {
 }
 
 /** Publishes the camera or a screen with a microphone; one who talks publishes a microphone only. */
-export async function join(ticket, { camera, talks, ages, ...options }) {
+export async function join(ticket, { camera, talks, ages, meeting, ...options }) {
   const stream = (camera || talks) && (await navigator.mediaDevices.getUserMedia({
     video: camera && !options.screen && { width: camera.width, height: camera.height, frameRate: camera.fps },
     audio: { channelCount: 1, echoCancellation: false, noiseSuppression: false, autoGainControl: false },
   }));
   if (options.screen) stream.addTrack(screens.share(options.screen));
-  readsAge = ages;
+  [readsAge, inMeeting] = [ages, meeting];
+  if (meeting) stream?.getTracks().forEach(noteTrack);
   const heard = () => connections.some((c) => c.getReceivers().some((r) => r.track.kind === "audio" && r.getSynchronizationSources().length));
   const listener = camera || setInterval(() => {
     if (!heard()) return;
@@ -118,6 +125,20 @@ export async function join(ticket, { camera, talks, ages, ...options }) {
   await clients[ticket.client](ticket, { stream, ...options });
 }
 
+/** Joins once for each ticket, with a microphone that sends nothing and a tiny camera, and receives nothing. */
+export async function attend(tickets) {
+  const canvas = Object.assign(document.createElement("canvas"), SILENT_CAMERA), context = canvas.getContext("2d"), calls = [];
+  setInterval(() => context.fillRect(0, 0, 8, 8), 500);
+  hangUp = () => Promise.all(calls.map((call) => call.leave()));
+  for (const { url, token } of tickets) {
+    const call = new sdk.Call({ autoSubscribe: false });
+    calls.push(call);
+    await call.join(url, token, {});
+    call.camera.use(canvas.captureStream());
+    call.microphone.use(new MediaStream([new MediaStreamTrackGenerator({ kind: "audio" })]));
+  }
+}
+
 /** Waits until video of this height is sent or played, or the time is up. */
 export async function reach(height, ms) {
   const there = () => Math.max(log.frames.at(-1)?.[1] ?? 0, log.samples.at(-1)?.sending ?? 0) >= height;
@@ -127,5 +148,5 @@ export async function reach(height, ms) {
 export async function leave() {
   await sample();
   await hangUp?.();
-  return { ...log, connections: connections.length };
+  return { ...log, content, connections: connections.length };
 }

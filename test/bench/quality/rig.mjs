@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mediaFiles } from "./media.mjs";
 
-const { CACHE, FJORD, LIVEKIT, CHROMIUM = "chromium" } = process.env;
+const { CACHE, FJORD, LIVEKIT, CHROMIUM = "chromium", DELAY = "400" } = process.env;
 const IP = "10.77.0.1";
 const SECRET = "devsecretdevsecretdevsecretdevsecret";
 const SITE = `http://${IP}:8000`;
@@ -20,7 +20,8 @@ const NO_IPV6 = "sysctl -qw net.ipv6.conf.default.disable_ipv6=1";
 export function startSite() {
   sh(`set -e; mkdir -p /run/netns; mount -t tmpfs none /run/netns; mkdir ${SCRATCH}; ${NO_IPV6}; ip link set lo up
       ip link add v0 type veth peer name v1; ip addr add ${IP}/24 dev v0; ip link set v0 up; ip link set v1 up`);
-  const scripts = { "/page.js": new URL("page.js", import.meta.url), "/screen.js": new URL("screen.js", import.meta.url), "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
+  const scripts = { "/page.js": new URL("page.js", import.meta.url), "/screen.js": new URL("screen.js", import.meta.url), "/content.js": new URL("content.js", import.meta.url),
+    "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
   const chunk = Buffer.alloc(1 << 16);
   createServer((request, response) => {
     const { url } = request;
@@ -75,7 +76,7 @@ function fjord(port, binary, env) {
 export const servers = {
   fjord: fjord(5002, FJORD),
   "fjord-livekit": { ...fjord(5022, FJORD, { FJ_LIVEKIT_KEYS: `devkey: ${SECRET}` }), ticket: livekit(5022).ticket },
-  "fjord-delay": fjord(5032, FJORD, { FJ_MAX_PLAYOUT_DELAY: "400" }),
+  "fjord-delay": fjord(5032, FJORD, { FJ_MAX_PLAYOUT_DELAY: DELAY }),
   other: fjord(5012, process.env.OTHER),
   livekit: livekit(7880, ""),
   "livekit-twcc": livekit(7890, ", congestion_control: {use_send_side_bwe: true, allow_pause: true}"),
@@ -89,8 +90,8 @@ export async function startServer(name, out) {
 }
 
 /** Chromium, by its DevTools protocol on a pipe. */
-function startBrowser(namespace) {
-  const files = mediaFiles(CACHE);
+function startBrowser(namespace, numbered) {
+  const files = mediaFiles(CACHE, numbered);
   const { stdio } = spawn("ip", ["netns", "exec", namespace, CHROMIUM, "--headless", "--no-sandbox", "--remote-debugging-pipe", `--user-data-dir=${SCRATCH}/${namespace}`,
     "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic", "--disable-extensions",
     "--no-proxy-server", `--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE ${IP}`, `--unsafely-treat-insecure-origin-as-secure=${SITE}`,
@@ -138,8 +139,8 @@ function startBrowser(namespace) {
   };
 }
 
-/** Host n is 10.78.n.2 in a namespace of its own, and can reach the servers only. */
-export async function startHost(n) {
+/** Host n is 10.78.n.2 in a namespace of its own, and can reach the servers only. Its camera may number its frames. */
+export async function startHost(n, numbered) {
   const namespace = `host${n}`;
   const link = spawn("nice", ["-n", "-9", `${CACHE}/link`, `to${n}`, `eth${n}`], { stdio: ["pipe", "pipe", "inherit"], env: { ...process.env, GOMAXPROCS: 1 } });
   const lines = createInterface({ input: link.stdout })[Symbol.asyncIterator]();
@@ -150,7 +151,7 @@ export async function startHost(n) {
       ip -n ${namespace} -batch - <<< "link set lo up\naddr add 10.78.${n}.2/24 dev eth${n}\nlink set eth${n} up txqueuelen 5000\nroute add ${IP} dev eth${n} congctl cubic"`);
   const curl = (seconds, ...args) => spawn("ip", ["netns", "exec", namespace, "curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-m", seconds, ...args], { stdio: "ignore" });
   return {
-    ...startBrowser(namespace),
+    ...startBrowser(namespace, numbered),
     shape: tell,
     async counters() {
       tell({ report: true });
