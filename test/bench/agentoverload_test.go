@@ -4,13 +4,10 @@ package bench
 
 import (
 	"cmp"
-	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,7 +17,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
@@ -68,38 +64,40 @@ func startBystanders(t *testing.T, f *testkit.Fjord) *onsets {
 // release 0.6.0. AGENTS is their number; by default 120, which is twice as many as such a node carries.
 func TestBenchAgentOverload(t *testing.T) {
 	const period = 20 * time.Second
-	released, found := testkit.ReleaseBinary(t, "28a43990")
 	agents, err := strconv.Atoi(cmp.Or(os.Getenv("AGENTS"), "120"))
-	if !found || err != nil {
-		t.Fatal("the comparison needs a clone with release 0.6.0, and a number in AGENTS")
+	if err != nil {
+		t.Fatal("AGENTS is not a number")
 	}
-	turn := slices.Concat(agentlab.Tone(500, sound.Rate, 1600*time.Millisecond), agentlab.Tone(0, sound.Rate, 400*time.Millisecond))
-	speech := agentlab.Encode(t, slices.Concat(turn, turn))[100:]
-	for name, program := range map[string]string{"0.6.0": released, "now": ""} {
-		t.Run(name, func(t *testing.T) {
-			f := testkit.StartFjord(t, testkit.FjordOptions{Binary: program, Env: map[string]string{ // only a distributed node logs overload
-				"GOMAXPROCS": "1", "FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "bench@localhost", "FJ_DIST_COOKIE": rand.Text(), "ERL_EPMD_PORT": testkit.FreePortText(t),
-			}}).WaitUp(t)
-			pinApart(t, f.Pid)
-			var toAgent, fromAgent onsets
-			var microphones []*sfupeer.Source
-			call := startBystanders(t, f)
-			for range agents {
-				microphones = append(microphones, startEcho(t, f, speech, false, &toAgent, &fromAgent))
-			}
-			for _, m := range microphones {
-				m.Disable(0, false)
-			}
-			time.Sleep(5 * time.Second)
-			call.take()
-			toAgent.take()
-			time.Sleep(period)
-			delays, sent := call.take()
-			_, decoded := toAgent.take()
-			row(name+": audio of the other call", fmt.Sprintf("%.1f %%", 100*float64(len(delays))/float64(sent)), "at least 98 %")
-			row(name+": its delay, p99", millis(quantile(delays, 0.99)), "under 200 ms")
-			row(name+": audio that the agents get", fmt.Sprintf("%.1f %%", 100*float64(decoded)/(period.Seconds()*50*float64(agents))), "")
-			row(name+": the log reports overload", fmt.Sprint(strings.Contains(f.Log(), "cannot keep up")), "")
-		})
-	}
+	speech := echoSpeech(t)
+	besideRelease(t, func(t *testing.T, binary string) []figure {
+		f := startAgentNode(t, binary)
+		var toAgent, fromAgent onsets
+		var microphones []*sfupeer.Source
+		call := startBystanders(t, f)
+		for range agents {
+			microphones = append(microphones, startEcho(t, f, speech, false, &toAgent, &fromAgent))
+		}
+		for _, m := range microphones {
+			m.Disable(0, false)
+		}
+		time.Sleep(5 * time.Second)
+		call.take()
+		toAgent.take()
+		fromAgent.take()
+		began := time.Now()
+		cpu := cpuPercent(t, f.Pid, period)
+		elapsed := time.Since(began)
+		delays, sent := call.take()
+		_, decoded := toAgent.take()
+		_, encoded := fromAgent.take()
+		return []figure{
+			{"the other call: audio, %", 100 * float64(len(delays)) / float64(sent), "at least 98"},
+			delayFigure("the other call: median", delays, 0.5, ""),
+			delayFigure("the other call: p99", delays, 0.99, "under 200"),
+			{"audio to the agents, %", audioPercent(decoded, agents, elapsed), ""},
+			{"audio from the agents, %", audioPercent(encoded, agents, elapsed), ""},
+			{"CPU time for a frame in either direction, µs", cpu / 100 * float64(elapsed.Microseconds()) / float64(decoded+encoded), ""},
+			{"warnings of overload in the log", float64(strings.Count(f.Log(), "cannot keep up")), "1"},
+		}
+	})
 }

@@ -4,11 +4,8 @@ package bench
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -110,17 +107,34 @@ func startEcho(t *testing.T, f *testkit.Fjord, speech [][]byte, measured bool, t
 	return microphone
 }
 
-func TestBenchAgents(t *testing.T) {
-	const period = 10 * time.Second
+// echoSpeech is a turn of two seconds, which begins with an onset.
+func echoSpeech(t *testing.T) [][]byte {
 	turn := slices.Concat(agentlab.Tone(500, sound.Rate, 1600*time.Millisecond), agentlab.Tone(0, sound.Rate, 400*time.Millisecond))
-	speech := agentlab.Encode(t, slices.Concat(turn, turn))[100:] // the second turn, which the codec can loop
-	f := testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"GOMAXPROCS": "1"}}).WaitUp(t)
+	return agentlab.Encode(t, slices.Concat(turn, turn))[100:] // the second turn, which the codec can loop
+}
+
+// startAgentNode starts a server that has one core to itself.
+func startAgentNode(t *testing.T, binary string) *testkit.Fjord {
+	f := testkit.StartFjord(t, testkit.FjordOptions{Binary: binary, Env: map[string]string{"GOMAXPROCS": "1"}}).WaitUp(t)
 	pinApart(t, f.Pid)
-	var toAgent, fromAgent onsets
-	var microphones []*sfupeer.Source
-	for _, agents := range []int{1, 50, 100} {
-		for i := len(microphones); i < agents; i++ {
-			microphones = append(microphones, startEcho(t, f, speech, i%5 == 0, &toAgent, &fromAgent))
+	return f
+}
+
+// audioPercent is the share of the frames that so many tracks have in a time.
+func audioPercent(frames, tracks int, elapsed time.Duration) float64 {
+	return 100 * float64(frames) / (elapsed.Seconds() * 50 * float64(tracks))
+}
+
+// TestBenchAgents has as many agents as the sizing rules plan for a core. On a full core, every release would use the same CPU time.
+func TestBenchAgents(t *testing.T) {
+	const agents, period = 25, 16 * time.Second
+	speech := echoSpeech(t)
+	besideRelease(t, func(t *testing.T, binary string) []figure {
+		f := startAgentNode(t, binary)
+		var toAgent, fromAgent onsets
+		var microphones []*sfupeer.Source
+		for range agents {
+			microphones = append(microphones, startEcho(t, f, speech, true, &toAgent, &fromAgent))
 		}
 		for _, m := range microphones {
 			m.Disable(0, false)
@@ -128,20 +142,18 @@ func TestBenchAgents(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		toAgent.take()
 		fromAgent.take()
-		began, before := time.Now(), cpuTime(t, f.Pid)
-		time.Sleep(period)
-		used, elapsed := cpuTime(t, f.Pid)-before, time.Since(began)
-		name := fmt.Sprintf("%d agents with a speaker each: ", agents)
+		began := time.Now()
+		figures := []figure{{"CPU, % of a core", cpuPercent(t, f.Pid, period), similarCPU}}
 		for i, o := range []*onsets{&toAgent, &fromAgent} {
 			delays, frames := o.take()
 			direction := []string{"to the agent", "from the agent"}[i]
-			row(name+direction+", median", millis(quantile(delays, 0.5)), "at most 60 ms")
-			row(name+direction+", p99", millis(quantile(delays, 0.99)), "")
-			row(name+direction+", audio", fmt.Sprintf("%.1f %%", 100*float64(frames)/(elapsed.Seconds()*50*float64(agents))), "100 %")
+			if len(delays) < agents {
+				t.Fatalf("only %d onsets have arrived %s", len(delays), direction)
+			}
+			figures = append(figures,
+				delayFigure(direction+": median", delays, 0.5, noMoreDelay+", and at most 60"), delayFigure(direction+": p99", delays, 0.99, ""),
+				figure{direction + ": audio, %", audioPercent(frames, agents, time.Since(began)), "100"})
 		}
-		row(name+"CPU", fmt.Sprintf("%.0f %%", 100*used.Seconds()/elapsed.Seconds()), "100 agents on one core")
-		row(name+"memory", fmt.Sprintf("%d MB", rss(t, f.Pid)>>20), "")
-	}
-	load, _ := os.ReadFile("/proc/loadavg")
-	row("load average of the machine", strings.Split(string(load), " ")[0], "")
+		return append(figures, figure{"memory, MB", float64(rss(t, f.Pid) >> 20), ""})
+	})
 }

@@ -33,49 +33,20 @@ const (
 	beepPeriod = 30 * phonePacket
 )
 
-// TestBenchPhoneMix compares what a phone hears, and what a meeting of phones costs, with release 0.5.0.
+// TestBenchPhoneMix compares what a phone hears, and what a meeting of phones costs, with release 0.6.0.
 func TestBenchPhoneMix(t *testing.T) {
-	released, ok := testkit.ReleaseBinary(t, "f99d79c3")
-	if !ok {
-		t.Skip("this clone lacks release 0.5.0")
+	t.Run("audio", func(t *testing.T) { besideRelease(t, phoneAudio) })
+	for _, size := range []int{2, 20} {
+		t.Run(fmt.Sprint("20 phones in rooms of ", size), func(t *testing.T) {
+			besideRelease(t, func(t *testing.T, binary string) []figure { return phoneCost(t, binary, size) })
+		})
 	}
-	binaries := [2]string{"", released}
-	var rows [2][]string
-	t.Run("audio", func(t *testing.T) {
-		var results [2]func() []string
-		for i, binary := range binaries {
-			results[i] = startPhoneAudio(t, binary, 22000+100*i)
-		}
-		time.Sleep(45 * time.Second)
-		for i, result := range results {
-			rows[i] = result()
-		}
-	})
-	if len(rows[1]) == 0 {
-		return
-	}
-	for i, binary := range binaries { // a failed run leaves zeros in the table
-		var cores, megabytes [2]float64
-		for n, size := range []int{2, 20} {
-			t.Run("cost", func(t *testing.T) { cores[n], megabytes[n] = phoneCost(t, binary, size) })
-		}
-		rows[i] = append(rows[i],
-			fmt.Sprintf("%.3f cores, %.0f MB", cores[0], megabytes[0]), fmt.Sprintf("%.3f cores, %.0f MB", cores[1], megabytes[1]), fmt.Sprintf("%.2f", cores[1]/cores[0]))
-	}
-	table := "\n| | this tree | 0.5.0 |\n|---|---|---|\n"
-	for i, name := range []string{
-		"phone to phone: median, p90", "agent to phone: median, p90", "concealed, at 100 ms RTT and 3 % loss",
-		"20 phones in pairs", "20 phones in one room", "CPU of the room against the pairs",
-	} {
-		table += fmt.Sprintf("| %s | %s | %s |\n", name, rows[0][i], rows[1][i])
-	}
-	t.Log(table)
 }
 
 // startDialIn starts a server whose rooms r0, r1 and so on have the phone numbers 0, 1 and so on.
-func startDialIn(t *testing.T, binary string, firstPort, rooms int, env map[string]string) *phoneBench {
+func startDialIn(t *testing.T, binary string, rooms int, env map[string]string) *phoneBench {
 	t.Helper()
-	env["FJ_SIP_DIAL_IN"], env["FJ_SIP_RTP_PORT_RANGE"] = "true", fmt.Sprintf("%d-%d", firstPort, firstPort+99)
+	env["FJ_SIP_DIAL_IN"], env["FJ_SIP_RTP_PORT_RANGE"] = "true", "22000-22099"
 	b := startPhoneBench(t, binary, env)
 	b.post("/telephony/trunk", `{"direction":"inbound","allowedAddresses":["127.0.0.1"]}`)
 	for room := range rooms {
@@ -94,14 +65,17 @@ func (b *phoneBench) dial(room int, network func(rtp.Packet) []rtp.Packet) *tele
 	if response.Status() != http.StatusOK {
 		b.t.Fatalf("call %d: status %d", len(b.phones), response.Status())
 	}
+	// A packet waits for the next mix, so a call's delay depends on its phase. Twenty phones have all phases.
+	phase := time.Duration(len(b.phones))*time.Millisecond - time.Duration(time.Now().UnixNano())
+	time.Sleep(phase%phonePacket + phonePacket)
 	phone.TalkThrough(response.Audio(), network)
 	return phone
 }
 
 // phoneCost measures twenty phones that all talk, in rooms of a size.
-func phoneCost(t *testing.T, binary string, size int) (cores, megabytes float64) {
-	const phones, window = 20, 15 * time.Second
-	b := startDialIn(t, binary, 22000, phones/size, map[string]string{})
+func phoneCost(t *testing.T, binary string, size int) []figure {
+	const phones, window = 20, 10 * time.Second
+	b := startDialIn(t, binary, phones/size, map[string]string{})
 	for i := range phones {
 		b.dial(i/size, nil).Play(400 + 100*i)
 	}
@@ -109,9 +83,7 @@ func phoneCost(t *testing.T, binary string, size int) (cores, megabytes float64)
 		return !slices.ContainsFunc(b.phones, func(p *telephone.Phone) bool { return sound.Level(p.Heard()) > 40 })
 	})
 	time.Sleep(2 * time.Second)
-	before, began := cpuOf(t, b.Pid), time.Now()
-	time.Sleep(window)
-	return (cpuOf(t, b.Pid) - before).Seconds() / time.Since(began).Seconds(), float64(rss(t, b.Pid)) / (1 << 20)
+	return []figure{{"CPU, % of a core", cpuPercent(t, b.Pid, window), similarCPU}, {"memory, MB", float64(rss(t, b.Pid) >> 20), ""}}
 }
 
 // beeps measures from the first sample of each beep until a phone without a jitter buffer would play it.
@@ -142,22 +114,28 @@ func (b *beeps) hear(p rtp.Packet) {
 	b.quiet = 0
 }
 
-func (b *beeps) summary(t *testing.T) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(b.delays) < 20 {
-		t.Fatalf("the phone heard only %d beeps", len(b.delays))
+// beepDelays has the median and the p90 of several calls.
+func beepDelays(t *testing.T, name string, calls []beeps) []figure {
+	var delays []time.Duration
+	for i := range calls {
+		b := &calls[i]
+		b.mu.Lock()
+		heard := slices.Clone(b.delays)
+		b.mu.Unlock()
+		if len(heard) < 20 {
+			t.Fatalf("%s: the phone heard only %d beeps", name, len(heard))
+		}
+		delays = append(delays, heard...)
 	}
-	slices.Sort(b.delays)
-	return fmt.Sprintf("%d, %d ms", b.delays[len(b.delays)/2].Milliseconds(), b.delays[len(b.delays)*9/10].Milliseconds())
+	return []figure{delayFigure(name+": median", delays, 0.5, noMoreDelay), delayFigure(name+": p90", delays, 0.9, "")}
 }
 
-// startPhoneAudio starts a phone, an agent and distant publishers, each in a room with a phone that listens.
-func startPhoneAudio(t *testing.T, binary string, firstPort int) (result func() []string) {
-	const publishers = 4 // for enough losses
+// phoneAudio starts phones, an agent and distant publishers, each in a room with a phone that listens.
+func phoneAudio(t *testing.T, binary string) []figure {
+	const pairs, publishers = 10, 4 // for all phases, and for enough losses
 	port := sfupeer.FreePort(t)
 	path := sfupeer.NewPathTo(t, netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port)))
-	b := startDialIn(t, binary, firstPort, 2+publishers, map[string]string{
+	b := startDialIn(t, binary, 1+pairs+publishers, map[string]string{
 		"FJ_WEBRTC_TURN_IP": sfupeer.Advertised, "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_PORT_RANGE": fmt.Sprintf("%d-%[1]d", port),
 	})
 	tasks := run.NewGroup(t.Context(), "speakers", nil)
@@ -165,25 +143,27 @@ func startPhoneAudio(t *testing.T, binary string, firstPort int) (result func() 
 	shape := sfupeer.Impairment{Delay: 50 * time.Millisecond, Loss: 0.03}
 	path.Impair(shape, shape)
 	var listeners []*telephone.Phone
-	for room := 2; room < 2+publishers; room++ {
+	for room := 1 + pairs; room <= pairs+publishers; room++ {
 		listeners = append(listeners, b.dial(room, nil))
 		publishScale(t, b.Fjord, fmt.Sprint("r", room), tasks)
 	}
 
-	var fromPhone, fromAgent beeps
-	b.dial(0, nil).Watch(fromPhone.hear)
-	b.dial(0, func(p rtp.Packet) []rtp.Packet {
-		switch n := p.SequenceNumber % uint16(beepPeriod/phonePacket); {
-		case n == 0:
-			fromPhone.speak(time.Now().Add(-phonePacket))
-		case n >= 5:
-			p.Payload = sound.ToG711(make([]int16, len(p.Payload)), true)
-		}
-		return []rtp.Packet{p}
-	}).Play(1000)
+	fromPhones, fromAgent := make([]beeps, pairs), make([]beeps, 1)
+	for i := range fromPhones {
+		b.dial(1+i, nil).Watch(fromPhones[i].hear)
+		b.dial(1+i, func(p rtp.Packet) []rtp.Packet {
+			switch n := p.SequenceNumber % uint16(beepPeriod/phonePacket); {
+			case n == 0:
+				fromPhones[i].speak(time.Now().Add(-phonePacket))
+			case n >= 5:
+				p.Payload = sound.ToG711(make([]int16, len(p.Payload)), true)
+			}
+			return []rtp.Packet{p}
+		}).Play(1000)
+	}
 
-	b.dial(1, nil).Watch(fromAgent.hear)
-	_, token := agentlab.Add(t, b.Fjord, "r1", `{}`)
+	b.dial(0, nil).Watch(fromAgent[0].hear)
+	_, token := agentlab.Add(t, b.Fjord, "r0", `{}`)
 	bot := agentlab.Connect(t, b.Fjord, token)
 	bot.Send(agentlab.AddTrack("voice", agentlab.Rate))
 	tasks.Go("agent", func(ctx context.Context) error {
@@ -191,19 +171,18 @@ func startPhoneAudio(t *testing.T, binary string, firstPort int) (result func() 
 			select {
 			case <-ctx.Done():
 				return nil
-			case <-time.After(beepPeriod):
+			case <-time.After(beepPeriod + 3*time.Millisecond): // for all phases
 			}
-			fromAgent.speak(time.Now())
+			fromAgent[0].speak(time.Now())
 			bot.Send(agentlab.Data("voice", agentlab.Tone(1000, agentlab.Rate, 5*phonePacket)))
 		}
 	})
-	return func() []string {
-		var missing float64
-		for _, phone := range listeners {
-			missing += sounds.Missing(sounds.Notes(phone.Heard(), telephone.Rate)) / publishers
-		}
-		return []string{fromPhone.summary(t), fromAgent.summary(t), fmt.Sprintf("%.1f %%", 100*missing)}
+	time.Sleep(26 * beepPeriod)
+	concealed := figure{name: "concealed at 100 ms of RTT and 3 % of loss, %"}
+	for _, phone := range listeners {
+		concealed.value += 100 * sounds.Missing(sounds.Notes(phone.Heard(), telephone.Rate)) / publishers
 	}
+	return slices.Concat(beepDelays(t, "phone to phone", fromPhones), beepDelays(t, "agent to phone", fromAgent), []figure{concealed})
 }
 
 // publishScale publishes a sounds.Scale over WHIP. Like a browser, it retransmits lost audio.
