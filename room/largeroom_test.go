@@ -161,6 +161,9 @@ func TestCostsInALargeRoom(t *testing.T) {
 				}
 				session.Gone(nil)
 				synctest.Wait()
+				if count := n.peerCount(); count != stored {
+					t.Fatalf("it counts %d peers of %d", count, stored)
+				}
 			}
 			perJoin = (memory().TotalAlloc - before.TotalAlloc) / joins
 		})

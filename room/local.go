@@ -118,7 +118,7 @@ func NewLocal(opts LocalOptions) *Local {
 		quietEvents:    opts.QuietEvents,
 		webhookChanged: opts.WebhookChanged,
 	}
-	l.headers = unexported.New(l.header)
+	l.headers = unexported.New(roomtype.WithoutPeers{Header: l.header, PeerCount: l.peerCount})
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
@@ -271,8 +271,18 @@ func (l *Local) Snapshot(id ID) Room {
 	return Room{}
 }
 
-// headers gives Local.header to package server.
-type headers = unexported.Value[func(ID) Room]
+// headers gives Local.header and Local.peerCount to Fjord's other packages.
+type headers = unexported.Value[roomtype.WithoutPeers]
+
+// peerCount is the number of peers that List returns.
+func (l *Local) peerCount() (n int) {
+	for _, e := range l.rooms.all(make([]*entry, 0, l.count.Load())) {
+		if r := e.snap.Load(); r != nil {
+			n += r.peers.byAge.size
+		}
+	}
+	return n
+}
 
 // header is Snapshot without Room.Peers, which each change of a peer would copy again.
 func (l *Local) header(id ID) Room {

@@ -17,3 +17,9 @@ func AttendingPeers(ctx context.Context) (also []string, only bool) {
 	also, only = ctx.Value(peerViewKey{}).([]string)
 	return also, only
 }
+
+// WithoutPeers are the reads of a room.Local that copy no peers. Package unexported returns them.
+type WithoutPeers struct {
+	Header    func(ID) Room // a room without Room.Peers
+	PeerCount func() int    // of all rooms
+}

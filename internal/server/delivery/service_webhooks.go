@@ -8,6 +8,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -77,7 +78,7 @@ func (s *Service) SpanningWebhooks() cluster.WebhookSender {
 // translate takes the events of this node's rooms that do not span.
 func (s *Service) translate(e room.Event, send bool) {
 	if s.Hooks.Translator != nil && !room.OutlivesRoom(e) {
-		withoutPeers := unexported.Of[func(room.ID) room.Room](s.opts.Rooms())
+		withoutPeers := unexported.Of[roomtype.WithoutPeers](s.opts.Rooms()).Header
 		appendAll(s.Hooks, s.Hooks.Translator.Translate(e, withoutPeers(e.Room()), send))
 	}
 }
