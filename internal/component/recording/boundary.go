@@ -103,8 +103,10 @@ func (g *gate) pass(u unit) (keyFrameDue bool, err error) {
 		return false, g.release()
 	}
 	ends := g.boundary.end.Load() != 0 && !g.closed.Load()
+	// A unit that has waited behind a lost packet may be older than all that the next part has.
+	shared := u.at >= g.boundary.end.Load()-int64(minOverlap/2)
 	// Audio ends with its video, so that neither part's file is padded with silence.
-	if ends && u.key && (g.video || !slices.ContainsFunc(g.boundary.all(), func(o *gate) bool { return o.origin == g.origin && o.lingers() })) {
+	if ends && shared && u.key && (g.video || !slices.ContainsFunc(g.boundary.all(), func(o *gate) bool { return o.origin == g.origin && o.lingers() })) {
 		g.closed.Store(true)
 	}
 	if g.closed.Load() {

@@ -106,3 +106,16 @@ func TestNewestMarkDecides(t *testing.T) {
 		t.Errorf("%d packets are written, want the 89 after the newer mark", written)
 	}
 }
+
+// A second of audio waits behind a lost packet when the part ends. The next part has only its second half.
+func TestPartWritesWhatPrecedesTheOverlap(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	g, newest := &gate{boundary: &boundary{}}, int64(0)
+	g.boundary.end.Store(end)
+	for at := end - 50*frame; at < end+frame; at += frame {
+		_, _ = g.pass(unit{at: at, write: func(at int64) error { newest = at; return nil }})
+	}
+	if before := time.Duration(end - newest); before > minOverlap || before <= 0 {
+		t.Errorf("the part's audio stops %v before its end", before)
+	}
+}
