@@ -8,7 +8,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/internal/rooms/roomtype"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
