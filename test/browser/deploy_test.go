@@ -3,7 +3,9 @@
 package browser
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -13,11 +15,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/pion/rtp"
+	"github.com/pion/webrtc/v4/pkg/media/oggwriter"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
 	"github.com/fjord-media/fjord/internal/testkit/camera"
+	"github.com/fjord-media/fjord/internal/testkit/sounds"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -38,6 +45,7 @@ type fullMeeting struct {
 	ana, ben, viewer *page
 	file, agentToken string
 	agent            *agentlab.Agent
+	filePackets      [][]byte
 	recordings       []string
 	tracks           []string // that Ben decodes
 }
@@ -73,7 +81,7 @@ func startNodesWithFile(t *testing.T, env map[string]string, services ...string)
 	return c
 }
 
-// beeps.ogg and the numbered microphone of page.js beep twice a second, at so many pitches in turn.
+// beeps.ogg and the numbered microphone of page.js beep at so many pitches in turn.
 const beepPitches = 60
 
 const beepsFile = `"filePath":"beeps.ogg","loop":true`
@@ -88,17 +96,17 @@ func startFullMeeting(t *testing.T, lowLatency bool) *fullMeeting {
 	browser := startBridge(t, "chromium", "bridge.mjs", m.cluster.AddDistantClients(lossyPath()))
 	t.Cleanup(browser.close)
 	join := func(name string) *page {
-		p := browser.open(t, ownSDK, name)
+		p := browser.openProgram(t, "audiopackets.js", ownSDK, name)
 		m.invite().enter(p, map[string]any{"reconnect": true})
 		return p
 	}
 	m.ana = join("Ana")
-	m.ana.call("publish", map[string]any{"kind": "audio", "pitches": beepPitches}, nil)
+	m.ana.call("publish", map[string]any{"kind": "audio", "samples": unrepeatedNoise(), "rate": sounds.Rate}, nil)
 	m.ana.camera(map[string]any{"width": 160, "height": 90})
 	// A stream of one video needs no encoder.
 	stream := m.add("hls", fmt.Sprint(`"subscribeMode":"manual","lowLatency":`, lowLatency))
 	m.backend().Request(http.MethodPost, "/room/"+m.room+"/component/"+stream+"/subscribe", fmt.Sprintf(`{"origins":[%q]}`, m.ana.id()), nil)
-	m.file = m.add("file", beepsFile)
+	m.addNumberedFile()
 	m.add("rtsp", fmt.Sprintf(`"sourceUri":%q`, rtsp))
 	_, m.agentToken = agentlab.Add(t, m.node, m.room, `{}`)
 	m.connectAgent()
@@ -122,6 +130,24 @@ func (m *fullMeeting) add(kind, options string) string {
 	var added struct{ ID string }
 	m.backend().Request(http.MethodPost, "/room/"+m.room+"/component", fmt.Sprintf(`{"type":%q,"options":{%s}}`, kind, options), &added)
 	return added.ID
+}
+
+// addNumberedFile plays ten minutes of audio in which no two packets are equal.
+func (m *fullMeeting) addNumberedFile() {
+	scale := sounds.Scale(2 * sounds.ScaleNotes).Opus(m.t)[sounds.ScaleNotes:] // without the onset
+	var file bytes.Buffer
+	ogg, err := oggwriter.NewWith(&file, 48000, 1)
+	for i := 0; i < int(10*time.Minute/audioPacketTime) && err == nil; i++ {
+		m.filePackets = append(m.filePackets, sounds.Numbered(scale[i%len(scale)], i))
+		err = ogg.WriteRTP(&rtp.Packet{Header: rtp.Header{Timestamp: uint32(i) * 960}, Payload: m.filePackets[i]})
+	}
+	for _, n := range m.cluster.Nodes {
+		err = errors.Join(err, os.WriteFile(filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "file_component_sources", "numbered.ogg"), file.Bytes(), 0o600))
+	}
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.file = m.add("file", `"filePath":"numbered.ogg"`)
 }
 
 func (m *fullMeeting) connectAgent() {
@@ -198,8 +224,8 @@ func (m *fullMeeting) rollingRestart() float64 {
 		}
 	})
 	for name, source := range map[string]string{"Ana": m.ana.id(), "the file": m.file} {
-		if missing := m.missingBeeps(parts, source); missing > 0 {
-			m.t.Errorf("the recording lacks %d beeps of %s", missing, name)
+		if missing := m.missingAudio(parts, source); missing.received > 0 || missing.longest > maxHole {
+			m.t.Errorf("of %s, the recording lacks %s", name, missing)
 		}
 	}
 	for _, p := range []*page{m.ana, m.ben} {
@@ -219,7 +245,7 @@ func (m *fullMeeting) killOwner() (stall, lost float64) {
 		}))
 		m.restart(owner)
 	})
-	return stall, float64(m.missingBeeps(parts, m.ana.id())) / 2
+	return stall, m.missingAudio(parts, m.ana.id()).sent.Seconds()
 }
 
 // record records the meeting during an event. It returns the bucket's folders of the parts, and the longest stall.
@@ -229,7 +255,7 @@ func (m *fullMeeting) record(happen func()) (parts []string, stall float64) {
 		testkit.BucketKey, testkit.BucketSecret, testkit.BucketName, m.bucket.URL))
 	ids := m.ids()
 	m.continues()
-	m.awaitRecordedBeeps()
+	m.awaitRecordedAudio()
 	happen()
 	stall = m.streamPlaysOn()
 	t.Logf("hls.js has stalled for at most %.2f s", stall)
@@ -260,8 +286,8 @@ func (m *fullMeeting) record(happen func()) (parts []string, stall float64) {
 	return parts, stall
 }
 
-// awaitRecordedBeeps waits until a disk has enough of Ana that a kill leaves some beeps.
-func (m *fullMeeting) awaitRecordedBeeps() {
+// awaitRecordedAudio waits until a disk has enough of Ana that a kill leaves some of it.
+func (m *fullMeeting) awaitRecordedAudio() {
 	owner, ana := m.cluster.Nodes[slices.IndexFunc(m.cluster.Nodes, m.owns)], m.ana.id()
 	testkit.Within(m.t, mediaLimit, "Ana is recorded", paced(func() bool {
 		files, _ := filepath.Glob(filepath.Join(owner.Env["FJ_RESOURCES_BASE_PATH"], "raw_recordings", m.room, "*", ana+"_*.mp4"))
@@ -285,30 +311,30 @@ func (m *fullMeeting) outcomes(recording string) (events []string) {
 	return events
 }
 
-// missingBeeps joins a source's audio first, because the end of a part can split a beep. Each part
-// must have beeps, and none may be repeated.
-func (m *fullMeeting) missingBeeps(parts []string, source string) (missing int) {
-	var whole avsync.Media
+// missingAudio compares the packets of a source's files with those that it has sent, and with those that Ben
+// has received. Each part must have some.
+func (m *fullMeeting) missingAudio(parts []string, source string) missingAudio {
+	var recorded []packetSum
 	for _, part := range parts {
 		files, _ := filepath.Glob(filepath.Join(part, source+"_*.mp4"))
 		if len(files) != 1 {
 			m.t.Fatalf("%s has these files of %s: %q", part, source, files)
 		}
-		media := avsync.Decode(m.t, files[0])
-		beeps := media.BeepNumbers()
-		m.t.Logf("%.8s in %s: %d frames, the beeps %v", source, filepath.Base(part), len(media.Frames), beeps)
-		if len(media.Errors) > 0 || len(beeps) == 0 || len(media.Frames) == 0 && source != m.file {
+		media, packets := avsync.Decode(m.t, files[0]), recordedPackets(m.t, files[0])
+		m.t.Logf("%.8s in %s: %d frames and %d audio packets", source, filepath.Base(part), len(media.Frames), len(packets))
+		if len(media.Errors) > 0 || len(media.Audio) == 0 || len(packets) == 0 || len(media.Frames) == 0 && source != m.file {
 			m.t.Errorf("this part lacks media or is damaged: %q", media.Errors)
 		}
-		whole.Audio = append(whole.Audio, media.Audio...)
+		recorded = append(recorded, packets...)
 	}
-	beeps := whole.BeepNumbers()
-	for i := 1; i < len(beeps); i++ {
-		if skipped := (beeps[i] - beeps[i-1] - 1 + beepPitches) % beepPitches; skipped < beepPitches*3/4 {
-			missing += skipped
-		} else {
-			m.t.Errorf("beep %d is repeated after %d", beeps[i], beeps[i-1])
-		}
+	sent := m.filePackets
+	if source != m.file {
+		sent = m.ana.audioPackets("sent")
 	}
+	missing, err := compareAudio(sumsOf(sent), sumsOf(m.ben.audioPackets("received")), recorded)
+	if err != nil {
+		m.t.Errorf("%.8s: %v", source, err)
+	}
+	m.t.Logf("of %.8s, the recording lacks %s", source, missing)
 	return missing
 }

@@ -138,22 +138,7 @@ function signal({ kind, width, height, rate }) {
   return [stream.getTracks()[0], stream];
 }
 
-// numberedBeeps is a microphone that beeps twice a second, at so many pitches in turn.
-function numberedBeeps(pitches) {
-  const clock = new AudioContext({ sampleRate: 48000, latencyHint: "playback" });
-  const rate = clock.sampleRate;
-  const buffer = clock.createBuffer(1, pitches * rate / 2, rate);
-  const samples = buffer.getChannelData(0);
-  for (let n = 0; n < pitches; n++) {
-    for (let i = 0; i < 0.2 * rate; i++) samples[n * rate / 2 + i] = 0.5 * Math.sin(2 * Math.PI * (300 + 50 * n) * i / rate);
-  }
-  const source = new AudioBufferSourceNode(clock, { buffer, loop: true });
-  const { stream } = source.connect(new MediaStreamAudioDestinationNode(clock, { channelCount: 1 }));
-  source.start();
-  return [stream.getTracks()[0], stream];
-}
-
-// numberedSignal is like signal for 200 ms of each second, and the pitch is that of numberedBeeps.
+// numberedSignal is like signal for 200 ms of each second, at so many pitches in turn: 300 + 50n Hz.
 // flashDelays has, by second, how late a busy browser has drawn the flash, in ms.
 const flashDelays = [];
 function numberedSignal({ kind, width, height, pitches }) {
@@ -198,7 +183,6 @@ const rawAudio = { echoCancellation: false, noiseSuppression: false, autoGainCon
 async function capture({ kind, width, height, rate, screen, flashes, pitches, samples }) {
   if (samples) return recital({ samples, rate });
   if (pitches && flashes) return numberedSignal({ kind, width, height, pitches });
-  if (pitches) return numberedBeeps(pitches);
   if (flashes) return signal({ kind, width, height, rate });
   if (screen) return slides({ width, height });
   const wish = kind === "audio" ? { audio: rawAudio } : { video: { width, height, frameRate: rate } };

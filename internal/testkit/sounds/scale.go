@@ -1,6 +1,9 @@
 package sounds
 
-import "math"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // ScaleNotes is the number of pitches in a Scale.
 const ScaleNotes = 14
@@ -18,6 +21,12 @@ func Scale(packets int) Clip {
 		s[i] = float32(0.25 * math.Sin(2*math.Pi*scalePitch(i/frame)*float64(i)/Rate))
 	}
 	return s
+}
+
+// Numbered puts a number into the last four bytes of an Opus packet that has one frame, as padding (RFC 6716 §3.2.5).
+func Numbered(packet []byte, number int) []byte {
+	const anyCount, onePaddedFrame, padding = 3, 0x41, 4
+	return binary.BigEndian.AppendUint32(append([]byte{packet[0] | anyCount, onePaddedFrame, padding}, packet[1:]...), uint32(number))
 }
 
 // Note is a packet of a Scale that a listener has heard.
