@@ -89,7 +89,7 @@ func webrtcVariables() []Variable {
 		},
 		{
 			Name: "FJ_MAX_PLAYOUT_DELAY", Ancestor: noAncestor, Type: "milliseconds, or a time such as 0.4s", Default: "0",
-			Doc:  "Under packet loss, viewers [delay a video](quality.md#playout-delay) by at most this, so that it freezes less. We recommend `400`. With 0, they are not asked to.",
+			Doc:  "Under packet loss, viewers [delay a video](quality.md#playout-delay) by at most this, so that it freezes less. We recommend `350`. With 0, they are not asked to.",
 			read: whenUsed(duration(playout, func(c *Config) *time.Duration { return &c.WebRTC.MaxPlayoutDelay })),
 			show: func(c Config) string { return playout.show(c.WebRTC.MaxPlayoutDelay) },
 		},

@@ -99,7 +99,7 @@ func recommended() []setting {
 		{"FJ_WEBHOOK_TOPICS", "recording", "Webhooks also report finished recordings."},
 		{"FJ_WEBHOOK_SECRET", "whsec_" + base64.StdEncoding.EncodeToString(randomBytes()), "Your backend verifies webhooks with this secret."},
 		{"FJ_RESTART_IN_PLACE", "all", "A single server restarts at once, and its calls continue."},
-		{"FJ_MAX_PLAYOUT_DELAY", "400", "Under packet loss, video waits up to 400 ms for retransmissions instead of freezing."},
+		{"FJ_MAX_PLAYOUT_DELAY", "350", "Under packet loss, video waits up to 350 ms for retransmissions instead of freezing."},
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // Each subscription measures how late its packets leave, whichever link or node has lost them. So
 // nodes exchange nothing about it, except in a move.
 //
-// A video whose repairs take longer than the limit gets no delay. The delay ends within about 12 s after the loss.
+// A video whose repairs take longer than the limit gets no delay. With a limit of 400 ms, the delay ends within about 12 s after the loss.
 
 // delayUnits is a time in the unit of the header extension.
 type delayUnits uint8
