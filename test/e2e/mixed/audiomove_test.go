@@ -34,16 +34,10 @@ import (
 
 const packetTime = 20 * time.Millisecond
 
-// numberedOpus puts a number into the padding of a packet that has one frame (RFC 6716 §3.2.5).
-func numberedOpus(packet []byte, number int) []byte {
-	const anyCount, onePaddedFrame, padding = 3, 0x41, 4
-	return binary.BigEndian.AppendUint32(append([]byte{packet[0] | anyCount, onePaddedFrame, padding}, packet[1:]...), uint32(number))
-}
-
 // scaleListeners are a WebRTC client, an agent and a phone that listen to a sounds.Scale.
 type scaleListeners struct {
 	mu           sync.Mutex
-	client       map[int][]byte // by numberedOpus
+	client       map[int][]byte // by sounds.Numbered
 	agent, phone []int16
 }
 
@@ -155,18 +149,7 @@ func TestServerListenersHearASpeakerThatMoves(t *testing.T) {
 		owner.Request(http.MethodPost, "/room/"+p.room+"/component", `{"type":"recording","options":{"format":"mp4"}}`, &recording)
 		owner.Request(http.MethodPost, "/cluster/nodes/"+owner.Name+"/cordon", "", nil)
 
-		var sent atomic.Int64
-		microphone := spanlab.Audio("scale")
-		microphone.Payload = func(frame int) []byte {
-			sent.Store(int64(frame))
-			return numberedOpus(scale[frame%len(scale)], frame)
-		}
-		speaker := c.ConnectResuming([]string{second.Address, third.Address}, second.AddPeer(p.room), nil, microphone)
-		speakFor := func(d time.Duration) int {
-			until := sent.Load() + int64(d/packetTime)
-			testkit.Within(t, spanlab.Limit, "the speaker continues", func() bool { return sent.Load() >= until })
-			return int(until)
-		}
+		speaker, speakFor := startScale(t, c, []string{second.Address, third.Address}, second.AddPeer(p.room), scale)
 		marks := []int{speakFor(3 * time.Second)}
 		for range 10 {
 			stops := p.mediaNode(owner, speaker, owner)
@@ -208,4 +191,91 @@ func TestServerListenersHearASpeakerThatMoves(t *testing.T) {
 			}
 		}
 	})
+}
+
+// All nodes restart in turn, so the speaker, the client that listens and the recording move. Both clients have
+// 60 ms of RTT and 1 % of loss.
+func TestRecordingLacksNothingInRollingRestarts(t *testing.T) {
+	scale := sounds.Scale(2 * sounds.ScaleNotes).Opus(t)[sounds.ScaleNotes:]
+	simlab.Simulate(t, func(t *testing.T) {
+		c := spanlab.New(t)
+		for range 3 {
+			n := c.AddNode(map[string]string{"FJ_COMPONENTS_USED": "recording", "FJ_FFMPEG": "off", "FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_PEER_HOST": ""})
+			c.Clients.Simulated.SetLink(n.Host.Simulated, netem.Shape{Delay: 30, Loss: 1})
+			n.Host.Simulated.SetLink(c.Clients.Simulated, netem.Shape{Delay: 30, Loss: 1})
+			n.Start()
+		}
+		c.WaitTrunks(spanlab.Limit)
+		c.SetLinks(netem.Shape{Delay: 20})
+		room, owner, second, third := c.Room("")
+		var recording struct{ ID string }
+		owner.Request(http.MethodPost, "/room/"+room+"/component", `{"type":"recording","options":{"format":"mp4"}}`, &recording)
+		l := &scaleListeners{client: map[int][]byte{}}
+		c.ConnectResuming(c.Addresses(third), third.AddPeer(room), func(o *sfupeer.Options) { o.Take = l.take })
+		speaker, speakFor := startScale(t, c, c.Addresses(second), second.AddPeer(room), scale)
+
+		from := speakFor(3 * time.Second)
+		to := from
+		for range 10 {
+			for _, n := range c.Nodes {
+				n.Terminate()
+				n.Start()
+				c.WaitTrunks(spanlab.Limit)
+				to = speakFor(2 * time.Second)
+			}
+		}
+		speakFor(2 * time.Second)
+		owner.Request(http.MethodDelete, "/room/"+room+"/component/"+recording.ID, "", nil)
+
+		var parts []byte
+		count := 0
+		for _, n := range c.Nodes {
+			names, _ := filepath.Glob(filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "raw_recordings", room, "*", speaker.Peer.ID+"_*"))
+			for _, name := range names {
+				file, err := os.ReadFile(name)
+				if err != nil {
+					t.Fatal(err)
+				}
+				parts, count = append(parts, file...), count+1
+			}
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		var lost time.Duration
+		var missing, repeated []int
+		for n := from; n < to; n++ {
+			switch copies := bytes.Count(parts, sounds.Numbered(scale[n%len(scale)], n)); {
+			case copies > 1:
+				repeated = append(repeated, n)
+			case l.client[n] == nil:
+				lost += packetTime
+			case copies == 0:
+				missing = append(missing, n)
+			}
+		}
+		spoken := time.Duration(to-from) * packetTime
+		t.Logf("the client lacks %v of %v; of the rest, the %d parts lack %v", lost, spoken, count, time.Duration(len(missing))*packetTime)
+		if len(missing)+len(repeated) > 0 {
+			t.Errorf("the parts lack the packets %v, and repeat %v", missing, repeated)
+		}
+		if count <= 10 || lost > spoken/4 {
+			t.Error("the recording has not moved in each round, or the client has received too little for a comparison")
+		}
+	})
+}
+
+// startScale connects a speaker that repeats packets with sounds.Numbered. speakFor waits while it sends more,
+// and returns the number that it has reached.
+func startScale(t *testing.T, c *spanlab.Cluster, addresses []string, a spanlab.Account, scale [][]byte) (_ *spanlab.ResumingPeer, speakFor func(time.Duration) int) {
+	var sent atomic.Int64
+	microphone := spanlab.Audio("scale")
+	microphone.Payload = func(frame int) []byte {
+		sent.Store(int64(frame))
+		return sounds.Numbered(scale[frame%len(scale)], frame)
+	}
+	return c.ConnectResuming(addresses, a, nil, microphone), func(d time.Duration) int {
+		until := sent.Load() + int64(d/packetTime)
+		testkit.Within(t, spanlab.Limit, "the speaker continues", func() bool { return sent.Load() >= until })
+		return int(until)
+	}
 }
