@@ -54,6 +54,8 @@ type LiveKit struct {
 	Agents      *LiveKitAgents  // nil: none
 	Egress      *LiveKitEgress  // nil: none
 	Ingress     *LiveKitIngress // nil: none
+
+	liveKitJoins
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.

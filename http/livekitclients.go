@@ -2,11 +2,16 @@ package httpapi
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/room"
 )
+
+// liveKitJoins is how package server passes rtc.Handler.Joining.
+type liveKitJoins = unexported.Value[*atomic.Int64]
 
 // liveKitClients is the handler of the paths below /rtc, or nil.
 func (a *api) liveKitClients() *rtc.Handler {
@@ -14,7 +19,7 @@ func (a *api) liveKitClients() *rtc.Handler {
 		return nil
 	}
 	return &rtc.Handler{
-		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings,
+		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: unexported.Of[*atomic.Int64](a.LiveKit),
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
 			Rooms: rooms.Rooms{Service: a.Admission.Rooms(), Egress: a.liveKitEgress()}, AutoCreate: !a.LiveKit.NoAutoCreate,

@@ -1,6 +1,13 @@
 package server
 
-import httpapi "github.com/fjord-media/fjord/http"
+import (
+	"context"
+	"time"
+
+	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
 
 // liveKit is nil without FJ_LIVEKIT_KEYS.
 func (s *server) liveKit() *httpapi.LiveKit {
@@ -9,9 +16,20 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	}
 	// In other clusters, clients create the room of a stopped node again, and it would then exist twice.
 	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
-	return &httpapi.LiveKit{
+	o := &httpapi.LiveKit{
 		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
 		Ingress: s.frontend.encoders.ingress,
+	}
+	unexported.Set(o, &s.liveKitJoins)
+	return o
+}
+
+// finishLiveKitJoins precedes the stop of a spanning node, which would refuse them. LiveKit's SDKs retry no refusal,
+// but a balancer tries another node if the port is closed.
+func (s *server) finishLiveKitJoins(ctx context.Context) {
+	s.listeners.RefuseConnections()
+	for began := time.Now(); s.liveKitJoins.Load() > 0 && ctx.Err() == nil && time.Since(began) < admit.ResumeTime; {
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 

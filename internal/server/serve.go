@@ -76,7 +76,8 @@ type server struct {
 
 	forced <-chan struct{} // closed by a second signal
 
-	quickRestart atomic.Bool // the rooms are stored, and their calls wait for the next start
+	liveKitJoins atomic.Int64 // that have no result yet
+	quickRestart atomic.Bool  // the rooms are stored, and their calls wait for the next start
 }
 
 // Serve runs the server until signals stop it, a listener fails or the
@@ -88,7 +89,7 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 	defer func() {
 		if s.cluster != nil {
 			if s.spans() && len(s.cfg.LiveKit.Keys) > 0 {
-				s.listeners.RefuseConnections() // LiveKit's SDKs retry no refusal, but a balancer tries another node
+				s.finishLiveKitJoins(signals.Force)
 			}
 			s.cluster.AwaitCopies(signals.Force)
 		}

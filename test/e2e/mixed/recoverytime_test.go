@@ -52,11 +52,6 @@ func TestRecoveryBesideRelease(t *testing.T) {
 	}
 }
 
-func (c *sdkClient) hasEnded() bool {
-	_, _, problem := c.state()
-	return problem != nil
-}
-
 // measureRecovery returns when two clients of each protocol hear each other again. Their websockets are on the
 // node that stays, and their media on the other. One client of each pair resumes at the moment of the fault.
 func measureRecovery(t *testing.T, binary, fault string) map[string]time.Duration {

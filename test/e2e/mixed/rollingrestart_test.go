@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -119,4 +120,28 @@ func (l *backendLab) admitGuest(guests *sync.WaitGroup, random *rand.Rand, numbe
 		}
 	})
 	l.t.Cleanup(guests.Wait)
+}
+
+// An idle node is drained at once, so only the join itself can delay its stop.
+func TestLiveKitJoinOutlastsTheStopOfAnIdleNode(t *testing.T) {
+	for _, after := range []time.Duration{100, 400, 700} {
+		simlab.Subtest(t, fmt.Sprint(after*time.Millisecond), func(t *testing.T) {
+			l := startBackendLab(t, layout{"spanning", "spanning", 2}, func(n *spanlab.Node) {
+				n.Env["FJ_DIST_NODES"] = strings.Join(strings.Fields(n.Env["FJ_DIST_NODES"])[:2], " ")
+				n.Env["FJ_REGION"], n.Env["FJ_DRAIN_TIMEOUT"] = "one", "600"
+			})
+			if testkit.Simulated() {
+				l.SetLinks(netem.Shape{Delay: 125})
+			}
+			n := l.Nodes[0]
+			client := startSDKClient(t, sdkOptions{host: l.Clients, addresses: l.Addresses(n), token: (&grantsLab{room: "r"}).token("ana", "")})
+			time.Sleep(after * time.Millisecond)
+			n.Signal(t, syscall.SIGTERM)
+			n.WaitExit(t, time.Minute)
+			testkit.Within(t, spanlab.Limit, "the client connects", func() bool { return client.connected() || client.hasEnded() })
+			if _, _, problem := client.state(); problem != nil {
+				t.Error(problem)
+			}
+		})
+	}
 }

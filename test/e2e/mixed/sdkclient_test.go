@@ -288,6 +288,11 @@ func (c *sdkClient) state() (sid string, resumes int, problem error) {
 	return c.sid, c.resumes, c.problem
 }
 
+func (c *sdkClient) hasEnded() bool {
+	_, _, problem := c.state()
+	return problem != nil
+}
+
 // dropWebsocket makes the client resume.
 func (c *sdkClient) dropWebsocket() {
 	c.mu.Lock()

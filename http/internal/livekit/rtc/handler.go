@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/sockets"
@@ -27,6 +28,8 @@ type Handler struct {
 	Draining  func() bool
 	Log       *slog.Logger
 	Refusals  *logx.Repeats
+	// Joining counts the joins and resumes that have no result yet. It may be nil.
+	Joining *atomic.Int64
 }
 
 // Route returns nil for a request of another handler, and if h is nil.

@@ -83,6 +83,10 @@ func (s *session) crash(err error) {
 
 // open is the first join.
 func (s *session) open(ctx context.Context) error {
+	if joining := s.handler.Joining; joining != nil {
+		joining.Add(1)
+		defer joining.Add(-1)
+	}
 	ctx, cancel := context.WithTimeout(ctx, admitLimit)
 	defer cancel()
 	s.mu.Lock()
