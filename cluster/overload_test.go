@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
 )
@@ -36,7 +36,7 @@ func (lateNode) Census() mediaload.Census { return mediaload.Census{} }
 func (lateNode) Root() fs.FS              { return fstest.MapFS{} }
 
 func TestStandaloneLogsOverload(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Simulate(t, nil, func(t *testing.T) {
 		sys, host := newSystem(t), lateNode{began: time.Now()}
 		local := room.NewLocal(room.LocalOptions{System: sys})
 		var log strings.Builder

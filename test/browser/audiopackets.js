@@ -11,7 +11,12 @@ function keep() {
     let at = 0;
     for (; payload[at] & 0x80; at += 4) lengths.push((payload[at + 2] & 3) << 8 | payload[at + 3]);
     at++;
-    return [...lengths.map((length) => payload.subarray(at, at += length)), payload.subarray(at)];
+    const packets = [];
+    for (const length of lengths) {
+      packets.push(payload.subarray(at, at + length));
+      at += length;
+    }
+    return [...packets, payload.subarray(at)];
   }
 
   self.onrtctransform = ({ transformer: { readable, writable, options } }) => readable.pipeThrough(new TransformStream({
