@@ -190,6 +190,7 @@ func endDaemon(t *testing.T, m *Mapper, pid int) {
 
 func checkDaemon(t *testing.T, pid int, inherited string) {
 	t.Helper()
+	testkit.NeedProc(t)
 	proc := filepath.Join("/proc", strconv.Itoa(pid))
 	read := func(name string) string {
 		b, err := os.ReadFile(filepath.Join(proc, name))
@@ -262,6 +263,7 @@ func TestEnsureAutoFails(t *testing.T) {
 // can neither be served nor be asked.
 func TestEnsureElsewhere(t *testing.T) {
 	t.Parallel()
+	testkit.NeedLoopbackRange(t)
 	l, err := net.Listen("tcp", "127.0.0.9:"+testkit.FreePortText(t))
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestFamilies(t *testing.T) {
@@ -95,6 +97,7 @@ func TestListenInUse(t *testing.T) {
 // host, wherever they look, though another one has the port at an address.
 func TestListenLocal(t *testing.T) {
 	t.Parallel()
+	testkit.NeedLoopbackRange(t)
 	hosts := []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.IPv6Loopback()}
 	whole := append([]netip.Addr{netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.255.255.254")}, hosts...)
 	other, err := net.Listen("tcp", fmt.Sprintf("127.0.0.9:%d", freePort(t)))

@@ -133,6 +133,7 @@ func TestCreationComesFromEPMD(t *testing.T) {
 }
 
 func TestFixedPortWithoutEPMD(t *testing.T) {
+	testkit.NeedLoopbackRange(t)
 	l := newLab(t)
 	port := l.start(t, "probe@localhost").Port()
 	_ = port

@@ -2,6 +2,7 @@ package testkit
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,6 +25,24 @@ func NeedTools(t testing.TB, names ...string) {
 		if _, err := exec.LookPath(name); err != nil {
 			Lacks(t, name+" (see make deps)")
 		}
+	}
+}
+
+// NeedLoopbackRange skips the test unless it can bind loopback addresses other than 127.0.0.1, which macOS lacks.
+func NeedLoopbackRange(t testing.TB) {
+	t.Helper()
+	probe, err := LocalMachine().ListenUDP(netip.MustParseAddrPort("127.0.0.2:0"))
+	if err != nil {
+		Lacks(t, "all of 127.0.0.0/8, as Linux has it")
+	}
+	_ = probe.Close()
+}
+
+// NeedProc skips the test on a system without Linux's /proc.
+func NeedProc(t testing.TB) {
+	t.Helper()
+	if _, err := os.Stat("/proc/self/status"); err != nil {
+		Lacks(t, "Linux's /proc")
 	}
 }
 

@@ -25,6 +25,7 @@ const (
 // and so on, sorted.
 func Listening(t testing.TB, pid int) []string {
 	t.Helper()
+	NeedProc(t)
 	inodes := socketInodes(pid)
 	var all []string
 	for _, table := range []struct{ file, proto, state string }{

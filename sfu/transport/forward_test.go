@@ -10,10 +10,13 @@ import (
 
 	"github.com/pion/stun/v4"
 	pturn "github.com/pion/turn/v5"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestTURNOverTLSReachesTheMediaNodeThroughAnother(t *testing.T) {
 	t.Parallel()
+	testkit.NeedLoopbackRange(t)
 	node := func() (*Socket, string) {
 		s := listen(t, Options{TLSPort: freePort(t), TLS: testTLS(t)})
 		at, _ := s.TLS()

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // residentKB is the memory of a process that is in RAM.
@@ -23,6 +25,7 @@ func residentKB(t *testing.T, pid int) int {
 // readProc reads a file of /proc/<pid>.
 func readProc(t *testing.T, pid int, file string) string {
 	t.Helper()
+	testkit.NeedProc(t)
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
 		t.Fatal(err)

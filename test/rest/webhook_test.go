@@ -75,6 +75,7 @@ func TestWebhooks(t *testing.T) {
 // name, also not by a name or a redirect.
 func TestWebhookAllow(t *testing.T) {
 	t.Parallel()
+	testkit.NeedLoopbackRange(t)
 	bodies, inner := make(chan string, 10), make(chan string, 10)
 	forbidden := httptest.NewServer(receiver(inner))
 	defer forbidden.Close()

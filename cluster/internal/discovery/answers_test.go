@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/miekg/dns"
 )
@@ -248,6 +249,7 @@ func TestExtendedDNS(t *testing.T) {
 
 // A silent server in front costs its time once, not at each question and domain.
 func TestServerThatAnswers(t *testing.T) {
+	testkit.NeedLoopbackRange(t)
 	s := newDNSServer(t, zone(map[string][]string{"A app.d.test.": {"app.d.test. 5 IN A 10.0.0.1"}}))
 	hole, err := net.ListenPacket("udp", "127.0.0.2:"+s.port)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestNodesListIgnoresItself(t *testing.T) {
@@ -239,6 +240,7 @@ func TestChooseOwnAddressFails(t *testing.T) {
 // An outage is one line, whatever ports the questions had, and one an hour if it comes
 // and goes.
 func TestOutageIsToldOnce(t *testing.T) {
+	testkit.NeedLoopbackRange(t)
 	s := newDNSServer(t, zone(testZone())) // for a port that nobody listens on next door
 	r := s.resolver(t, "nameserver 127.0.0.3\noptions timeout:1 attempts:1\n")
 	texts := map[string]bool{}

@@ -78,6 +78,7 @@ func NewPath(t testing.TB, l *Lab) *Path {
 // NewPathTo is NewPath for any media socket on 127.0.0.1.
 func NewPathTo(t testing.TB, server netip.AddrPort) *Path {
 	t.Helper()
+	testkit.NeedLoopbackRange(t)
 	socket, err := testkit.LocalMachine().ListenUDP(netip.AddrPortFrom(netip.MustParseAddr(Advertised), server.Port()))
 	if err != nil {
 		t.Fatal(err)
