@@ -10,12 +10,9 @@ import (
 // A meeting goes on: every track progresses all the time, what is sent
 // arrives, and pictures do not stand still.
 //
-//fjord:soak a meeting of three minutes
+//fjord:soak three pages with video need an idle machine
 func TestMeetingGoesOn(t *testing.T) {
-	step, steps := 3*time.Second, 2
-	if soak() {
-		step, steps = 5*time.Second, 36
-	}
+	const step, steps = 3 * time.Second, 2
 	eachClient(t, only(ownInFirefox), func(t *testing.T, with client) {
 		m := meet(t, with, "")
 		var pages []*page

@@ -254,7 +254,14 @@ func TestLoadRooms(t *testing.T) {
 			t.Errorf("listener %d heard of the end of %d rooms of %d; closed with %s", i, e.events, rooms, e.closed)
 		}
 	}
-	if code != 0 && !testkit.Soak() { // with 100,000 rooms a busy machine needs more than the 2 s that it has
+	checkStatus(t, f, code)
+}
+
+// checkStatus accepts one failure, in the long form: with 100,000 rooms, a busy machine misses the deadline of the stop.
+func checkStatus(t *testing.T, f *testkit.Fjord, code int) {
+	t.Helper()
+	late := testkit.Soak() && code == 1 && strings.Contains(f.Log(), context.DeadlineExceeded.Error())
+	if code != 0 && !late {
 		t.Errorf("status %d", code)
 	}
 }
@@ -306,9 +313,7 @@ func TestLoadRoomsElsewhere(t *testing.T) {
 	testkit.Deadline(t, endLimit(rooms), "the node ends", a.Exited)
 	code := a.WaitExit(t, endLimit(rooms))
 	t.Logf("ended %s after SIGTERM with status %d", time.Since(told).Round(time.Millisecond), code)
-	if code != 0 && !testkit.Soak() { // with 100,000 rooms a busy machine needs more than the 2 s that it has
-		t.Errorf("status %d", code)
-	}
+	checkStatus(t, a, code)
 	wait.For(t, "all ends are heard of", func() bool { return crowd.total() >= int64(3*rooms) })
 	testkit.During(t, 200*time.Millisecond, "nothing comes twice", func() bool { return crowd.total() == int64(3*rooms) })
 	crowd.check(t, rooms)

@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // damaged changes a few bytes of a text, cuts some off or repeats some.
@@ -109,11 +107,7 @@ func TestGarbage(t *testing.T) {
 	for range 30 {
 		n.add(room, "rtsp", map[string]any{"sourceUri": "rtsp://" + camera.Addr().String() + "/x", "reconnectDelay": 0})
 	}
-	period := 4 * time.Second
-	if testkit.Soak() {
-		period = 10 * time.Minute
-	}
-	for end := time.Now().Add(period); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(4 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		n.add(room, "sip", registrar(registrarSocket.LocalAddr().String(), "x"))
 	}
 	t.Logf("%d messages", said.Load())

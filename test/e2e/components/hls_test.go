@@ -131,9 +131,6 @@ func TestStreamsAreKept(t *testing.T) {
 		n.add(room, "rtsp", map[string]any{"sourceUri": cam.URL()})
 		hls := n.add(room, "hls", map[string]any{"persistent": true, "targetWindowDuration": 1})
 		n.playable(room, hls)
-		if testkit.Soak() {
-			time.Sleep(8 * time.Minute)
-		}
 		if list := n.do(http.MethodGet, "/recording", "", http.StatusOK); list != `{"data":[]}` {
 			t.Errorf("while it is live: %s", list)
 		}

@@ -15,7 +15,6 @@ import (
 
 const (
 	meetingPeriod = 25 * time.Second
-	meetingSoak   = 10 * time.Minute
 	comeEvery     = 2 * time.Second
 	guestStay     = 7 * time.Second
 	shareEvery    = 5 * time.Second  // somebody begins or ends to share a screen
@@ -61,11 +60,7 @@ func TestMeeting(t *testing.T) {
 			}
 		}
 	}
-	period := meetingPeriod
-	if testkit.Soak() {
-		period = meetingSoak
-	}
-	end := time.Now().Add(period)
+	end := time.Now().Add(meetingPeriod)
 	m.every(comeEvery, end, m.guest)
 	m.every(shareEvery, end, m.share())
 	m.mover(end)

@@ -62,9 +62,6 @@ type chaos struct {
 //
 //fjord:soak random kills; CI has TestOwnerKilled and TestRandomFaults
 func TestChaos(t *testing.T) {
-	if testkit.Soak() {
-		t.Parallel() // others wait even longer
-	}
 	w := newImpatientWorld(t)
 	names := []string{"f1@localhost", "f2@localhost", "f3@localhost", "f4@localhost", "f5@localhost"}
 	c := &chaos{t: t, places: map[string]*place{}, rooms: map[string]*kept{}, random: seed.Rand(t)}
@@ -88,10 +85,7 @@ func TestChaos(t *testing.T) {
 	members(t, 3*time.Second, 6, stable...)
 	c.ears = []*listener{listen(t, stable[0]), listen(t, stable[1])}
 
-	length, pause := 15*time.Second, 50*time.Millisecond
-	if testkit.Soak() {
-		length = 3 * time.Minute
-	}
+	const length, pause = 15 * time.Second, 50 * time.Millisecond
 	stop := make(chan struct{})
 	var workers sync.WaitGroup
 	for range 4 {

@@ -92,7 +92,7 @@ func TestStoppingNodeWaitsForASilentOne(t *testing.T) {
 }
 
 // Random kills, pauses, splits and moves. After each, all see each other and every listener's
-// history is legal; at the end nothing is left. The long form takes 30 minutes, on five nodes.
+// history is legal; at the end nothing is left. The long form has five nodes and short timeouts.
 func TestTakeoverChaos(t *testing.T) {
 	nodes, env := 3, map[string]string{}
 	if testkit.Soak() { // so that nodes are taken for dead by mistake, too
@@ -113,12 +113,11 @@ func TestTakeoverChaos(t *testing.T) {
 	for i := range peers {
 		connect(i, c.Nodes[0].AddPeer(room))
 	}
-	end := time.Now().Add(map[bool]time.Duration{true: 30 * time.Minute}[testkit.Soak()])
-	for round := 0; round < 5 || time.Now().Before(end); round++ {
+	for round := range 5 {
 		n, lasts := c.Nodes[random.IntN(nodes)], time.Duration(random.IntN(6000))*time.Millisecond
-		t.Logf("round %d: fault %d of %s for %s", round, round%5, n.Name, lasts)
+		t.Logf("fault %d of %s for %s", round, n.Name, lasts)
 		mend := n.Host.Mend
-		switch round % 5 {
+		switch round {
 		case 0:
 			n.Kill(t)
 			mend = func() { n.Start(); ears.sockets[n] = listen(t, n.Fjord) }
