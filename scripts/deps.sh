@@ -158,13 +158,15 @@ livekit_programs() {
 }
 
 # Tests build the earlier releases inside a network namespace, where Go cannot download their modules.
+# make soak runs all releases, and compiles them here so that no compiler delays its real-time tests.
 release_modules() {
-  local commit source
+  local commit source compile=false
+  [ "$scope" != soak ] || compile=true
   for commit in $(grep '^var releases = ' internal/testkit/release.go | grep -o '"[^"]*"' | tr -d '"'); do
     git cat-file -e "$commit" 2>/dev/null || continue # a shallow clone or a source archive
     source=$(mktemp -d)
     git archive "$commit" | tar -x -C "$source"
-    GOWORK= go -C "$source" list -deps -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
+    GOWORK= CGO_ENABLED=0 go -C "$source" list -deps -export="$compile" -trimpath -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
     rm -rf "$source"
   done
 }
@@ -232,5 +234,6 @@ npm_packages serversdk
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
+[ "$scope" != soak ] || [ "$debian" = no ] || [ "$(id -u)" != 0 ] || internal/testkit/otp/trees.sh >/dev/null
 go mod download
 [ "$scope" = test ] || { release_modules; epmd_suite; }

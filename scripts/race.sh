@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath" # as in the Makefile
 # Workspaces take no -modfile. Tests that run the go command themselves need go.work again.
 if [ $# = 0 ]; then
-  go run ./internal/testkit/suites race
+  go run ./internal/testkit/suites race race-clusters
 else
   GOWORK=off CGO_ENABLED=1 scripts/with-race-patch.sh go test -race -vet=off -modfile=race.mod -exec 'env GOWORK= CGO_ENABLED=0' -tags nomsgpack -timeout 10m "$@"
 fi

@@ -41,7 +41,7 @@ tree() {
   command -v debootstrap >/dev/null || die "debootstrap is missing: run make deps"
   new=$cache/otp/.$release.$$ log=$cache/otp/$release.log
   mkdir -p "$cache/otp"
-  rm -rf --one-file-system "$dir" "$cache/otp/.$release".* # the time limit of make soak can interrupt debootstrap
+  rm -rf --one-file-system "$dir" "$cache/otp/.$release".* # an interrupted debootstrap leaves these
   echo "making a tree of $name for OTP $release (log: $log)" >&2
   debootstrap --variant=minbase --include=erlang-base,erlang-ssl "$name" "$new/root" "$mirror" >"$log" 2>&1 ||
     { tail -5 "$log" >&2; rm -rf "$new"; die "debootstrap $name failed"; }

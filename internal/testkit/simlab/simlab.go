@@ -4,9 +4,12 @@
 package simlab
 
 import (
+	"iter"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,14 +51,37 @@ func SimulateFrom(t *testing.T, begin time.Time, test func(*testing.T)) {
 	testkit.SimulateFrom(t, begin, fjord, test)
 }
 
-// Seeds is seed.List for a test that has no real form. Only the simulated lab runs its long form,
-// because the real lab would run the same simulations again.
-func Seeds(t *testing.T, short, long int) []uint64 {
+// Seeds is seed.List for a test that has no real form, after the pinned seeds, which have found faults.
+// Only the simulated lab runs its long form, because the real lab would run the same simulations again.
+// That form ends when OutOfTime says so.
+func Seeds(t *testing.T, short, long int, pinned ...uint64) iter.Seq[uint64] {
 	t.Helper()
 	if os.Getenv("FJORD_LAB") == "real" {
 		long = 0
 	}
-	return seed.List(t, short, long)
+	seeds, outOfTime := slices.Concat(pinned, seed.List(t, short, long)), OutOfTime(t)
+	return func(yield func(uint64) bool) {
+		for _, number := range seeds {
+			if outOfTime() || !yield(number) {
+				return
+			}
+		}
+	}
+}
+
+// searchTime is the real time that the long form of a random test gets. The four of make soak end before its benchmarks.
+const searchTime = 15 * time.Minute
+
+// OutOfTime returns a function that says whether the long form of a random test should end. Seeds that FJORD_SEED
+// names have no limit. Call it outside a simulation; the function also works inside one.
+func OutOfTime(t *testing.T) func() bool {
+	t.Helper()
+	var over atomic.Bool
+	if testkit.Soak() && os.Getenv("FJORD_SEED") == "" {
+		timer := time.AfterFunc(searchTime, func() { over.Store(true) })
+		t.Cleanup(func() { timer.Stop() })
+	}
+	return over.Load
 }
 
 // collectRarely keeps each server from setting the garbage collector of the whole test process for low memory use.

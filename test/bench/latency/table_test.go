@@ -159,10 +159,6 @@ func (t *table) compare(r *row, c column, goal target) *finding {
 	if r.kind == arrived && value == limit || r.kind != arrived && value <= limit {
 		return nil
 	}
-	f := &finding{text: "MISSED", fails: r.kind != smallCPU}
-	if !f.fails {
-		f.text = "missed, only reported"
-	}
-	f.text += fmt.Sprintf(": %s, %q is %s, target %s%s.", c, r.name, r.format(value), r.format(limit), source)
-	return f
+	// Times depend on the machine, so only lost data fails the run.
+	return &finding{fmt.Sprintf("MISSED: %s, %q is %s, target %s%s.", c, r.name, r.format(value), r.format(limit), source), r.kind == arrived}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 )
 
@@ -98,7 +99,7 @@ func withoutReportedPause(lines []string) []string {
 // routing mode. Backends and clients must see the same responses, lists, events and close reasons in all of them.
 func TestLayoutsAgree(t *testing.T) {
 	succeeded := map[string]bool{}
-	for _, number := range simlab.Seeds(t, 3, 100) {
+	for number := range simlab.Seeds(t, 3, 100) {
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			var reference *transcript
 			for i, l := range layouts() {
@@ -120,7 +121,7 @@ func TestLayoutsAgree(t *testing.T) {
 			}
 		})
 	}
-	if os.Getenv("FJORD_SEED") != "" {
+	if os.Getenv("FJORD_SEED") != "" || testkit.Soak() { // only the fixed seeds are known to cover every action
 		return
 	}
 	for _, action := range append(layoutActions(), layoutAction{name: actionRestart}, layoutAction{name: actionKill}) {

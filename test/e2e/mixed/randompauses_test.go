@@ -56,7 +56,7 @@ func pausePoints() (points []pausePoint) {
 func TestRandomPauses(t *testing.T) {
 	points := pausePoints()
 	// In 60, a paused node takes a join that has gone to another node. In 95, a pause of over 3 s hits a client that is connecting.
-	for _, number := range append(simlab.Seeds(t, len(points), 300), 60, 95) {
+	for number := range simlab.Seeds(t, len(points), 300, 60, 95) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {

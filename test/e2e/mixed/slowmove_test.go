@@ -168,7 +168,7 @@ func TestSlowClientMoves(t *testing.T) {
 // Each client stalls at any number of steps, and some just before the move. A seed also chooses the
 // delay between the nodes, and whether the source stops or drains.
 func TestMovesUnderRandomStalls(t *testing.T) {
-	for _, number := range simlab.Seeds(t, 3, 200) {
+	for number := range simlab.Seeds(t, 3, 200) {
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
 				c, random := startSlowCall(t, nil), rand.New(rand.NewPCG(number, 0))

@@ -66,6 +66,7 @@ func faults() []fault {
 
 // Each fault once; the long form draws them for 30 minutes, on four nodes.
 func TestGuaranteesUnderRandomFaults(t *testing.T) {
+	outOfTime := simlab.OutOfTime(t)
 	simlab.Run(t, func(t *testing.T) {
 		nodes, end := 3, time.Now()
 		if testkit.Soak() {
@@ -82,7 +83,7 @@ func TestGuaranteesUnderRandomFaults(t *testing.T) {
 		}
 		k.room, _, _, _ = c.Room(k.config())
 		k.call = startCall(t, c, k.room, 3)
-		for round := 0; round == 0 || time.Now().Before(end); round++ {
+		for round := 0; round == 0 || time.Now().Before(end) && !outOfTime(); round++ {
 			for _, i := range k.random.Perm(len(faults())) {
 				if k.run(faults()[i]); t.Failed() {
 					return
