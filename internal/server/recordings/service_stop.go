@@ -73,9 +73,6 @@ func (s *Service) secureMeetings(ctx context.Context) {
 	s.awaitSuccessors(ctx)
 	folder, _ := filepath.Abs(s.opts.Config.ResourcesBasePath) // it fails only without a working directory
 	for _, u := range s.Ledger.Stop() {
-		if !s.joiner.HasBucket(u.Job) {
-			continue
-		}
 		err := s.secureMeeting(ctx, u)
 		if err != nil && ctx.Err() != nil {
 			err = fmt.Errorf("%w: %w", errTimeOut, err)
@@ -88,16 +85,21 @@ func (s *Service) secureMeetings(ctx context.Context) {
 }
 
 func (s *Service) secureMeeting(ctx context.Context, u ledger.Unjoined) error {
-	switch {
-	case u.Delivering:
+	switch actionAtStop(u, s.joiner.HasBucket(u.Job), s.roomsMove()) {
+	case reportUnfinished:
 		return errors.New("its join or its upload has not finished")
-	case !u.Latest:
+	case copyOnly:
 		return s.copyParts(ctx, u.Manifest)
-	case !s.mayMove(u):
+	case uploadOnly:
 		return s.uploadPreliminary(ctx, u)
+	case uploadAndCopy:
+		return s.uploadWhileCopying(ctx, u)
 	}
-	// A node that continues the recording late needs these parts for the whole file.
-	// The copy and the upload run together, because either can take all the time that is left.
+	return nil
+}
+
+// uploadWhileCopying does both together, because either can take all the time that is left.
+func (s *Service) uploadWhileCopying(ctx context.Context, u ledger.Unjoined) error {
 	uploading, endUpload := context.WithCancelCause(ctx)
 	var copying run.Parallel
 	copying.Go(func() error {
@@ -127,16 +129,14 @@ func (s *Service) isContinued(u ledger.Unjoined) bool {
 	return slices.ContainsFunc(s.Ledger.Stop(), func(o ledger.Unjoined) bool { return o.Room == u.Room && o.Component == u.Component && !o.Latest })
 }
 
-// mayMove reports whether another node may still begin to continue a recording.
-func (s *Service) mayMove(u ledger.Unjoined) bool {
-	return u.Latest && u.Last == "" && s.opts.Spans && len(s.opts.Nodes.Others()) > 0
-}
+// roomsMove reports whether another node can take this node's rooms.
+func (s *Service) roomsMove() bool { return s.opts.Spans && len(s.opts.Nodes.Others()) > 0 }
 
 // awaitSuccessors gives the nodes that have just taken the spanning rooms time to begin their parts.
 func (s *Service) awaitSuccessors(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, successorWait)
 	defer cancel()
-	awaited := func(u ledger.Unjoined) bool { return s.mayMove(u) && s.joiner.HasBucket(u.Job) }
+	awaited := func(u ledger.Unjoined) bool { return mayMove(u, s.roomsMove()) && s.joiner.HasBucket(u.Job) }
 	for ctx.Err() == nil && slices.ContainsFunc(s.Ledger.Stop(), awaited) {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -144,11 +144,7 @@ func (s *Service) awaitSuccessors(ctx context.Context) {
 
 // copyParts gives this disk's composed files of a recording to another node.
 func (s *Service) copyParts(ctx context.Context, m ledger.Manifest) error {
-	parts := slices.DeleteFunc(slices.Clone(m.Parts), func(p ledger.Part) bool { return !s.Library.HasComposed(m.Room, p.Name) })
-	if len(parts) == 0 {
-		return nil
-	}
-	successor := m.Parts[len(m.Parts)-1].Node
+	parts, successor := partsToCopy(m, s.Library.HasComposed)
 	var errs []error
 	for _, p := range parts {
 		holder, err := s.Disk.Share(ctx, m.Room, p.Name, recording.ComposedName, successor)
