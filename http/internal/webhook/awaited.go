@@ -19,6 +19,19 @@ type awaited struct {
 	eventlog.Stamp
 	id    string
 	until time.Time
+	// follows is the newest queued webhook that precedes it in the log. An outbox's webhook gets its stamp when
+	// it is queued, so it would otherwise wait for a later record, whose sender waits for it in turn.
+	follows eventlog.Stamp
+}
+
+// place is the stamp after which the room's webhooks wait for a.
+func (a awaited) place() eventlog.Stamp { return laterStamp(a.Stamp, a.follows) }
+
+func laterStamp(a, b eventlog.Stamp) eventlog.Stamp {
+	if a.Compare(b) > 0 {
+		return a
+	}
+	return b
 }
 
 // AwaitPending makes each room's later webhooks wait for those that the log has pending, whichever
@@ -46,7 +59,7 @@ func (w *Sender) await(which func(eventlog.Record) bool) {
 		}
 		ordered := eventlog.IsVerbatim(r.Message)
 		url, _ := w.resolve(r.URL, ordered)
-		d.addAwaited(url, queueKey{room.ID(r.Room), ordered}, awaited{r.Stamp, r.ID, until})
+		d.addAwaited(url, queueKey{room.ID(r.Room), ordered}, awaited{Stamp: r.Stamp, id: r.ID, until: until})
 	}
 }
 
@@ -62,13 +75,22 @@ func (d *dispatcher) addAwaited(url string, key queueKey, a awaited) {
 }
 
 func (q *roomQueue) awaitsOlder() bool {
-	return len(q.awaited) > 0 && q.awaited[0].Compare(q.events[0]) < 0
+	return len(q.awaited) > 0 && q.awaited[0].place().Compare(q.events[0]) < 0
 }
 
-func (q *roomQueue) stopAwaiting(at eventlog.Position) {
-	if i := slices.IndexFunc(q.awaited, func(a awaited) bool { return a.Position == at }); i >= 0 {
-		q.awaited = without(q.awaited, i)
+// stopAwaiting takes the stamp with which a record is queued.
+func (q *roomQueue) stopAwaiting(s eventlog.Stamp) {
+	if i := slices.IndexFunc(q.awaited, func(a awaited) bool { return a.Position == s.Position }); i >= 0 {
+		q.awaited[i].follows = laterStamp(q.awaited[i].follows, s)
+		q.removeAwaited(i)
 	}
+}
+
+func (q *roomQueue) removeAwaited(i int) {
+	if i+1 < len(q.awaited) {
+		q.awaited[i+1].follows = laterStamp(q.awaited[i+1].follows, q.awaited[i].follows)
+	}
+	q.awaited = without(q.awaited, i)
 }
 
 // hasLater reports whether an event that is later than s waits or is held.
@@ -82,7 +104,7 @@ func (q *roomQueue) hasLater(s eventlog.Stamp) bool {
 func (d *dispatcher) reviewAwaited(q *roomQueue, now time.Time) {
 	for len(q.awaited) > 0 {
 		a := q.awaited[0]
-		refused, precedes := d.Log.Refused(a.Position), q.hasLater(a.Stamp)
+		refused, precedes := d.Log.Refused(a.Position), q.hasLater(a.place())
 		switch {
 		case !d.Log.Pending(a.Position), refused && age(a.Stamp) > deployTime:
 		case now.Before(a.until) && (!refused || !precedes):
@@ -90,6 +112,6 @@ func (d *dispatcher) reviewAwaited(q *roomQueue, now time.Time) {
 		case precedes && d.queues.add(q, a.Stamp) && refused:
 			q.resume(eventlog.Record{Stamp: a.Stamp, ID: a.id})
 		}
-		q.awaited = without(q.awaited, 0)
+		q.removeAwaited(0)
 	}
 }

@@ -59,7 +59,7 @@ func (d *dispatcher) enqueue(r eventlog.Record, pause time.Duration) {
 
 // add and the other methods that take queues are called with mu held.
 func (d *dispatcher) add(q *roomQueue, name string, s eventlog.Stamp) bool {
-	q.stopAwaiting(s.Position)
+	q.stopAwaiting(s)
 	added := d.queues.add(q, s)
 	about := subject{q.room, name}
 	if earlier := q.to.latest[about]; added && name != "" && earlier.Compare(s) < 0 {

@@ -372,6 +372,33 @@ func TestRestartedNodeWaitsForOlderWebhooksOfOthers(t *testing.T) {
 	}
 }
 
+// A restarted node adopts an outbox. Another one has the room's later record, and waits for the outbox's webhooks.
+func TestAdoptedWebhooksWaitForNoLaterRecord(t *testing.T) {
+	simulate(t, eventlog.Options{}, func(t *testing.T, s *simulated) {
+		var hooks []room.Webhook
+		for _, peer := range []string{"elsewhere", "a", "later", "b", "last"} {
+			hook, _ := s.Prepare(hookURL, room.PeerDisconnected{ID: "r", Peer: peer})
+			hooks = append(hooks, hook)
+		}
+		s.AwaitPending()
+		s.Send(t.Context(), hooks[1], func() {})
+		s.expectNoRequest(t, 5*time.Second)
+		s.Note(hooks[0], room.WebhookSettled)
+		time.Sleep(time.Second)
+		s.expect(t, "r", "a")
+
+		s.Send(t.Context(), hooks[3], func() {})
+		s.leaves("r", "new")
+		s.Note(hooks[2], room.WebhookSettled)
+		time.Sleep(time.Second)
+		s.expect(t, "r", "a", "b")
+		s.Note(hooks[4], room.WebhookSettled)
+		time.Sleep(time.Second)
+		s.expect(t, "r", "a", "b", "new")
+		assertEmpty(t, s.Sender)
+	})
+}
+
 // Another node has the older event, and retries it only after its backoff.
 func TestRestartedNodeKeepsTheOrderOfADeploy(t *testing.T) {
 	for _, refusedToo := range []bool{false, true} {
