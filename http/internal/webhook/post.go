@@ -52,7 +52,7 @@ func follows(code int, from, to *url.URL) bool {
 
 // post makes one attempt and follows redirects without changing the method.
 func (w *Sender) post(ctx context.Context, event room.Webhook) error {
-	w.Log.AwaitJoins(ctx)
+	w.Log.AwaitUrgent(ctx)
 	target := event.URL
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()

@@ -56,7 +56,7 @@ type Log struct {
 	tail      tail
 	evictions evictions
 	onDrop    func([]Record)
-	joins     joinCounts
+	urgent    urgentCounts
 }
 
 // tail is where the next record is appended.
@@ -123,8 +123,8 @@ func (l *Log) Append(r Record) Record {
 	}
 	r.Stamp = Stamp{Position{l.own, t.seq}, t.time}
 	t.seq++
-	if r.Join {
-		l.joins.appended++
+	if r.Urgent {
+		l.urgent.appended++
 	}
 	p := l.index.ensure(r.page(), Origin{Run: l.self, Local: true})
 	grown := p.content

@@ -48,8 +48,8 @@ type Record struct {
 	Subject string `json:",omitzero"`
 	Message []byte // package notification encodes it, and Detail
 	Detail  []byte `json:",omitzero"`
-	// Join is set for Append only, if the record begins a connection. See Log.AwaitJoins.
-	Join bool `json:"-"`
+	// Urgent is set for Append only, if the record begins a connection or ends a room. See Log.AwaitUrgent.
+	Urgent bool `json:"-"`
 }
 
 // IsVerbatim reports whether a Record's Message is no notification, but the body of a webhook in the

@@ -49,8 +49,8 @@ func RecordOf(e room.Event) (eventlog.Record, bool) {
 		if e.Metadata != nil {
 			r.Detail = detail{Metadata: jsonText(e.Metadata)}.encode()
 		}
-	case room.PeerConnected:
-		r.Join = true
+	case room.PeerConnected, room.RoomDeleted:
+		r.Urgent = true
 	case room.PeerMetadataUpdated:
 		r.Class, r.Subject = eventlog.Routine, "peer "+e.Peer
 	case room.TrackMetadataUpdated:

@@ -316,6 +316,23 @@ func TestRestartedNodesCloseTheConnections(t *testing.T) {
 	})
 }
 
+// The kill comes as soon as the backend knows of the deletion.
+func TestRoomDeletedJustBeforeAKillHasNotCrashed(t *testing.T) {
+	simlab.Run(t, func(t *testing.T) {
+		c := startSigningWith(t, 1, "off", func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
+		n, ears := c.Nodes[0], newAudience(t, c)
+		config := fmt.Sprintf(`{"webhookUrl":%q}`, ears.hook.url)
+		deleted, lost := n.MustPostRoom(t, config).ID, n.MustPostRoom(t, config).ID
+		time.Sleep(time.Second) // so that no write of the log is due
+		n.Request(http.MethodDelete, "/room/"+deleted, "", nil)
+		testkit.Within(t, time.Second, "the backend knows of the deletion", func() bool { return ears.hook.counts("room_deleted")[deleted] == 1 })
+		n.Kill(t)
+		n.Start()
+		testkit.Within(t, spanlab.Limit, "it learns of the other room's end", func() bool { return ears.hook.counts("room_crashed")[lost] > 0 })
+		testkit.During(t, 5*time.Second, "the deleted room has not crashed", func() bool { return ears.hook.counts("room_crashed")[deleted] == 0 })
+	})
+}
+
 // The kill comes as soon as the backend knows of the join.
 func TestJoinJustBeforeAKillGetsItsLeave(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
