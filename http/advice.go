@@ -69,7 +69,7 @@ const (
 	apiTokenAdvice    = "send the header 'Authorization: Bearer TOKEN' with the node's FJ_SERVER_API_TOKEN, or with development if that is not set"
 	defaultPortAdvice = "with FJ_SERVER_API_TOKEN, the default port is 8080, so also set FJ_PORT to keep this one"
 	streamKeyAdvice   = "the bearer token must be a stream key, a peer token or a join token of this room, not the API token; fjord stream-key ROOM makes one"
-	noRoomAdvice      = `create the room with POST /room; a restart ends a room unless it has "persistent":true or a valid invitation or stream key`
+	noRoomAdvice      = `create the room with POST /room; a restart can end a room unless it has "persistent":true or a valid invitation or stream key`
 	elsewhereAdvice   = "the room is on another node: send its requests there, or set FJ_ROOM_ROUTING=transparent on all nodes"
 	noFileAdvice      = "'options.filePath' is relative to the folder file_component_sources in FJ_RESOURCES_BASE_PATH, on the room's node"
 	nodeNameAdvice    = "use a node's whole name from GET /cluster"

@@ -249,7 +249,11 @@ func (p *planner) setApps(typed []string) error {
 	value := strings.Join(origins, ",")
 	if stored := cmp.Or(p.env["FJ_CHECK_ORIGIN"], p.env["JF_CHECK_ORIGIN"]); p.has("FJ_CHECK_ORIGIN") {
 		listed := splitList(stored)
-		if slices.ContainsFunc(origins, func(origin string) bool { return !slices.Contains(listed, origin) }) {
+		missing := slices.DeleteFunc(slices.Clone(origins), func(origin string) bool { return slices.Contains(listed, origin) })
+		if old, _ := p.read("FJ_CHECK_ORIGIN", stored); old.CheckOrigin.Mode == config.OriginList {
+			value = strings.Join(append(listed, missing...), ",") // the advice must not lock out a listed site
+		}
+		if len(missing) > 0 {
 			return conflict("FJ_CHECK_ORIGIN", stored, value)
 		}
 	}

@@ -86,6 +86,7 @@ func TestChoiceOfHTTPS(t *testing.T) {
 		{Request{Name: "a.example", HTTPS: "acme"}, machine(443), "", "a.example", "Another program has port 443"},
 		{Request{Name: "a.example"}, unprivileged, "", "a.example", "Port 443 needs root"},
 		{Request{Name: "a.example", Servers: "192.0.2.1, 192.0.2.2"}, machine(), "", "a.example", "4369 and 9000"},
+		{Request{Name: "a.example", Servers: "192.0.2.1,192.0.2.2"}, machine(443), config.HTTPSProxy, "a.example", "its own reverse proxy"},
 	} {
 		plan, err := New(c.r, map[string]string{}, c.m)
 		if err != nil {
@@ -138,6 +139,7 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
 		{inUse, Request{HTTPS: "proxy"}, "Add the line FJ_HTTPS=proxy"},
 		{inUse + "FJ_CHECK_ORIGIN=b.example\n", Request{Apps: []string{"c.example"}}, "already has FJ_CHECK_ORIGIN"},
+		{inUse + "FJ_CHECK_ORIGIN=https://b.example\n", Request{Apps: []string{"https://c.example"}}, "to use https://b.example,https://c.example"},
 		{inUse + "FJ_CLUSTER_SERVERS=192.0.2.1\n", Request{Servers: "192.0.2.2"}, "already has FJ_CLUSTER_SERVERS"},
 		{inUse + "FJ_PORT=x\n", Request{Apps: []string{"c.example"}}, "FJ_PORT"},
 		{"FJ_SERVER_API_TOKEN=secret\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},

@@ -26,7 +26,10 @@ func (s Summary) Print(w io.Writer) {
 	}
 	say("Open TCP %s and UDP port %d to your clients.", ports(clientPorts(c)), c.WebRTC.TurnPortMin)
 	if len(c.Dist.Servers) > 0 {
-		say("Open TCP ports 4369 and %d between the servers. Install Fjord on the others, and copy the file to them unchanged.", c.Dist.MinPort)
+		say("Open those ports between the servers too, and TCP ports 4369 and %d only there. Install Fjord on the others, and copy the file to them unchanged.", c.Dist.MinPort)
+		if c.HTTPS == config.HTTPSProxy {
+			say("Each server needs its own reverse proxy on port 443, set up like this server's.")
+		}
 	}
 	switch {
 	case !s.Fresh:

@@ -20,6 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // limits bound what HTTP clients hold: one that is slow or silent costs a connection,
@@ -93,7 +94,7 @@ func Open(ctx context.Context, cfg config.Config, log *slog.Logger) (*Listeners,
 		scheme = "https"
 	}
 	log.Info(fmt.Sprintf("Running Fjord API at %s (%s)", f.api.Addr(), scheme))
-	log.Info(fmt.Sprintf("Access Fjord API at %s://%s", scheme, cfg.Host))
+	log.Info("Access Fjord API at " + diagnostics.PublicURL(cfg, cfg.Host))
 	log.Info(fmt.Sprintf("Starting prometheus metrics endpoint at: http://%s", f.metrics.Addr()))
 	return f, nil
 }
