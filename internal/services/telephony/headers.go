@@ -24,9 +24,7 @@ const (
 var (
 	// namesCaller matches the headers that have the caller's name or number.
 	namesCaller = regexp.MustCompile(`^(from|to|contact|p-(asserted|preferred)-identity|remote-party-id|diversion|history-info|referred-by|identity)$`)
-	// ownAttribute matches the attributes that describe a call, which no header may replace.
-	ownAttribute = regexp.MustCompile(`^sip\.(callID|callStatus|trunkID|phoneNumber|trunkPhoneNumber)$`)
-	notDigit     = regexp.MustCompile(`\D`)
+	notDigit    = regexp.MustCompile(`\D`)
 )
 
 // HeaderMapping says which headers of the phone's INVITE or answer become attributes of its participant.
@@ -46,7 +44,7 @@ func (m HeaderMapping) check() error {
 // ignored names the entries of HeadersToAttributes that have no effect.
 func (m HeaderMapping) ignored() (fields []string) {
 	for _, header := range slices.Sorted(maps.Keys(m.HeadersToAttributes)) {
-		if attribute := m.HeadersToAttributes[header]; sip.IsCredential(header) || attribute == "" || ownAttribute.MatchString(attribute) {
+		if attribute := m.HeadersToAttributes[header]; sip.IsCredential(header) || attribute == "" || isOwnAttribute(attribute) {
 			fields = append(fields, "headersToAttributes."+header)
 		}
 	}
@@ -64,7 +62,7 @@ func (m HeaderMapping) attributes(headers sip.Headers, hidden string) (attribute
 		reveals := hidden != "" && (namesCaller.MatchString(header) || strings.Contains(value, hidden)) ||
 			digits != "" && strings.Contains(notDigit.ReplaceAllString(value, ""), digits)
 		switch {
-		case value == "" || attribute == "" || reveals || ownAttribute.MatchString(attribute):
+		case value == "" || attribute == "" || reveals || isOwnAttribute(attribute):
 		case len(value) > maxHeaderValue || size+len(attribute)+len(value) > maxHeaderAttributes:
 			tooLarge = true
 		default:
@@ -83,11 +81,10 @@ func (m HeaderMapping) attributes(headers sip.Headers, hidden string) (attribute
 			add(header, "sip.h."+header)
 		}
 	}
-	maps.DeleteFunc(attributes, func(name, _ string) bool { return slices.Contains(ownAttributes(), name) })
 	return attributes, tooLarge
 }
 
-// ownAttributes are those that no header may replace.
-func ownAttributes() []string {
-	return []string{"sip.callID", "sip.trunkID", "sip.ruleID", "sip.phoneNumber", "sip.trunkPhoneNumber", statusAttribute}
+// isOwnAttribute reports whether an attribute describes the call, so that no header may replace it.
+func isOwnAttribute(name string) bool {
+	return slices.Contains([]string{"sip.callID", "sip.trunkID", "sip.ruleID", "sip.phoneNumber", "sip.trunkPhoneNumber", statusAttribute}, name)
 }

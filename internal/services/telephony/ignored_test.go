@@ -9,8 +9,8 @@ import (
 
 func TestHeaderMappingsWithoutEffectAreNamed(t *testing.T) {
 	trunk := Trunk{Direction: Inbound}
-	trunk.HeadersToAttributes = map[string]string{"Proxy-Authorization": "a", "X-Number": "sip.phoneNumber", "X-Status": statusAttribute, "X-Customer": "customer"}
-	want := []string{"headersToAttributes.Proxy-Authorization", "headersToAttributes.X-Number", "headersToAttributes.X-Status"}
+	trunk.HeadersToAttributes = map[string]string{"Proxy-Authorization": "a", "X-Number": "sip.phoneNumber", "X-Rule": "sip.ruleID", "X-Status": statusAttribute, "X-Customer": "customer"}
+	want := []string{"headersToAttributes.Proxy-Authorization", "headersToAttributes.X-Number", "headersToAttributes.X-Rule", "headersToAttributes.X-Status"}
 	if got := trunk.Ignored(); !slices.Equal(got, want) {
 		t.Errorf("ignored: %v", got)
 	}
