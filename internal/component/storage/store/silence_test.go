@@ -50,7 +50,7 @@ func TestStorePausesAndItsConnectionsGoSilent(t *testing.T) {
 						return process.Dial(ctx, &net.Dialer{}, network, address)
 					},
 				}
-				defer http.DefaultClient.CloseIdleConnections()
+				defer process.Kill() // a connection that is silent, or not yet idle, would keep its reader
 				b, err := openBucket(Target{Endpoint: server.URL, Region: "us-east-1", Bucket: "media", AccessKeyID: "id", SecretAccessKey: "secret"})
 				if err != nil {
 					t.Fatal(err)
