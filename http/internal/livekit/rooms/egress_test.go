@@ -1,0 +1,46 @@
+package rooms
+
+import (
+	"context"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+	"github.com/fjord-media/fjord/room"
+)
+
+// leavingClient has one room, and ends the request as soon as that is created.
+type leavingClient struct {
+	Service
+	Egress
+	leave            context.CancelFunc
+	created, started bool
+}
+
+func (c *leavingClient) Get(context.Context, room.ID) (room.Room, error) {
+	if !c.created {
+		return room.Room{}, room.ErrNotFound
+	}
+	return room.Room{}, nil
+}
+
+func (c *leavingClient) Create(context.Context, room.Config) (room.Created, error) {
+	c.created = true
+	c.leave()
+	return room.Created{}, nil
+}
+
+func (c *leavingClient) StartWithRoom(ctx context.Context, _ string, _ *lkpb.CreateRoomRequest) error {
+	c.started = ctx.Err() == nil
+	return ctx.Err()
+}
+
+// No later request would start the egress, so the meeting would not be recorded.
+func TestEgressStartsAfterTheCreatorOfItsRoomHasLeft(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	c := &leavingClient{leave: cancel}
+	_, err := Rooms{Service: c, Egress: c}.Ensure(ctx, &lkpb.CreateRoomRequest{Name: "talk", Egress: &lkpb.RoomEgress{}})
+	if err != nil || !c.started {
+		t.Errorf("started: %t; %v", c.started, err)
+	}
+}
