@@ -1,0 +1,100 @@
+package cluster
+
+import (
+	"errors"
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/tombstone"
+	"github.com/fjord-media/fjord/room"
+)
+
+func createHeld(t *testing.T, a *absence) room.Holding {
+	t.Helper()
+	if _, err := a.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
+		t.Fatal(err)
+	}
+	h, _ := a.rooms.Holding("r")
+	return h
+}
+
+func TestWhichRoomsEndWithANewTombstone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now, old := time.Now().UnixMicro(), time.Now().Add(-2*membership.SuspectAfter).UnixMicro()
+		for name, c := range map[string]struct {
+			entry tombstoneEntry
+			room  room.Holding
+			want  bool
+		}{
+			"an old room":                  {tombstoneEntry{Deleted: true}, room.Holding{Life: old}, true},
+			"a new room":                   {tombstoneEntry{Deleted: true}, room.Holding{Life: now}, false},
+			"a restored room":              {tombstoneEntry{Deleted: true}, room.Holding{Life: now, Stored: true}, true},
+			"a room in a merge":            {tombstoneEntry{Deleted: true, Merging: true}, room.Holding{Life: now}, true},
+			"release 0.5.0, a running one": {tombstoneEntry{}, room.Holding{Life: old}, false},
+			"release 0.5.0, suspended":     {tombstoneEntry{}, room.Holding{Life: now, Suspended: true}, true},
+		} {
+			if got := endsAtOnce(c.entry, c.room); got != c.want {
+				t.Errorf("%s: ends: %t", name, got)
+			}
+		}
+	})
+}
+
+// The tombstone is from release 0.5.0, whose clock is ahead, and stands for the creation of this room.
+func TestRoomOutlastsATombstoneThatItsNodeHasSeen(t *testing.T) {
+	a := newLab(t).fjords(t, 1)[0].router.absence
+	h := createHeld(t, a)
+	seen := foundTombstone{tombstoneEntry: tombstoneEntry{Key: "r", Time: h.Life + time.Minute.Microseconds()}}
+	if _, err := a.add(t.Context(), seen.tombstoneEntry); err != nil || !a.rooms.Has("r") {
+		t.Fatalf("the room has ended with the new tombstone: %v", err)
+	}
+	if err := a.applyOne(t.Context(), seen, h); err != nil || !a.rooms.Has("r") {
+		t.Fatalf("the room has ended with the same tombstone after a reconnect: %v", err)
+	}
+	seen.Time++
+	if err := a.applyOne(t.Context(), seen, h); err != nil || a.rooms.Has("r") {
+		t.Errorf("the room outlasts a later tombstone: %v", err)
+	}
+}
+
+// The newer room may already have a copy of the peer.
+func TestDeletionOfAPeerIsRecordedDuringAHandover(t *testing.T) {
+	a := newLab(t).fjords(t, 1)[0].router.absence
+	a.merging.Store(room.ID("merging"), true)
+	for id, want := range map[room.ID]bool{"merging": true, "other": false} {
+		a.recordTwinDeletion(t.Context(), deletion{room: id, member: "peer", began: time.Now()})
+		if got := a.table.Deleted(id, "peer") != 0; got != want {
+			t.Errorf("%s: recorded: %t", id, got)
+		}
+	}
+}
+
+func TestTableIsIncompleteWhenAnAbsentNodeHasMissedTooMuch(t *testing.T) {
+	a := newLab(t).fjords(t, 1)[0].router.absence
+	a.table.Begin(time.Now())
+	a.table.RaiseClusterSize(2)
+	a.missed.Store(tombstone.Limit - 2)
+	for _, complete := range []bool{true, false} {
+		a.set(a.newEntry("r", "", time.Now()))
+		if got := a.table.CompleteSince() != 0; got != complete {
+			t.Errorf("after %d missed tombstones, complete: %t", a.missed.Load(), got)
+		}
+	}
+}
+
+// The other node has no room with that id, so room.ErrNotFound shows that the room was sent.
+func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
+	nodes := newLab(t).fjords(t, 2)
+	a := nodes[0].router.absence
+	a.table.Begin(time.Now())
+	h := createHeld(t, a)
+	other, _ := a.members.find(nodes[1].name)
+	for newer, want := range map[int64]error{a.table.CompleteSince() - 1: nil, math.MaxInt64: room.ErrNotFound} {
+		if err := a.handOver(t.Context(), other, h, newer); !errors.Is(err, want) {
+			t.Errorf("to a room from %d: %v, want %v", newer, err, want)
+		}
+	}
+}
