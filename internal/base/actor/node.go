@@ -31,9 +31,26 @@ func (h hold) Load(n gen.Node, _ ...any) (gen.ApplicationSpec, error) {
 func (hold) Start(gen.ApplicationMode) {}
 func (hold) Terminate(error)           {}
 
+// cronMargin is how long before a full minute Ergo must not start. Its cron sets a timer for that minute, and the
+// timer's function ends the process with a nil dereference if it runs before the starting goroutine has stored the timer.
+const cronMargin = 250 * time.Millisecond
+
+// cronDelay is how long a start at now has to wait.
+func cronDelay(now time.Time) time.Duration {
+	if left := now.Truncate(time.Minute).Add(time.Minute).Sub(now); left <= cronMargin {
+		return left
+	}
+	return 0
+}
+
 // startNode starts Ergo without network, console, jobs, telemetry and signal
 // handler. It keeps one goroutine of the group until h.release is closed.
 func (s *System) startNode(ctx context.Context, name string) error {
+	select {
+	case <-time.After(cronDelay(time.Now())):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	h := hold{ready: make(chan gen.Node, 1), release: s.release}
 	options := gen.NodeOptions{
 		Applications:    []gen.ApplicationBehavior{h},
