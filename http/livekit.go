@@ -55,7 +55,7 @@ type LiveKit struct {
 	Egress      *LiveKitEgress  // nil: none
 	Ingress     *LiveKitIngress // nil: none
 
-	liveKitJoins
+	liveKitJoins //nolint:unused // package unexported reaches it through an interface
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.

@@ -11,7 +11,7 @@ import (
 )
 
 // liveKitJoins is how package server passes rtc.Handler.Joining.
-type liveKitJoins = unexported.Value[*atomic.Int64]
+type liveKitJoins = unexported.Value[*atomic.Int64] //nolint:unused // LiveKit embeds it
 
 // liveKitClients is the handler of the paths below /rtc, or nil.
 func (a *api) liveKitClients() *rtc.Handler {
