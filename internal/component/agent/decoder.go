@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -20,6 +21,9 @@ const (
 	reorderWait = 40 * time.Millisecond
 	// maxBacklog is how many packets wait for a decoder that has no CPU: five seconds.
 	maxBacklog = 250
+	// packetsPerTurn take about as long to decode as one frame takes to encode. With one packet in each turn
+	// of the queue, the encoders of an overloaded node would take most of the CPU from the decoders.
+	packetsPerTurn = 4
 	// Speech recognizers need silence to detect the end of a turn, but DTX and mutes send no
 	// packets. So a pause is filled in real time, up to maxSilence. That begins later after a loud
 	// packet, because a delay in the network is more likely then.
@@ -59,12 +63,15 @@ func (a *Agent) decode(ctx context.Context, tap *sfu.Tap) error {
 		case err != nil:
 			return nil // the track has ended
 		}
-		for _, m := range media {
-			sound.AgentQueue.Do(func() { err = s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp) })
-			lateness(member).Note(time.Duration(member.Now() - m.Arrival))
-			if err != nil {
-				tap.CountDropped(1)
-			}
+		for turn := range slices.Chunk(media, packetsPerTurn) {
+			sound.AgentQueue.Do(func() {
+				for _, m := range turn {
+					if s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp) != nil {
+						tap.CountDropped(1)
+					}
+					lateness(member).Note(time.Duration(member.Now() - m.Arrival))
+				}
+			})
 		}
 	}
 }

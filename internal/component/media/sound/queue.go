@@ -14,7 +14,7 @@ type Queue struct{ running chan struct{} }
 
 func newQueue(size int) Queue { return Queue{make(chan struct{}, size)} }
 
-// Do runs the work for one frame in its turn. work must not wait for a network or a disk.
+// Do runs the work for one frame, or for a few cheap ones, in its turn. work must not wait for a network or a disk.
 func (q Queue) Do(work func()) {
 	q.running <- struct{}{}
 	defer func() { <-q.running }()
