@@ -16,7 +16,13 @@ func newQueue(size int) Queue { return Queue{make(chan struct{}, size)} }
 
 // Do runs the work for one frame, or for a few cheap ones, in its turn. work must not wait for a network or a disk.
 func (q Queue) Do(work func()) {
+	contended := len(q.running) == cap(q.running)
 	q.running <- struct{}{}
 	defer func() { <-q.running }()
 	work()
+	if contended {
+		// The next in line would inherit the time slice, and Go's scheduler rarely looks at its global queue
+		// while the local one has work. The goroutines that the network has woken wait there.
+		runtime.Gosched()
+	}
 }
