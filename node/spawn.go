@@ -184,7 +184,7 @@ func (n *Node) begin(ctx context.Context, j *job) {
 	case !n.calls.enter(j.link):
 		j.process.Terminate(j.result(nil, &RemoteError{Class: ClassError, Reason: etf.Tuple{atomErpc, atomSystemLimit}}))
 	case j.link.dist != nil && j.fn.Claim():
-		j.link.dist.Aside(func() { n.run(ctx, j, true) })
+		j.link.dist.Aside(func() { n.runInline(ctx, j) })
 	default:
 		n.start(ctx, j)
 	}
@@ -199,6 +199,17 @@ func (n *Node) start(ctx context.Context, j *job) {
 	if !ok {
 		n.calls.leave(j.link)
 		j.process.Terminate(atomNoconnection)
+	}
+}
+
+// runInline runs the function on the link's reader. A panic ends only the process, as it does after start.
+func (n *Node) runInline(ctx context.Context, j *job) {
+	err := n.group.Try("call", func() error {
+		n.run(ctx, j, true)
+		return nil
+	})
+	if err != nil {
+		j.process.Terminate(panicReason(err))
 	}
 }
 

@@ -107,18 +107,16 @@ func TestAsideReturns(t *testing.T) {
 func TestAsideEnds(t *testing.T) {
 	for name, end := range map[string]func(){"Goexit": runtime.Goexit, "panic": func() { panic("on purpose") }} {
 		t.Run(name, func(t *testing.T) {
-			last := make(chan struct{})
-			send, _ := asideLink(t, func(l *Link, i int64) {
-				if i == 3 {
-					close(last)
-					return
-				}
+			read := make(chan struct{}, 1)
+			send, _ := asideLink(t, func(l *Link, _ int64) {
+				read <- struct{}{}
 				l.Aside(end)
 			})
-			for i := range int64(4) {
+			// One at a time, because signals that are already buffered would also be read from a closed link.
+			for i := range int64(100) {
 				send(i)
+				soon(t, "nobody reads", read)
 			}
-			soon(t, "nobody reads", last)
 		})
 	}
 }

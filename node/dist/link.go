@@ -135,12 +135,14 @@ func (l *Link) Start(group *run.Group, ended func(reason error)) bool {
 	l.queue.begun(func() { group.GoOwned("writer", l.Close, l.write) })
 	reader := newReader(l)
 	reader.inline.Failed = l.Close
+	// After a panic, serve itself ends the link, unless the panic was in a function of Aside and another goroutine reads.
+	read := func() bool { return group.GoOwned("link "+l.peer.Name, nil, reader.serve) }
 	reader.inline.GoOn = func() {
-		if !group.GoOwned("link "+l.peer.Name, l.Close, reader.serve) {
+		if !read() {
 			l.ended()
 		}
 	}
-	if group.GoOwned("link "+l.peer.Name, l.Close, reader.serve) {
+	if read() {
 		return true
 	}
 	l.ticker.stop()
