@@ -26,7 +26,8 @@ func (s Summary) Print(w io.Writer) {
 	}
 	say("Open TCP %s and UDP port %d to your clients.", ports(clientPorts(c)), c.WebRTC.TurnPortMin)
 	if len(c.Dist.Servers) > 0 {
-		say("Open those ports between the servers too, and TCP ports 4369 and %d only there. Install Fjord on the others, and copy the file to them unchanged.", c.Dist.MinPort)
+		say("Between the servers, open TCP %s and UDP port %d. Keep 4369 and %d closed to everyone else.", ports(nodePorts(c)), c.WebRTC.TurnPortMin, c.Dist.MinPort)
+		say("Install Fjord on the other servers, and copy the file to them unchanged.")
 		if c.HTTPS == config.HTTPSProxy {
 			say("Each server needs its own reverse proxy on port 443, set up like this server's.")
 		}
@@ -59,12 +60,24 @@ func (s Summary) Print(w io.Writer) {
 	say("Then run this command, and open https://%s/dashboard:\n\n    %s", c.Host, s.Start)
 }
 
-func clientPorts(c config.Config) (list []string) {
-	first := c.Port
+func clientPorts(c config.Config) []string {
+	return numbers(httpsPort(c), c.RedirectPort, c.WebRTC.TurnTCPPort, c.WebRTC.TurnTLSPort)
+}
+
+func nodePorts(c config.Config) []string {
+	return numbers(httpsPort(c), c.WebRTC.TurnTLSPort, 4369, c.Dist.MinPort)
+}
+
+func httpsPort(c config.Config) int {
 	if c.HTTPS == config.HTTPSProxy {
-		first = 443
+		return 443
 	}
-	for _, port := range []int{first, c.RedirectPort, c.WebRTC.TurnTCPPort, c.WebRTC.TurnTLSPort} {
+	return c.Port
+}
+
+// numbers leaves out the ports that are not in use.
+func numbers(ports ...int) (list []string) {
+	for _, port := range ports {
 		if port != 0 {
 			list = append(list, strconv.Itoa(port))
 		}
