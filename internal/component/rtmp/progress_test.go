@@ -170,3 +170,81 @@ func TestConnectionThatIsYoungAtTheDeadlineMayLast(t *testing.T) {
 		}
 	})
 }
+
+func TestReportsOfAStreamThatIsNeverLive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d *destination
+		var afterEnd func() component.Progress
+		last := play(t, func(st *stream, latest func() component.Progress) {
+			d, afterEnd = st.destinations[0], latest
+			d.noteCarried(settleTime - time.Millisecond)
+			d.setStatus(false, errClosed)
+			time.Sleep(component.LastingProblem)
+			if p := latest(); p.Stage != component.Starting || p.Destinations[0].Failed != 0 {
+				t.Errorf("after a connection that ended before settleTime: %+v", p)
+			}
+		})
+		if last.Stage != component.Ended || !last.NoMedia {
+			t.Errorf("at its end: %+v", last)
+		}
+		d.noteCarried(stableTime)
+		if p := afterEnd(); p.Stage != component.Ended {
+			t.Errorf("a connection after its end reports %+v", p)
+		}
+	})
+}
+
+func TestReportsOfALastingOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		last := play(t, func(st *stream, latest func() component.Progress) {
+			d := st.destinations[0]
+			connections(d, 1, acceptTime)
+			time.Sleep(component.LastingProblem - time.Second)
+			d.noteCarried(settleTime)
+			time.Sleep(2 * time.Second)
+			if p := latest(); p.Destinations[0].Failed != 0 {
+				t.Errorf("while a connection may still end it: %+v", p)
+			}
+			d.setStatus(false, errClosed)
+			d.noteCarried(acceptTime)
+		})
+		if d := last.Destinations[0]; d.Failed == 0 || d.Live || last.Faults[0] == nil {
+			t.Errorf("a stop before the next connection is stable reports %+v", last)
+		}
+	})
+}
+
+func TestReportsOfARefusalBesideAYoungConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		last := play(t, func(st *stream, _ func() component.Progress) {
+			connections(st.destinations[0], 1, settleTime)
+			st.destinations[1].noteCarried(settleTime)
+		})
+		if last.Err != nil || !last.Destinations[1].Live {
+			t.Errorf("%+v", last)
+		}
+	})
+}
+
+func TestReportsOfAMoveBeforeAcceptance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		run := func(previous component.Saved, script func(*stream)) (component.Saved, component.Progress) {
+			var last component.Progress
+			seat, kind := component.NewSeat(component.SeatOptions{Previous: previous}), offline{Kind{Progress: func(p component.Progress) { last = p }}, script}
+			if err := seat.Run(t.Context(), kind, kind, component.Options{component.EgressOption: "e"}); err != nil {
+				t.Fatal(err)
+			}
+			return seat.Saved(), last
+		}
+		saved, last := run(component.Saved{}, func(st *stream) {
+			st.destinations[0].noteCarried(settleTime)
+			st.seat.Suspend()
+		})
+		if last.Stage != component.Active {
+			t.Errorf("the first node reports %+v", last)
+		}
+		if _, last = run(saved, func(*stream) {}); last.Stage != component.Ended || last.Err != nil {
+			t.Errorf("no server has refused it, but a stop on the second node reports %+v", last)
+		}
+	})
+}
