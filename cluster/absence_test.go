@@ -98,3 +98,36 @@ func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
 		}
 	}
 }
+
+// The room may run on a node that this one has not connected to yet.
+func TestRejoiningNodeRefusesTheDeletionOfAnUnknownRoom(t *testing.T) {
+	a := newLab(t).fjords(t, 1)[0].router.absence
+	a.rejoining.Store(true)
+	err := a.recordDeletion(t.Context(), deletion{room: "r", began: time.Now(), result: room.ErrNotFound})
+	if at := a.table.Deleted("r", ""); !errors.Is(err, room.ErrCatchingUp) || at != 0 {
+		t.Errorf("%v, with a tombstone at %d", err, at)
+	}
+}
+
+func TestNewTombstoneRemovesAPeerOfARunningRoom(t *testing.T) {
+	a := newLab(t).fjords(t, 1)[0].router.absence
+	createHeld(t, a)
+	peer, err := a.rooms.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = a.add(t.Context(), a.newEntry("r", peer.ID, time.Now()))
+	if h, held := a.rooms.Holding("r"); err != nil || !held || len(h.Members) != 0 {
+		t.Errorf("%v, and the room has %q", err, h.Members)
+	}
+}
+
+func TestNodeRelaysTheTombstonesOfOthers(t *testing.T) {
+	nodes := newLab(t).fjords(t, 2)
+	relay, deleter := nodes[0].router.absence, nodes[1].router.absence
+	deleter.set(deleter.newEntry("r", "", time.Now()))
+	found, err := relay.read(t.Context(), tombstoneQuery{From: "third@localhost", Keys: []string{"r"}, Relay: true})
+	if err != nil || len(found) != 1 || found[0].Time != deleter.table.Time("r") {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
