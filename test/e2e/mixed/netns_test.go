@@ -201,6 +201,14 @@ func netSplit(t *testing.T, one, other testkit.OTP) {
 	all[1].Mend()
 	testkit.WaitMesh(t, 35*time.Second, nodes...)
 	t.Logf("healed %s after the network was", time.Since(mended).Round(time.Millisecond))
+	t.Cleanup(func() {
+		for _, d := range ds {
+			if t.Failed() { // the state says which node a synchronization waits for
+				state, err := d.Try(5*time.Second, "{nodes(), global:info(), process_info(whereis(global_name_server), dictionary)}.")
+				t.Logf("global on %s: %s %v", d.Node, state, err)
+			}
+		}
+	})
 	for _, d := range ds {
 		testkit.Within(t, 10*time.Second, "global:sync on "+d.Node, func() bool {
 			got, err := d.Try(5*time.Second, "global:sync().")
