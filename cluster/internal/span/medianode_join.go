@@ -27,6 +27,7 @@ type joining struct {
 	Switches   bool   `json:",omitzero"` // its signaling node can switch it to another media node
 	Region     string `json:",omitzero"` // where the peer belongs
 	Optional   bool   `json:",omitzero"` // a full node is to decline, because another may have space
+	Continues  bool   `json:",omitzero"` // its client can only resume, and its signaling node expects the session here
 
 	ResumeGrace time.Duration `json:",omitzero"`
 
@@ -54,6 +55,10 @@ func (s *mediaNode) joinMedia(ctx context.Context, j joining, sink room.PeerSink
 	}
 	if j.Checkpoint != nil && record.Presence.Generation.Compare(j.Replaces) > 0 {
 		return nil, room.ErrPeerConnected
+	}
+	// The signaling node has missed a move. A join here would replace the session that the client wants to resume.
+	if j.Continues && record.Presence.Connected && record.Presence.Seat != s.opts.Self && record.Presence.Target != s.opts.Self {
+		return nil, room.ErrUnreachable
 	}
 	c := s.newConnection(j, record, sink)
 	if c.standbys = j.Standbys; c.switchable != nil && j.Checkpoint == nil {

@@ -108,30 +108,40 @@ func (s *moves) BeginMoves() {
 // because their old node may have stopped sending already. It gives up after limit, or moveStall without a move.
 func (s *moves) AwaitMoves(ctx context.Context, limit time.Duration) {
 	defer s.moveWebsockets()
-	defer s.await(ctx, admit.ResumeTime, func() bool { return time.Since(s.signaling.resumedAt) >= admit.ResumeTime })
-	finished := s.awaitWhileMoving(ctx, limit, func() bool {
-		if s.media.hasArrivals() {
-			return false
+	deadline := time.Now().Add(limit)
+	for {
+		finished := s.awaitWhileMoving(ctx, time.Until(deadline), s.allMoved)
+		if !finished {
+			s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit,
+				"limit_without_progress", moveStall)
 		}
-		for _, p := range s.media.parts {
-			for _, c := range p.connections {
-				if c.target != "" {
-					return false
-				}
-				if !s.moving || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {
-					continue
-				}
-				if _, found := s.placer.moveTarget(p, c); found || s.placer.expectsTarget(c) {
-					return false
-				}
+		s.await(ctx, admit.ResumeTime, func() bool { return time.Since(s.signaling.resumedAt) >= admit.ResumeTime })
+		// A client that resumes is not movable until its first message, so a move may have begun during that wait.
+		if !finished || locked(s.shared, s.allMoved) {
+			return
+		}
+	}
+}
+
+// allMoved is called with s.mu held.
+func (s *moves) allMoved() bool {
+	if s.media.hasArrivals() {
+		return false
+	}
+	for _, p := range s.media.parts {
+		for _, c := range p.connections {
+			if c.target != "" {
+				return false
+			}
+			if !s.moving || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {
+				continue
+			}
+			if _, found := s.placer.moveTarget(p, c); found || s.placer.expectsTarget(c) {
+				return false
 			}
 		}
-		return true
-	})
-	if !finished {
-		s.opts.Logger.Warn("not all peers have moved in time, so the rest must join again: set FJ_DRAIN_TIMEOUT to wait longer", "limit", limit,
-			"limit_without_progress", moveStall)
 	}
+	return true
 }
 
 // awaitWhileMoving is await, which also ends when no move from or to this node has run for moveStall.
@@ -244,8 +254,8 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 	if err != nil && r.Switches {
 		c.switchable.send(toSignalingNode{Switch: new(false)})
 	}
-	if err == nil { // plan closes the websocket when the target has reported the connection
-		s.await(ctx, 2*moveWait+s.opts.Members.MaxMargin(), func() bool { return p.connections[r.Peer] == nil })
+	if err == nil {
+		s.awaitArrival(ctx, p, r.Peer, c, target)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -281,6 +291,19 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 		s.replica.SetTarget(r.Room, r.Peer, "")
 	}
 	s.startMoves(time.Now())
+}
+
+// awaitArrival waits until the target has reported a connection, so that plan has closed its websocket. A client
+// that can only resume has its session nowhere else, so it also waits for a target that may be paused.
+func (s *moves) awaitArrival(ctx context.Context, p *part, peer string, c *connection, target replica.Node) {
+	limit := 2*moveWait + s.opts.Members.MaxMargin()
+	if s.await(ctx, limit, func() bool { return p.connections[peer] == nil }) || !waitsOutPause(c.client) {
+		return
+	}
+	s.await(ctx, sessionWait, func() bool {
+		m := s.members.byName[target.Name()]
+		return p.connections[peer] == nil || m == nil || s.Ended(target) || !m.mayRun() || time.Since(m.quietAt) > limit
+	})
 }
 
 // moveWebsockets has clients that can resume reconnect, if only their websocket is on this node.

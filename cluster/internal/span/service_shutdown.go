@@ -71,7 +71,7 @@ func (s *Service) AwaitCopies(ctx context.Context) {
 	}()
 	s.opts.Local.Drain(true)
 	ping := locked(s.shared, func() replica.Ticket {
-		s.stopping = true
+		s.stopping, s.stopBy = true, time.Now().Add(copyLimit+handOverLimit)
 		s.exchange.beat(time.Now())
 		return s.replica.Streams.Ping()
 	})
@@ -109,9 +109,7 @@ func (s *Service) Leave(crashed bool) {
 	for locked(s.shared, func() bool { return s.closeIfLast(crashed) }) && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
-	for s.mover != nil && s.mover.SendingPackets() && time.Now().Before(deadline) { // their senders have moved
-		time.Sleep(busyTick)
-	}
+	s.awaitPackets(deadline)
 	s.await(context.Background(), webhookGrace, s.notifier.outbox.Empty)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,6 +118,16 @@ func (s *Service) Leave(crashed bool) {
 	s.noteStop(handedOver)
 	s.notifier.leaveWebhooks()
 	s.links.send(envelope{Goodbye: true}, s.members.names()...)
+}
+
+// awaitPackets waits until the other nodes have the reliable packets of senders that have moved. Only this node can
+// send those, so it waits beyond the deadline for a paused node, with the time that AwaitCopies has left.
+func (s *Service) awaitPackets(deadline time.Time) {
+	left := min(time.Until(locked(s.shared, func() time.Time { return s.stopBy })), sessionWait)
+	deadline = time.Now().Add(max(time.Until(deadline), left))
+	for s.mover != nil && s.mover.SendingPackets() && time.Now().Before(deadline) {
+		time.Sleep(busyTick)
+	}
 }
 
 // closeIfLast also covers nodes that stop at the same time, and have handed rooms to each other before

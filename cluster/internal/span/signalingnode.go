@@ -58,7 +58,7 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 		}
 		var mediaNode replica.Node
 		j := newJoining(id, peer, client)
-		j.Evicts = ticket.Replaces(p.Session.Value)
+		j.Evicts, j.Continues = ticket.Replaces(p.Session.Value), waits
 		// After a failure, the nodes need a moment to agree on which of them are left.
 		if !s.await(ctx, takeoverWait, func() (found bool) {
 			s.replica.Demand(id)

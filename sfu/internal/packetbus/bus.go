@@ -34,6 +34,8 @@ const (
 	pollPeriod = time.Second
 	// stallLimit is how long senders wait for a node that acknowledges nothing.
 	stallLimit = 3 * time.Second
+	// pauseLimit is how long a node that stops waits for one. It covers a pause of 5 s, and the response after it.
+	pauseLimit = 6 * time.Second
 	// holdLimit is how long a packet waits for its sender to be listed, and a fence for a silent stream.
 	// While UDP is blocked between two nodes, a packet can therefore precede its sender's join. On the way to the
 	// client, either can also overtake the other, because packets use the data channel and joins the websocket.
@@ -141,10 +143,10 @@ func (b *Bus) Outgoing(now time.Time) (list []Message) {
 	return list
 }
 
-// Sending reports whether a node that is not stalled has yet to acknowledge a packet.
+// Sending reports whether a node that runs, or may be only paused, has yet to acknowledge a packet.
 func (b *Bus) Sending(now time.Time) bool {
 	for _, r := range b.rooms {
-		if slices.ContainsFunc(r.outbox.targets, func(t *target) bool { return t.waits() && t.responds(now) }) {
+		if slices.ContainsFunc(r.outbox.targets, func(t *target) bool { return t.waits() && t.respondsWithin(pauseLimit, now) }) {
 			return true
 		}
 	}

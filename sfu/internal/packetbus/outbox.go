@@ -61,7 +61,7 @@ func (o *outbox) cost(after, to uint64) int { return o.point(to).end - o.point(a
 func (o *outbox) blocks(s *sender, now time.Time) bool {
 	settled, sent := o.room.own.admitted, o.last()
 	for _, t := range o.targets {
-		if t.leftAt.IsZero() && t.responds(now) {
+		if t.leftAt.IsZero() && t.respondsWithin(stallLimit, now) {
 			settled, sent = min(settled, t.acked), min(sent, t.sent)
 		}
 	}
@@ -193,8 +193,8 @@ func (o *outbox) needs(e *entry, now time.Time) bool {
 
 func (t *target) link() *link { return t.outbox.room.bus.links[t.node] }
 
-func (t *target) responds(now time.Time) bool {
-	return t.link() != nil && now.Sub(t.progressAt) < stallLimit
+func (t *target) respondsWithin(limit time.Duration, now time.Time) bool {
+	return t.link() != nil && now.Sub(t.progressAt) < limit
 }
 
 func (t *target) waits() bool { return t.uninformed || t.acked < t.outbox.last() }

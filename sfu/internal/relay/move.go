@@ -28,6 +28,8 @@ type MoveLink struct {
 	relay *Relay
 	node  string
 	id    string
+	// released is guarded by Relay.mu. The source may have stopped for good, and only its report can continue the session.
+	released bool
 	// Inbox has room for each message of the protocol, and for the local events.
 	Inbox chan MoveMessage
 	Keys  chan MoveMessage
@@ -67,17 +69,18 @@ func (l *MoveLink) Post(m MoveMessage) {
 // Fail has the move fall back.
 func (l *MoveLink) Fail(err error) { l.Post(MoveMessage{Event: handover.Timeout, Reason: err.Error()}) }
 
-// Send passes a message to the other node, or fails the move.
+// Send passes a message to the other node, or fails the move. A suspended trunk does not keep it from
+// sending the outcome, because only the keys use the trunk.
 func (l *MoveLink) Send(m MoveMessage) {
 	l.relay.mu.Lock()
 	defer l.relay.mu.Unlock()
 	switch n := l.relay.nodes[l.node]; {
-	case n == nil || !n.works():
+	case n == nil || !n.up:
 		l.Fail(errNoRelayLink)
 	case m.Event == handover.Keys:
 		n.trunk.SendSecret(append([]byte(l.id+"\x00"), m.Keys...))
 	default:
-		m.ID = l.id
+		m.ID, l.released = l.id, l.released || m.Event == handover.Release
 		n.send(relayMessage{Move: &m})
 	}
 }
@@ -94,10 +97,10 @@ func (n *relayNode) takeSecret(secret []byte) {
 	n.relay.Later(func() { n.takeMove(MoveMessage{ID: string(id), Event: handover.Keys, Keys: keys}) })
 }
 
-// failMoves is called with Relay.mu held, when the relay link ends.
-func (n *relayNode) failMoves() {
+// failMoves is called with Relay.mu held, when the relay link ends or is suspended.
+func (n *relayNode) failMoves(mayResume bool) {
 	for _, l := range n.relay.moves {
-		if l.node == n.name {
+		if l.node == n.name && (!mayResume || !l.released) {
 			l.Fail(errNoRelayLink)
 		}
 	}

@@ -149,7 +149,7 @@ func (n *relayNode) watchSilence(now int64) {
 		}
 		n.suspended, n.reason = true, "it "+state+", and may still resume"
 		log.Warn("trunk "+state+", waiting for it to resume", "node", n.name)
-		n.failMoves()
+		n.failMoves(true)
 	}
 }
 
@@ -236,7 +236,7 @@ func (n *relayNode) close() {
 	for _, shared := range n.relay.rooms {
 		shared.unlink(n.name)
 	}
-	n.failMoves()
+	n.failMoves(false)
 	n.trunk.Close()
 	n.suspended, n.limited, n.silence = false, false, silenceWatch{}
 	n.trunk, n.addrs, n.up, n.reason = nil, nil, false, cmp.Or(n.reason, "it is being opened again")
