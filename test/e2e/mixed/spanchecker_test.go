@@ -24,7 +24,11 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-const checkerTickTime = 12 * time.Second
+const (
+	checkerTickTime = 12 * time.Second
+	// webhookReturn is how soon delivery resumes after an outage, as docs/guides/webhooks.md promises.
+	webhookReturn = 30 * time.Second
+)
 
 type checker struct {
 	*spanlab.Cluster
@@ -251,6 +255,14 @@ func (k *checker) checkLedger(l *ledger) {
 				return false
 			}
 		}
+		return true
+	})
+	limit := spanlab.Limit
+	if k.tickedOut { // the node could not reach the receiver either, and is in its backoff
+		limit = webhookReturn
+	}
+	testkit.Within(k.t, limit, "the receiver has what the cluster acknowledged", func() bool {
+		room, what = "", ""
 		if l.owed = slices.DeleteFunc(l.owed, func(event string) bool { return k.hook.count(event) > 0 }); len(l.owed) > 0 {
 			room, what = strings.Fields(l.owed[0])[1], "no webhook: "+l.owed[0]
 		}
