@@ -58,7 +58,10 @@ func (r *Relay) Share(id string, nodes []string) { r.links.Share(id, nodes) }
 func (r *Relay) Synced(id string) bool { return r.links.Synced(id) }
 
 // SendingPackets reports whether reliable data packets would be lost if this node stopped now.
-func (r *Relay) SendingPackets() bool { return r.links.SendingPackets() }
+func (r *Relay) SendingPackets() bool { return len(r.NodesLackingPackets()) > 0 }
+
+// NodesLackingPackets lists the nodes that would lose those packets.
+func (r *Relay) NodesLackingPackets() []string { return r.links.NodesLackingPackets() }
 
 // ExpectReturn precedes the join of a peer that has counted as connected since a time. With fetch, the
 // messages that it may have missed are requested from all nodes.

@@ -108,7 +108,7 @@ func (s *mediaNode) settle(p *part, peer string, c *connection, session room.Pee
 	}
 	if session != nil {
 		if before := p.connections[peer]; before != nil && before.resumes && before.client.ID == c.client.ID {
-			c.moveState = before.moveState
+			c.moveState, c.resumed = before.moveState, true
 		}
 		p.connections[peer] = c
 		if s.replica.Interrupted(p.id, peer) && !c.interrupted { // the local room has only replaced the session, without an event

@@ -116,7 +116,7 @@ func (s *moves) AwaitMoves(ctx context.Context, limit time.Duration) {
 				"limit_without_progress", moveStall)
 		}
 		s.await(ctx, admit.ResumeTime, func() bool { return time.Since(s.signaling.resumedAt) >= admit.ResumeTime })
-		// A client that resumes is not movable until its first message, so a move may have begun during that wait.
+		// A move may have begun during that wait, and the exit would end its session.
 		if !finished || locked(s.shared, s.allMoved) {
 			return
 		}
@@ -130,7 +130,7 @@ func (s *moves) allMoved() bool {
 	}
 	for _, p := range s.media.parts {
 		for _, c := range p.connections {
-			if c.target != "" {
+			if c.target != "" || s.moving && c.awaitsHello() {
 				return false
 			}
 			if !s.moving || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {

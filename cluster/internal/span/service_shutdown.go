@@ -125,9 +125,21 @@ func (s *Service) Leave(crashed bool) {
 func (s *Service) awaitPackets(deadline time.Time) {
 	left := min(time.Until(locked(s.shared, func() time.Time { return s.stopBy })), sessionWait)
 	deadline = time.Now().Add(max(time.Until(deadline), left))
-	for s.mover != nil && s.mover.SendingPackets() && time.Now().Before(deadline) {
+	for s.mover != nil && s.sendsPackets() && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
+}
+
+// sendsPackets ignores a node whose connection has closed and does not return at once. A paused node keeps its connection.
+func (s *Service) sendsPackets() bool {
+	relay, ok := s.mover.(interface{ NodesLackingPackets() []string })
+	if !ok {
+		return s.mover.SendingPackets()
+	}
+	return slices.ContainsFunc(relay.NodesLackingPackets(), func(name string) bool {
+		latest, known := s.opts.Members.Find(name)
+		return known && (latest.Connected || time.Since(latest.HeardAt) < membership.SuspectAfter)
+	})
 }
 
 // closeIfLast also covers nodes that stop at the same time, and have handed rooms to each other before

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/membership"
 )
 
 func TestStopWaitsForAMoveThatFollowsAResume(t *testing.T) {
@@ -20,22 +22,38 @@ func TestStopWaitsForAMoveThatFollowsAResume(t *testing.T) {
 	})
 }
 
-// sendingMover has unacknowledged packets until a time.
+// sendingMover has packets for node b until a time.
 type sendingMover struct {
 	mover
 	until time.Time
 }
 
-func (m sendingMover) SendingPackets() bool { return time.Now().Before(m.until) }
+func (m sendingMover) NodesLackingPackets() []string {
+	if time.Now().Before(m.until) {
+		return []string{"b"}
+	}
+	return nil
+}
 
 func TestStopWaitsForThePacketsOfAPausedNode(t *testing.T) {
-	for name, c := range map[string]struct{ pause, left, want time.Duration }{
-		"a pause":              {5 * time.Second, copyLimit, 5 * time.Second},
-		"a silence":            {time.Hour, copyLimit, sessionWait},
-		"after slow transfers": {time.Hour, 0, handOverLimit},
+	for name, c := range map[string]struct {
+		pause, left, want time.Duration
+		killed            bool
+	}{
+		"a pause":              {5 * time.Second, copyLimit, 5 * time.Second, false},
+		"a silence":            {time.Hour, copyLimit, sessionWait, false},
+		"after slow transfers": {time.Hour, 0, handOverLimit, false},
+		"a crash":              {time.Hour, copyLimit, membership.SuspectAfter, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, began := wire(Options{}), time.Now()
+			s, began := wire(Options{Members: membership.NewRegistry(0)}), time.Now()
+			s.opts.Members.Update(func(t *membership.Table, now time.Time) {
+				t.Connect("b", 1, now)
+				t.Hear("b", 1, true, now)
+				if c.killed {
+					t.Disconnect("b", now)
+				}
+			})
 			s.mover, s.stopBy = sendingMover{until: began.Add(c.pause)}, began.Add(c.left)
 			s.awaitPackets(began.Add(handOverLimit))
 			if took := time.Since(began); took < c.want || took > c.want+busyTick {

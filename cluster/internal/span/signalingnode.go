@@ -51,8 +51,8 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 		}
 		// Silence from before the peer connected means nothing, because a node without media pings rarely.
 		settled := time.Since(time.UnixMilli(p.Presence.Since)) > silenceLimit
-		seat := p.Presence.Seat
-		waits := ticket.OnlyResumes() && !slices.Contains(failed, seat) && locked(s.shared, func() bool { return s.mayHaveSession(p) })
+		seat, holder := p.Presence.Seat, locked(s.shared, func() replica.Node { return s.sessionHolder(p) })
+		waits := ticket.OnlyResumes() && holder != "" && !slices.Contains(failed, holder)
 		if !waits && p.Presence.Resumes && client.ID != "" && settled && s.relayLinkSilent(seat) {
 			failed = append(failed, seat) // its heartbeats take longer to show that
 		}
@@ -63,7 +63,7 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 		if !s.await(ctx, takeoverWait, func() (found bool) {
 			s.replica.Demand(id)
 			if waits {
-				mediaNode, found, j.Region = seat, true, s.placer.regionOf(p, client)
+				mediaNode, found, j.Region = holder, true, s.placer.regionOf(p, client)
 			} else {
 				mediaNode, found = s.placer.mediaNodeOf(&j, p, client, failed, declined)
 			}
@@ -106,11 +106,19 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 // It covers a pause of 5 s, the heartbeat before it, and a distant node's response.
 const sessionWait = 5*time.Second + 2*beatPeriod
 
-// mayHaveSession reports whether a peer's media are on another node that runs, or may be only paused. s.mu is held.
-func (s *signalingNode) mayHaveSession(p replica.Peer) bool {
-	seat := p.Presence.Seat
-	m := s.members.byName[seat.Name()]
-	return p.Presence.Connected && !p.Presence.Interrupted && m != nil && m.node == seat && !s.Ended(seat) && m.mayRun()
+// sessionHolder is the other node that has a peer's media, if it runs or may be only paused. Once the source
+// of a move has exited, that is the target, whose report this node may have missed. s.mu is held.
+func (s *signalingNode) sessionHolder(p replica.Peer) replica.Node {
+	holder := p.Presence.Seat
+	if holder != s.opts.Self && (s.members.byName[holder.Name()] == nil || s.Ended(holder)) {
+		holder = p.Presence.Target
+	} else if p.Presence.Interrupted {
+		return ""
+	}
+	if m := s.members.byName[holder.Name()]; !p.Presence.Connected || m == nil || m.node != holder || s.Ended(holder) || !m.mayRun() {
+		return ""
+	}
+	return holder
 }
 
 // refuses is true for a client that does not retry only if its websocket cannot be passed on, because such

@@ -143,14 +143,16 @@ func (b *Bus) Outgoing(now time.Time) (list []Message) {
 	return list
 }
 
-// Sending reports whether a node that runs, or may be only paused, has yet to acknowledge a packet.
-func (b *Bus) Sending(now time.Time) bool {
+// Awaited lists the nodes that have yet to acknowledge a packet, unless they have been stalled for longer than a pause.
+func (b *Bus) Awaited(now time.Time) (nodes []string) {
 	for _, r := range b.rooms {
-		if slices.ContainsFunc(r.outbox.targets, func(t *target) bool { return t.waits() && t.respondsWithin(pauseLimit, now) }) {
-			return true
+		for _, t := range r.outbox.targets {
+			if t.waits() && t.respondsWithin(pauseLimit, now) && !slices.Contains(nodes, t.node) {
+				nodes = append(nodes, t.node)
+			}
 		}
 	}
-	return false
+	return nodes
 }
 
 // Active reports whether the bus needs Tick, several times a second.

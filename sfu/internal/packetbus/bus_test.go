@@ -140,7 +140,7 @@ func TestNodeStopsAfterItsSenderHasMoved(t *testing.T) {
 	w.move(a, "b")
 	w.run(10 * step)
 	w.nodes["a"].Share("room", nil, w.now)
-	for w.nodes["a"].Sending(w.now) {
+	for len(w.nodes["a"].Awaited(w.now)) > 0 {
 		w.run(step)
 	}
 	w.pipe("a", "c").cut = true

@@ -275,10 +275,10 @@ func (r *Relay) sendPackets(list []packetbus.Message) {
 	}
 }
 
-// SendingPackets reports whether reliable data packets would be lost if this node stopped now.
-func (r *Relay) SendingPackets() (sending bool) {
-	r.engine.Packets.With(func(b *packetbus.Bus, now time.Time) { sending = b.Sending(now) })
-	return sending
+// NodesLackingPackets lists the nodes that would lose reliable data packets if this one stopped now.
+func (r *Relay) NodesLackingPackets() (nodes []string) {
+	r.engine.Packets.With(func(b *packetbus.Bus, now time.Time) { nodes = b.Awaited(now) })
+	return nodes
 }
 
 // SetLastMetadata gives a peer of another node the metadata with which it has left, for the case that

@@ -56,9 +56,9 @@ func pausePoints() (points []pausePoint) {
 func TestRandomPauses(t *testing.T) {
 	points := pausePoints()
 	// In 60, a paused node takes a join that has gone to another node. In 95, a pause of over 3 s hits a client that is connecting.
-	// The others pause a move: a third node while the source exits, the source after it has stopped sending (twice),
-	// the node through which the client then resumes, and the source just before its drain would end.
-	for number := range simlab.Seeds(t, len(points), 300, 60, 95, 968363272, 968363305, 968363328, 968363398, 968363429) {
+	// The others pause a move, two seeds each: the source before it has stopped sending, the source after that, and
+	// the node through which the client then resumes. The last pauses a third node while the source exits.
+	for number := range simlab.Seeds(t, len(points), 300, 60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
