@@ -28,6 +28,9 @@ func (s Summary) Print(w io.Writer) {
 	if len(c.Dist.Servers) > 0 {
 		say("Between the servers, open TCP %s and UDP port %d. Keep 4369 and %d closed to everyone else.", ports(nodePorts(c)), c.WebRTC.TurnPortMin, c.Dist.MinPort)
 		say("Install Fjord on the other servers, and copy the file to them unchanged.")
+		if c.Domain != "" && net.ParseIP(c.Domain) == nil {
+			say("When they run, give %s an address record for each server, or point it at your load balancer.", c.Domain)
+		}
 		if c.HTTPS == config.HTTPSProxy {
 			say("Each server needs its own reverse proxy on port 443, set up like this server's.")
 		}
