@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -93,6 +94,49 @@ func TestNormalNumberAgreesWithSIP(t *testing.T) {
 			t.Errorf("%q is %q, want %q", text, got, want)
 		}
 	}
+}
+
+// behind is a node that has received none of the changes of another.
+type behind struct {
+	singleNode
+	other *Service
+}
+
+func (b behind) AskAll(ctx context.Context, request string, args []byte) []nodes.Reply {
+	serve := b.other.rules.Serve
+	if request == b.other.trunks.Request() {
+		serve = b.other.trunks.Serve
+	}
+	body, err := serve(ctx, args)
+	return []nodes.Reply{{Node: "other", Body: body, Err: err}}
+}
+
+func TestConflictWithARecordOfAnotherNode(t *testing.T) {
+	other, ctx := openAlone(t), t.Context()
+	s, err := Open(Options{Rooms: anyRooms{}, Records: sharedrecord.Options{Nodes: behind{other: other}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var trunk Trunk
+	var rule Rule
+	for _, number := range []string{"1", "2", "3"} {
+		if trunk, err = other.PutTrunk(ctx, Trunk{Direction: Inbound, Numbers: []string{number}}); err != nil {
+			t.Fatal(err)
+		}
+		if rule, err = other.AddRule(ctx, Rule{Room: "r", Numbers: []string{number}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	refused := func(_ any, err error) {
+		t.Helper()
+		if err == nil || !strings.Contains(err.Error(), " the same ") {
+			t.Errorf("the conflict gives %v", err)
+		}
+	}
+	refused(s.PutTrunk(ctx, Trunk{Direction: Inbound, Numbers: []string{"1"}}))
+	refused(s.AddRule(ctx, Rule{Room: "r", Numbers: []string{"1"}}))
+	refused(s.PutTrunk(ctx, Trunk{ID: trunk.ID, Direction: Inbound, Numbers: []string{"2"}}))
+	refused(s.UpdateRule(ctx, rule.ID, func(Rule) (Rule, error) { return Rule{Room: "r", Numbers: []string{"2"}}, nil }))
 }
 
 func TestSimultaneousUpdatesAreAllKept(t *testing.T) {

@@ -238,13 +238,14 @@ func (s *Service) PutTrunk(ctx context.Context, t Trunk) (Trunk, error) {
 	if t.ID != "" {
 		return s.UpdateTrunk(ctx, t.ID, t.Direction, func(Trunk) Trunk { return t })
 	}
-	s.trunks.Refresh(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	s.trunks.RefreshHaving(ctx, t.callTerms()...) // another node may have one that conflicts
 	return s.writeTrunk(ctx, newID("ST_"), func() (Trunk, error) { return t, nil })
 }
 
-// UpdateTrunk is PutTrunk for the result of change, which sees all earlier updates at this node.
+// UpdateTrunk is PutTrunk for the result of change, which sees all earlier updates at this node. That
+// function is called more than once.
 func (s *Service) UpdateTrunk(ctx context.Context, id, direction string, change func(Trunk) Trunk) (Trunk, error) {
-	silent := s.trunks.Refresh(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	silent := s.trunks.RefreshForChange(ctx, id, func(old storedTrunk) []string { return change(old.Trunk).callTerms() })
 	return s.writeTrunk(ctx, id, func() (Trunk, error) {
 		old, err := current(s.trunks, id, ErrNoTrunk, silent)
 		if err != nil {
@@ -371,14 +372,17 @@ func (s *Service) AddRule(ctx context.Context, r Rule) (Rule, error) {
 	if err := s.checkRule(r); err != nil {
 		return r, err
 	}
-	s.rules.Refresh(ctx, sharedrecord.Selection{}) // another node may have one that conflicts
+	s.rules.RefreshHaving(ctx, r.Terms()...) // another node may have one that conflicts
 	return s.writeRule(ctx, r.ID, func() (Rule, error) { return r, nil })
 }
 
-// UpdateRule is AddRule for the result of change, which sees all earlier updates at this node. The rule
+// UpdateRule is AddRule for the result of change, which is called as in UpdateTrunk. The rule
 // keeps its id, and hidden numbers keep their identities.
 func (s *Service) UpdateRule(ctx context.Context, id string, change func(Rule) (Rule, error)) (Rule, error) {
-	silent := s.rules.Refresh(ctx, sharedrecord.Selection{}) // this node may have missed the latest changes
+	silent := s.rules.RefreshForChange(ctx, id, func(old Rule) []string {
+		r, _ := change(old) // writeRule reports the error
+		return r.Terms()
+	})
 	return s.writeRule(ctx, id, func() (Rule, error) {
 		old, err := current(s.rules, id, ErrNoRule, silent)
 		if err != nil {

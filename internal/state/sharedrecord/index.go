@@ -2,6 +2,7 @@ package sharedrecord
 
 import (
 	"cmp"
+	"context"
 	"slices"
 )
 
@@ -38,6 +39,18 @@ func (x index) having(terms ...string) (ids []string) {
 	return slices.Compact(ids)
 }
 
+// rowSelection names the rows that have one of the keys or one of the terms.
+type rowSelection struct {
+	Keys  []string `json:"keys,omitempty"`
+	Terms []string `json:"terms,omitempty"`
+}
+
+func (x index) selecting(rows rowSelection) []string {
+	ids := append(x.having(rows.Terms...), rows.Keys...)
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // termsOf returns the group of a record, or the terms of a row, which has no group.
 func termsOf[T Record[T]](record T) []string {
 	if row, ok := any(record).(interface{ terms() []string }); ok {
@@ -65,4 +78,38 @@ func (t Table[V]) Having(terms ...string) []V {
 		values[i] = t.records[id].value.Value
 	}
 	return values
+}
+
+// RefreshHaving is Refresh for the rows that have one of the terms on any node.
+func (t Table[V]) RefreshHaving(ctx context.Context, terms ...string) (silent []string) {
+	return t.refreshRows(ctx, rowSelection{Terms: terms})
+}
+
+// RefreshForChange precedes the Change of an existing row. It fetches that row, and those that share a
+// term with its next value. The function termsAfter derives these terms from the row's present value.
+func (t Table[V]) RefreshForChange(ctx context.Context, key string, termsAfter func(V) []string) (silent []string) {
+	nextTerms := func() []string {
+		if value, found := t.Get(key); found {
+			return termsAfter(value)
+		}
+		return nil
+	}
+	expected := nextTerms()
+	silent = t.refreshRows(ctx, rowSelection{Keys: []string{key}, Terms: expected})
+	if terms := nextTerms(); !slices.Equal(terms, expected) { // this node had missed a change of the row
+		t.RefreshHaving(ctx, terms...)
+	}
+	return silent
+}
+
+// refreshRows adds the keys that match on this node, because such a row may have lost its term on another.
+func (t Table[V]) refreshRows(ctx context.Context, rows rowSelection) (silent []string) {
+	rows.Keys = t.keysOf(rows)
+	return t.Refresh(ctx, Selection{Rows: &rows})
+}
+
+func (t Table[V]) keysOf(rows rowSelection) []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.index.selecting(rows)
 }

@@ -1,6 +1,7 @@
 package sharedrecord
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -42,6 +44,72 @@ func TestHavingFollowsChanges(t *testing.T) {
 			t.Errorf("the index has %v", table.index)
 		}
 	})
+}
+
+// measuredLink leads to a table that sends nothing by itself, and counts the requests and their bytes.
+type measuredLink struct {
+	pair
+	other           Table[words]
+	requests, bytes int
+}
+
+func (l *measuredLink) AskAll(ctx context.Context, _ string, args []byte) []nodes.Reply {
+	body, err := l.other.Serve(ctx, args)
+	l.requests, l.bytes = l.requests+1, l.bytes+len(args)+len(body)
+	return []nodes.Reply{{Node: "other", Body: body, Err: err}}
+}
+
+// tableThatMissed has the rows of before and 1,000 unrelated ones. The other node has changed them to after.
+func tableThatMissed(t *testing.T, before, after map[string]words) (Table[words], *measuredLink) {
+	t.Helper()
+	link := &measuredLink{}
+	own, err := OpenTable[words]("test", Options{Nodes: link})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if link.other, err = OpenTable[words]("test", Options{Nodes: apartFromAll()}); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 1000 {
+		own.Put(Row[words]{Key: fmt.Sprint(i), Value: "unrelated"})
+		link.other.Put(Row[words]{Key: fmt.Sprint(i), At: 1, Value: "unrelated"})
+	}
+	for key, value := range before {
+		own.Put(Row[words]{Key: key, Value: value})
+	}
+	for key, value := range after {
+		link.other.Put(Row[words]{Key: key, At: time.Now().UnixNano(), Value: value, Deleted: value == ""})
+	}
+	return own, link
+}
+
+func TestRowsOfATermAreRefreshedWithoutTheOthers(t *testing.T) {
+	table, link := tableThatMissed(t,
+		map[string]words{"deleted": "a 1", "left": "a 2", "entered": "b 3"},
+		map[string]words{"deleted": "", "left": "b 2", "entered": "a 3", "created": "a 4"})
+	table.RefreshHaving(t.Context(), "a")
+	got := table.Having("a")
+	slices.Sort(got)
+	if !slices.Equal(got, []words{"a 3", "a 4"}) || link.requests != 1 || link.bytes > 1000 {
+		t.Errorf("the term has %q after %d requests with %d bytes", got, link.requests, link.bytes)
+	}
+}
+
+func TestChangeSeesTheRowsThatShareItsNextTerms(t *testing.T) {
+	for name, c := range map[string]struct {
+		before   map[string]words
+		requests int
+	}{
+		"current row": {map[string]words{"row": "a"}, 1},
+		"changed row": {map[string]words{"row": "old"}, 2},
+		"missing row": {nil, 2},
+	} {
+		table, link := tableThatMissed(t, c.before, map[string]words{"row": "a", "first": "a 1", "second": "added 2"})
+		table.RefreshForChange(t.Context(), "row", func(w words) []string { return append(w.Terms(), "added") })
+		if got := table.Having("a", "added"); len(got) != 3 || link.requests != c.requests || link.bytes > 1000 {
+			t.Errorf("%s: the terms have %q after %d requests with %d bytes", name, got, link.requests, link.bytes)
+		}
+	}
 }
 
 // counted counts how often a reader looks at it.

@@ -70,6 +70,8 @@ type entry[T any] struct {
 type Selection struct {
 	ID    string `json:"id,omitempty"`
 	Group string `json:"group,omitempty"`
+	// Rows is unknown to releases up to 0.6.0, which then respond with all records.
+	Rows *rowSelection `json:"rows,omitempty"`
 }
 
 // exchange is the request between nodes. The response has the selected records whose checksums differ.
@@ -330,6 +332,8 @@ func (s *Set[T]) visitLocked(wanted Selection, visit func(id string, e entry[T])
 		ids = slices.Values([]string{wanted.ID})
 	} else if wanted.Group != "" {
 		ids = slices.Values(s.index[wanted.Group])
+	} else if wanted.Rows != nil {
+		ids = slices.Values(s.index.selecting(*wanted.Rows))
 	}
 	for id := range ids {
 		if e, ok := s.records[id]; ok && (wanted.Group == "" || wanted.Group == e.value.Group()) && !e.value.Expired(now) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -102,12 +103,21 @@ func (s *Service) list(ctx context.Context, req *lkpb.ListIngressRequest) (*lkpb
 		return &lkpb.ListIngressResponse{Items: []*lkpb.IngressInfo{d.describe(s.latest(d.ID))}}, nil
 	}
 	response := &lkpb.ListIngressResponse{}
-	for _, d := range s.definitions.List(ctx) {
-		if req.RoomName == "" || req.RoomName == d.Room {
-			response.Items = append(response.Items, d.describe(s.latest(d.ID)))
-		}
+	for _, d := range s.definitionsOf(ctx, req.RoomName) {
+		response.Items = append(response.Items, d.describe(s.latest(d.ID)))
 	}
 	return response, nil
+}
+
+// definitionsOf returns the ingresses of a room, or of all rooms for "", sorted by id.
+func (s *Service) definitionsOf(ctx context.Context, roomName string) []definition {
+	if roomName == "" {
+		return s.definitions.List(ctx)
+	}
+	s.definitions.RefreshHaving(ctx, roomName)
+	found := s.definitions.Having(roomName)
+	slices.SortFunc(found, func(a, b definition) int { return cmp.Compare(a.ID, b.ID) })
+	return found
 }
 
 // delete succeeds also if the encoder's room does not respond. The encoder's own node then disconnects it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -56,6 +57,31 @@ func TestIngressesAreLimited(t *testing.T) {
 	}
 	if _, err := createIngress(t, s); err == nil || !strings.Contains(err.Error(), "there are 100000 ingresses") {
 		t.Error(err)
+	}
+}
+
+func TestListOfARoomDoesNotReadOtherRooms(t *testing.T) {
+	s, cluster := openService(t)
+	for range 10 {
+		if _, err := createIngress(t, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	list := func() {
+		before := cluster.requests
+		found, err := s.list(t.Context(), &lkpb.ListIngressRequest{RoomName: "talk"})
+		byID := func(a, b *lkpb.IngressInfo) int { return strings.Compare(a.IngressId, b.IngressId) }
+		if err != nil || len(found.Items) != 10 || !slices.IsSortedFunc(found.Items, byID) || cluster.requests != before+1 {
+			t.Fatalf("%d requests list %v: %v", cluster.requests-before, found, err)
+		}
+	}
+	alone := testing.AllocsPerRun(5, list)
+	for i := range 1000 {
+		id := strconv.Itoa(i)
+		s.definitions.Put(sharedrecord.Row[definition]{Key: id, Value: definition{ID: id, Room: id}})
+	}
+	if beside := testing.AllocsPerRun(5, list); beside > alone+100 {
+		t.Errorf("%v allocations, and %v beside other rooms", alone, beside)
 	}
 }
 

@@ -43,6 +43,9 @@ type definition struct {
 	Metadata        string `json:"metadata,omitempty"`
 }
 
+// Terms implements sharedrecord.Indexed.
+func (d definition) Terms() []string { return []string{d.Room} }
+
 // stream is the latest stream of an ingress, in the format ingress-1. It is a separate record, so that
 // an encoder that reconnects does not rewrite the definition. Its times are in Unix nanoseconds.
 type stream struct {
