@@ -86,7 +86,7 @@ func TestChoiceOfHTTPS(t *testing.T) {
 		{Request{Name: "a.example", HTTPS: "acme"}, machine(443), "", "a.example", "Another program has port 443"},
 		{Request{Name: "a.example"}, unprivileged, "", "a.example", "Port 443 needs root"},
 		{Request{Name: "a.example", Servers: "192.0.2.1, 192.0.2.2"}, machine(), "", "a.example", "Between the servers, open TCP ports 443, 4369 and 9000 and UDP port 50000."},
-		{Request{Name: "a.example", Servers: "192.0.2.1,192.0.2.2"}, machine(), "", "a.example", "give a.example an address record for each server"},
+		{Request{Name: "a.example", Servers: "192.0.2.1,192.0.2.2"}, machine(), "", "a.example", "give a.example an address record for each, or point it at your load balancer.\n\nFirst run"},
 		{Request{Name: "a.example", Servers: "192.0.2.1,192.0.2.2"}, machine(443), config.HTTPSProxy, "a.example", "its own reverse proxy"},
 	} {
 		plan, err := New(c.r, map[string]string{}, c.m)

@@ -27,10 +27,6 @@ func (s Summary) Print(w io.Writer) {
 	say("Open TCP %s and UDP port %d to your clients.", ports(clientPorts(c)), c.WebRTC.TurnPortMin)
 	if len(c.Dist.Servers) > 0 {
 		say("Between the servers, open TCP %s and UDP port %d. Keep 4369 and %d closed to everyone else.", ports(nodePorts(c)), c.WebRTC.TurnPortMin, c.Dist.MinPort)
-		say("Install Fjord on the other servers, and copy the file to them unchanged.")
-		if c.Domain != "" && net.ParseIP(c.Domain) == nil {
-			say("When they run, give %s an address record for each server, or point it at your load balancer.", c.Domain)
-		}
 		if c.HTTPS == config.HTTPSProxy {
 			say("Each server needs its own reverse proxy on port 443, set up like this server's.")
 		}
@@ -60,7 +56,22 @@ func (s Summary) Print(w io.Writer) {
 	if s.MissingFFmpeg {
 		say("ffmpeg is not installed. Without it, a recording has no video of the whole meeting, and a stream shows one participant.")
 	}
-	say("Then run this command, and open https://%s/dashboard:\n\n    %s", c.Host, s.Start)
+	when := "Then"
+	if len(c.Dist.Servers) > 0 {
+		say("%s", otherServers(c))
+		when = "First"
+	}
+	say("%s run this command, and open https://%s/dashboard:\n\n    %s", when, c.Host, s.Start)
+}
+
+// otherServers leaves the address records to the end, so that no client is sent to a server that does not run yet.
+func otherServers(c config.Config) string {
+	steps := "When this server runs, install Fjord on the others, copy the finished file to the same place on each, and start them. " +
+		"Keep the copies private and unchanged."
+	if c.Domain == "" || net.ParseIP(c.Domain) != nil {
+		return steps + " `fjord check --peers` then lists all servers."
+	}
+	return steps + fmt.Sprintf(" When `fjord check --peers` lists all servers, give %s an address record for each, or point it at your load balancer.", c.Domain)
 }
 
 func clientPorts(c config.Config) []string {
