@@ -204,6 +204,7 @@ func (r *Room) addArrival(a *arrival) {
 	defer r.mu.Unlock()
 	if earlier := r.arrivals[a.peer.id]; earlier != nil {
 		earlier.peer.box.Post(earlier.close)
+		earlier.link.Fail(errors.New("another move of the peer has begun"))
 	}
 	r.arrivals[a.peer.id] = a
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -262,6 +263,25 @@ func TestMoveReportsASlowTarget(t *testing.T) {
 }
 
 // A subscriber moves twice while its publisher is absent, so the middle node never sends the track.
+func TestReplacedArrivalEndsAtOnce(t *testing.T) {
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		ana := travel(t, a, "ana")
+		publish(t, ana.Client, audio("s"))
+		a.Flows(travel(t, a, "bob").Client, "s", 60)
+		earlier := make(chan error, 1)
+		err := a.relay.Move(t.Context(), "room", "ana", "b", "earlier", func(offer string) {
+			go func() { earlier <- b.relay.Admit(t.Context(), "room", "ana", "a", "earlier", offer, nil) }()
+		}, func() error {
+			_ = b.relay.Admit(t.Context(), "room", "ana", "a", "given up", "", nil) // the source aborts it
+			return nil
+		})
+		if admitted := <-earlier; admitted == nil || err == nil || !strings.Contains(err.Error(), "another move") {
+			t.Errorf("the source gets %v, and the target %v", err, admitted)
+		}
+	})
+}
+
 func TestMovesDuringAnAbsence(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
 		a, b, _ := movingRoom(t)

@@ -2,6 +2,7 @@ package span
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -26,6 +27,14 @@ func (s *mediaNode) hasArrivals() bool {
 	return false
 }
 
+var errLaterMove = errors.New("the other node has given up this move, and has begun another")
+
+// hasLaterArrival is true for a move whose request has waited out a pause of this node. It must not
+// replace the move that followed it. Service.mu is held.
+func (p *part) hasLaterArrival(peer string, c *connection) bool {
+	return slices.ContainsFunc(p.joining[peer], func(o *connection) bool { return o.arrives && o.generation.Compare(c.generation) > 0 })
+}
+
 // admit takes over a connection.
 func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink room.PeerSink) (session room.PeerSession, err error) {
 	record, err := s.startup.awaitPeer(ctx, r.Room, r.Peer)
@@ -45,6 +54,9 @@ func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink 
 	}
 	// Nodes of release 1528153 share the room only once this node has a peer of it.
 	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), func() bool { return s.opts.Relay.Synced(string(r.Room)) })
+	if locked(s.shared, func() bool { return p.hasLaterArrival(r.Peer, c) }) {
+		return nil, errLaterMove
+	}
 	err = s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
 		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
 		return err

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -175,7 +176,7 @@ func (s *moves) startMoves(now time.Time) {
 		if c == nil || !c.movable() || c.target != "" || s.placer.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
 			continue
 		}
-		if target, found := s.placer.moveTarget(p, c); found {
+		if target, found := s.placer.moveTarget(p, c); found && !s.placer.trunkResumes(target.node, now) {
 			p.moveTarget, p.moveRegion = target.node, c.region
 			s.startMove(p, peer, c, target, forDrain)
 		}
@@ -293,17 +294,32 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 	s.startMoves(time.Now())
 }
 
-// awaitArrival waits until the target has reported a connection, so that plan has closed its websocket. A client
-// that can only resume has its session nowhere else, so it also waits for a target that may be paused.
+// awaitArrival waits until the records place a connection on the target, so that plan has closed its websocket.
+// A resume before that would be sent here, and replace the session that has moved.
 func (s *moves) awaitArrival(ctx context.Context, p *part, peer string, c *connection, target replica.Node) {
 	limit := 2*moveWait + s.opts.Members.MaxMargin()
-	if s.await(ctx, limit, func() bool { return p.connections[peer] == nil }) || !waitsOutPause(c.client) {
+	reporters := locked(s.shared, func() []replica.Node { return s.reportersOf(p.id, c, target) })
+	if s.await(ctx, limit, func() bool { return p.connections[peer] == nil }) {
 		return
 	}
-	s.await(ctx, sessionWait, func() bool {
-		m := s.members.byName[target.Name()]
-		return p.connections[peer] == nil || m == nil || s.Ended(target) || !m.mayRun() || time.Since(m.quietAt) > limit
-	})
+	mayBePaused := func(n replica.Node) bool {
+		m := s.members.byName[n.Name()]
+		return m != nil && !s.Ended(n) && m.mayRun() && time.Since(m.quietAt) <= limit
+	}
+	s.await(ctx, sessionWait, func() bool { return p.connections[peer] == nil || !slices.ContainsFunc(reporters, mayBePaused) })
+}
+
+// reportersOf lists the nodes whose pause delays the record of a move, and for which the client should wait. The
+// media do not need the room's owner, so waiting for it interrupts nothing. They do need the target, so only a
+// client that cannot join again waits for that. s.mu is held.
+func (s *moves) reportersOf(id room.ID, c *connection, target replica.Node) (nodes []replica.Node) {
+	if owner, _ := s.replica.Home(id); c.resumes && owner != target {
+		nodes = append(nodes, owner)
+	}
+	if waitsOutPause(c.client) {
+		nodes = append(nodes, target)
+	}
+	return nodes
 }
 
 // moveWebsockets has clients that can resume reconnect, if only their websocket is on this node.

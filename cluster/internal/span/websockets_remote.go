@@ -60,9 +60,19 @@ func (d *websockets) serve(key socketKey, j joining, join func(context.Context, 
 		defer run.OnDone(group, run.EndNode, end)()
 		defer d.forgetRemote(r)
 		session, err := join(ctx, r)
+		if err != nil && d.isReplaced(r) { // the signaling node would take the refusal for that of the later move
+			end()
+			return nil
+		}
 		r.serve(ctx, s, j, session, err)
 		return nil
 	})
+}
+
+func (d *websockets) isReplaced(r *remoteSocket) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.remote[r.key] != r
 }
 
 // closeInternal is the close code of a websocket whose goroutine has panicked.

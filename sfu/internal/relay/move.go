@@ -87,8 +87,11 @@ func (l *MoveLink) Send(m MoveMessage) {
 
 // takeMove is called with Relay.mu held.
 func (n *relayNode) takeMove(m MoveMessage) {
-	if l := n.relay.moves[m.ID]; l != nil && l.node == n.name && m.Event <= handover.Abort {
+	switch l := n.relay.moves[m.ID]; {
+	case l != nil && l.node == n.name && m.Event <= handover.Abort:
 		l.Post(m)
+	case l == nil && m.Event == handover.Prepared: // our Abort has arrived before the target had opened its link
+		n.send(relayMessage{Move: &MoveMessage{ID: m.ID, Event: handover.Abort, Reason: "the other node has given up the move"}})
 	}
 }
 

@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/sfu/internal/handover"
@@ -27,5 +29,16 @@ func TestSuspendedTrunkEndsNoMoveAfterItsRelease(t *testing.T) {
 	n.failMoves(false)
 	if len(released.Inbox) != 1 {
 		t.Error("the released move outlasts its trunk")
+	}
+}
+
+func TestTargetOfAForgottenMoveGetsAbort(t *testing.T) {
+	var posted []string
+	r := &Relay{moves: map[string]*MoveLink{}, post: func(_ string, message []byte) { posted = append(posted, string(message)) }}
+	n := &relayNode{relay: r, name: "b", up: true}
+	n.takeMove(MoveMessage{ID: "given up", Event: handover.Abort}) // a response to this would never end
+	n.takeMove(MoveMessage{ID: "given up", Event: handover.Prepared})
+	if want := fmt.Sprintf(`"ID":"given up","Event":%d`, handover.Abort); len(posted) != 1 || !strings.Contains(posted[0], want) {
+		t.Errorf("the target gets %q", posted)
 	}
 }

@@ -57,8 +57,10 @@ func TestRandomPauses(t *testing.T) {
 	points := pausePoints()
 	// In 60, a paused node takes a join that has gone to another node. In 95, a pause of over 3 s hits a client that is connecting.
 	// The others pause a move, two seeds each: the source before it has stopped sending, the source after that, and
-	// the node through which the client then resumes. The last pauses a third node while the source exits.
-	for number := range simlab.Seeds(t, len(points), 300, 60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272) {
+	// the node through which the client then resumes. 968363272 pauses a third node while the source exits.
+	// In 20482 the room's owner is paused throughout a move. In 41122 and 50234, a target gets a move that was given up, and its retry.
+	// In 71475 a move begins between the return of the heartbeats and that of the trunk.
+	for number := range simlab.Seeds(t, len(points), 300, 60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
