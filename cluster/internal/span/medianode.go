@@ -7,7 +7,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
@@ -292,11 +291,6 @@ func (s *mediaNode) Event(e room.Event) bool {
 		if sockets := p.joining[e.Peer]; len(sockets) > 0 {
 			newest := slices.MaxFunc(sockets, func(a, b *connection) int { return a.generation.Compare(b.generation) })
 			s.connected(id, e.Peer, newest)
-			if newest.interrupted {
-				s.replica.Interrupt(id, e.Peer, time.Now())
-			} else if newest.resumes {
-				s.replica.WillResume(id, e.Peer)
-			}
 		}
 	case room.RoomCrashed:
 		for peer := range p.connections {

@@ -17,6 +17,12 @@ const republishWait = 5 * time.Second
 // tracks, so that REST and notifications show no change. s.mu is held.
 func (s *mediaNode) connected(id room.ID, peer string, c *connection) {
 	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling())
+	c.recorded = true
+	if c.interrupted {
+		s.replica.Interrupt(id, peer, time.Now())
+	} else if c.resumes {
+		s.replica.WillResume(id, peer)
+	}
 	if len(kept) == 0 {
 		return
 	}
@@ -28,6 +34,14 @@ func (s *mediaNode) connected(id room.ID, peer string, c *connection) {
 		}
 		return nil
 	})
+}
+
+// lacksRecord is for a connection that has replaced a session of the local room, which is no event there. It usually
+// continues the record of that session, but not one that is interrupted or that another node has superseded. s.mu is held.
+func (s *mediaNode) lacksRecord(id room.ID, peer string, c *connection) bool {
+	record, continues := s.replica.Seated(id, peer)
+	superseded := c.arrives || !continues && record.Presence.Seat != s.opts.Self
+	return !c.interrupted && (s.replica.Interrupted(id, peer) || superseded && !c.recorded)
 }
 
 func (s *mediaNode) dropFormerTracks(ctx context.Context, id room.ID, peer string, generation replica.Stamp, kept []replica.Track) {

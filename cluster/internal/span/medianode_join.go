@@ -111,7 +111,7 @@ func (s *mediaNode) settle(p *part, peer string, c *connection, session room.Pee
 			c.moveState, c.resumed = before.moveState, true
 		}
 		p.connections[peer] = c
-		if s.replica.Interrupted(p.id, peer) && !c.interrupted { // the local room has only replaced the session, without an event
+		if s.lacksRecord(p.id, peer, c) {
 			s.connected(p.id, peer, c)
 		}
 		s.replica.SetSignaling(p.id, peer, c.client.Signaling())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -57,6 +58,40 @@ func TestDelayedMoveDoesNotReplaceItsRetry(t *testing.T) {
 	latest := moveRequest{joining: joining{Room: "r", Peer: peer, Generation: stamp()}}
 	if _, err = n.media.admit(t.Context(), "b", latest, absentSocket{}); errors.Is(err, errLaterMove) {
 		t.Error("the latest move is refused")
+	}
+}
+
+func TestResumingClientIsNotMovedByItsStandbys(t *testing.T) {
+	c := &connection{standbys: []string{"turn"}, resumed: true, openedAt: time.Now()}
+	if c.movable() || !c.awaitsHello() {
+		t.Errorf("movable: %t; a drain waits for it: %t", c.movable(), c.awaitsHello())
+	}
+}
+
+// The node has missed that the client went to another one, so its local room still has the first session.
+func TestReturnToAPausedNodeIsRecorded(t *testing.T) {
+	n, client := startLoneNode(t), room.Client{ID: "c"}
+	peer := n.add(room.PeerConfig{})
+	n.joins(peer, client, admit.Ticket{}, nil)
+	p := locked(n.shared, func() *part { return n.media.parts["r"] })
+	p.work.Lock() // no reconciliation removes the first session
+	defer p.work.Unlock()
+	j := newJoining("r", peer, client)
+	record := locked(n.shared, func() replica.Peer {
+		record, _ := n.replica.Peer("r", peer)
+		record.Presence = replica.Presence{Seat: nodeB, Connected: true, Generation: n.replica.Stamp()}
+		n.replica.Receive(nodeB, replica.Message{Update: &replica.Update{Header: replica.Header{ID: "r"}, Peers: []replica.Peer{record}}})
+		j.Generation = n.replica.Stamp()
+		return record
+	})
+	c := n.media.newConnection(j, record, absentSocket{client})
+	_, err := n.media.reserve(j, c)
+	n.want(err, nil)
+	session, err := n.opts.Local.Join(t.Context(), "r", peer, c)
+	n.want(err, nil)
+	n.media.settle(p, peer, c, session)
+	if !locked(n.shared, func() bool { _, stays := n.replica.Seated("r", peer); return stays }) {
+		t.Error("the next reconciliation would end the new session")
 	}
 }
 

@@ -59,8 +59,10 @@ func TestRandomPauses(t *testing.T) {
 	// The others pause a move, two seeds each: the source before it has stopped sending, the source after that, and
 	// the node through which the client then resumes. 968363272 pauses a third node while the source exits.
 	// In 20482 the room's owner is paused throughout a move. In 41122 and 50234, a target gets a move that was given up, and its retry.
-	// In 71475 a move begins between the return of the heartbeats and that of the trunk.
-	for number := range simlab.Seeds(t, len(points), 300, 60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475) {
+	// In 71475 a move begins between the return of the heartbeats and that of the trunk. In 101150 and 101536 a client
+	// leaves its paused target, and is moved there again. In 111087 a move begins in the middle of a resume.
+	pinned := []uint64{60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475, 101150, 101536, 111087}
+	for number := range simlab.Seeds(t, len(points), 300, pinned...) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
