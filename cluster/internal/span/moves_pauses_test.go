@@ -68,6 +68,24 @@ func TestResumingClientIsNotMovedByItsStandbys(t *testing.T) {
 	}
 }
 
+func TestDrainWaitsForAFirstMessageThroughAPause(t *testing.T) {
+	liveKit := room.Client{ResumeGrace: time.Minute}
+	for name, test := range map[string]struct {
+		client room.Client
+		silent time.Duration
+		waits  bool
+	}{
+		"it cannot join again":      {liveKit, 5 * time.Second, true},
+		"it can join again":         {room.Client{}, 5 * time.Second, false},
+		"it is longer than a pause": {liveKit, admit.ResumeTime + sessionWait, false},
+	} {
+		c := &connection{client: test.client, resumed: true, openedAt: time.Now().Add(-test.silent)}
+		if c.awaitsHello() != test.waits {
+			t.Errorf("%s: the drain waits: %t", name, !test.waits)
+		}
+	}
+}
+
 // The node has missed that the client went to another one, so its local room still has the first session.
 func TestReturnToAPausedNodeIsRecorded(t *testing.T) {
 	n, client := startLoneNode(t), room.Client{ID: "c"}

@@ -61,7 +61,8 @@ func TestRandomPauses(t *testing.T) {
 	// In 20482 the room's owner is paused throughout a move. In 41122 and 50234, a target gets a move that was given up, and its retry.
 	// In 71475 a move begins between the return of the heartbeats and that of the trunk. In 101150 and 101536 a client
 	// leaves its paused target, and is moved there again. In 111087 a move begins in the middle of a resume.
-	pinned := []uint64{60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475, 101150, 101536, 111087}
+	// In 200933 a paused signaling node holds back the first message of a resume.
+	pinned := []uint64{60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475, 101150, 101536, 111087, 200933}
 	for number := range simlab.Seeds(t, len(points), 300, pinned...) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
