@@ -2,12 +2,10 @@ package span
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
 )
 
 // When two nodes of a call are alive but have no relay link, the one with fewer peers closes their
@@ -32,12 +30,12 @@ func (s *mediaNode) watchRelayLinks(now time.Time) {
 	maps.DeleteFunc(ms.cutOffAt, func(n replica.Node, _ time.Time) bool { return s.replica.Lost(n) })
 	anyCutOff := false
 	for n := range ms.reachable() {
-		up := slices.IndexFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == n.Name() })
+		link, up := relayLinkTo(n, trunks)
 		switch at, known := ms.cutOffAt[n]; {
 		case n == s.opts.Self:
-		case up >= 0 && !ms.isQuiet(n, now) && !run.JustWoke(time.Second):
-			ms.cutOffAt[n] = now.Add(relayLinkWait - trunks[up].Silence)
-		case up >= 0:
+		case up && !ms.isQuiet(n, now) && !run.JustWoke(time.Second):
+			ms.cutOffAt[n] = now.Add(relayLinkWait - link.Silence)
+		case up:
 			ms.cutOffAt[n] = now.Add(pausedWait)
 		case !known || run.JustWoke(time.Second):
 			ms.cutOffAt[n] = now.Add(reunionWait)

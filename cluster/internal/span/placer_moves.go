@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
 )
 
 // trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
@@ -28,8 +27,11 @@ func (s *placer) expectsTarget(c *connection) bool {
 // yet. A move would fail at once, and its client would then wait for a backoff. s.mu is held.
 func (s *placer) trunkResumes(n replica.Node, now time.Time) bool {
 	m := s.members.byName[n.Name()]
-	return m != nil && now.Sub(m.quietAt) < silenceLimit &&
-		!slices.ContainsFunc(s.opts.Relay.Trunks(), func(t room.Trunk) bool { return t.Up && t.Node == n.Name() })
+	if m == nil || now.Sub(m.quietAt) >= silenceLimit {
+		return false
+	}
+	_, up := relayLinkTo(n, s.opts.Relay.Trunks())
+	return !up
 }
 
 // backsOff reports whether a connection waits after a failed move. The backoff protects a client that

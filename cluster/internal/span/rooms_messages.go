@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -61,7 +60,8 @@ func (s *Rooms) sendMessage(ctx context.Context, id room.ID, a room.SendMessage)
 
 // receivesMessages reports whether a peer can be reached now, or will fetch what it misses.
 func receivesMessages(p replica.Presence, self replica.Node, trunks []room.Trunk) bool {
-	linked := p.Seat == self || slices.ContainsFunc(trunks, func(t room.Trunk) bool { return t.Up && t.Node == p.Seat.Name() })
+	_, up := relayLinkTo(p.Seat, trunks)
+	linked := p.Seat == self || up
 	return p.Connected && (p.Resumes && p.Since != 0 || linked && !p.Interrupted)
 }
 

@@ -2,7 +2,6 @@ package span
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -10,11 +9,20 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
+// relayLinkTo finds the link to a node, if it is up. A node has at most one.
+func relayLinkTo(n replica.Node, trunks []room.Trunk) (link room.Trunk, up bool) {
+	for _, t := range trunks {
+		if t.Up && t.Node == n.Name() {
+			return t, true
+		}
+	}
+	return room.Trunk{}, false
+}
+
 // relayLinkSilent reports whether a relay link that is up has carried nothing for silenceLimit.
 func (s *shared) relayLinkSilent(n replica.Node) bool {
-	return !run.JustWoke(time.Second) && slices.ContainsFunc(s.opts.Relay.Trunks(), func(t room.Trunk) bool {
-		return t.Up && t.Node == n.Name() && t.Silence > silenceLimit
-	})
+	link, up := relayLinkTo(n, s.opts.Relay.Trunks())
+	return up && link.Silence > silenceLimit && !run.JustWoke(time.Second)
 }
 
 // outweighedBy finds a node that this one is cut off from, and that keeps its share of a call.
