@@ -262,7 +262,6 @@ func TestMoveReportsASlowTarget(t *testing.T) {
 	})
 }
 
-// A subscriber moves twice while its publisher is absent, so the middle node never sends the track.
 func TestReplacedArrivalEndsAtOnce(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
 		a, b, _ := movingRoom(t)
@@ -282,6 +281,7 @@ func TestReplacedArrivalEndsAtOnce(t *testing.T) {
 	})
 }
 
+// A subscriber moves twice while its publisher is absent, so the middle node never sends the track.
 func TestMovesDuringAnAbsence(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
 		a, b, _ := movingRoom(t)

@@ -55,14 +55,20 @@ func pausePoints() (points []pausePoint) {
 // and a crash. Consecutive seeds take the steps in turn. A seed also chooses the cluster, the machine and the length of the pause.
 func TestRandomPauses(t *testing.T) {
 	points := pausePoints()
-	// In 60, a paused node takes a join that has gone to another node. In 95, a pause of over 3 s hits a client that is connecting.
-	// The others pause a move, two seeds each: the source before it has stopped sending, the source after that, and
-	// the node through which the client then resumes. 968363272 pauses a third node while the source exits.
-	// In 20482 the room's owner is paused throughout a move. In 41122 and 50234, a target gets a move that was given up, and its retry.
-	// In 71475 a move begins between the return of the heartbeats and that of the trunk. In 101150 and 101536 a client
-	// leaves its paused target, and is moved there again. In 111087 a move begins in the middle of a resume.
-	// In 200933 a paused signaling node holds back the first message of a resume.
-	pinned := []uint64{60, 95, 5008, 5246, 968363305, 968363328, 5215, 968363398, 968363272, 20482, 41122, 50234, 71475, 101150, 101536, 111087, 200933}
+	pinned := []uint64{
+		60,         // A paused node takes a join that has gone to another node.
+		95,         // A pause of over 3 s hits a client that is connecting.
+		5008, 5246, // The source of a move pauses before it has stopped sending.
+		968363305, 968363328, // It pauses after that.
+		5215, 968363398, // The node pauses through which the moved client resumes.
+		968363272,    // A third node pauses while the source exits.
+		20482,        // The room's owner is paused throughout a move.
+		41122, 50234, // A target gets a move that was given up, and its retry.
+		71475,          // A move begins between the return of the heartbeats and that of the trunk.
+		101150, 101536, // A client leaves its paused target, and is moved there again.
+		111087, // A move begins in the middle of a resume.
+		200933, // A paused signaling node holds back the first message of a resume.
+	}
 	for number := range simlab.Seeds(t, len(points), 300, pinned...) {
 		point := points[number%uint64(len(points))]
 		t.Run(fmt.Sprintf("seed %d, %s, %s", number, point.action, point.step), func(t *testing.T) {
