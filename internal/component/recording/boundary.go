@@ -36,6 +36,7 @@ const (
 type ending struct {
 	Marks     map[uint32][]mark `json:"marks,omitempty"`     // by the checksum of the track's id, which a later track may have too
 	Wallclock int64             `json:"wallclock,omitempty"` // the end of the composed file, in ns since 1970
+	MixLead   time.Duration     `json:"mixLead,omitempty"`   // see boundary.mixLead
 
 	at int64 // the same on the next part's clock
 }
@@ -51,6 +52,7 @@ type boundary struct {
 
 	mu    sync.Mutex
 	gates []*gate
+	mixed map[uint32]placement // by gate.id; see notePlacement
 }
 
 // gate passes the units of one track that belong to the part.
@@ -69,9 +71,11 @@ type gate struct {
 	at        atomic.Int64 // of that unit; 0: none
 }
 
+func gateID(t *sfu.Track) uint32 { return crc32.ChecksumIEEE([]byte(t.ID())) }
+
 func (b *boundary) newGate(t *sfu.Track) *gate {
 	g := &gate{
-		boundary: b, id: crc32.ChecksumIEEE([]byte(t.ID())), origin: t.Owner(), video: t.Kind() == sfu.Video,
+		boundary: b, id: gateID(t), origin: t.Owner(), video: t.Kind() == sfu.Video,
 		clockRate: t.Config().ClockRate, holding: b.overlaps && !b.overdue.Load(),
 	}
 	old := b.seat.Now() - int64(markAge)
@@ -134,7 +138,7 @@ func (g *gate) release() (err error) {
 			continue
 		}
 		if !g.video && g.held[last].timestamp == m.Timestamp {
-			b.begin.CompareAndSwap(0, g.held[last].at-m.Millis*int64(time.Millisecond))
+			b.begin.CompareAndSwap(0, g.held[last].at-m.Millis*int64(time.Millisecond)+int64(previous.MixLead))
 		}
 		break
 	}
@@ -214,7 +218,7 @@ func (b *boundary) linger(ctx context.Context, composed func() bool) {
 // ending is valid after linger, once the writers have ended.
 func (b *boundary) ending() ending {
 	end := b.end.Load()
-	e := ending{Marks: map[uint32][]mark{}, Wallclock: time.Now().UnixNano() - (b.seat.Now() - end)}
+	e := ending{Marks: map[uint32][]mark{}, Wallclock: time.Now().UnixNano() - (b.seat.Now() - end), MixLead: b.mixLead()}
 	for _, g := range b.all() {
 		if at := g.at.Load(); at != 0 && at > end-int64(markAge) && len(e.Marks) < maxMarks {
 			e.Marks[g.id] = append(e.Marks[g.id], mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds()})

@@ -102,7 +102,9 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 			return nil
 		})
 	}
-	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, roommix.File(), c.addAudio) })
+	output := roommix.File()
+	output.OnPlaced = r.boundary.notePlacement
+	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, output, c.addAudio) })
 	r.start(ctx, "composed flush", func() error {
 		tick := time.NewTicker(mediafile.FlushPeriod)
 		defer tick.Stop()

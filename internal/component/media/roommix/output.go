@@ -6,6 +6,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // The periods at which Mix wakes.
@@ -53,6 +54,8 @@ type Output struct {
 	clock       timeline.Mode
 	dualChannel bool      // agents are on the left, and all others on the right
 	shared      *Decoders // nil: stereo at sound.Rate, from decoders of its own
+	// OnPlaced, if set, learns at which time of the mix a track's RTP timestamp is heard.
+	OnPlaced func(t *sfu.Track, timestamp uint32, at int64)
 }
 
 // Stream is stereo at sound.Rate, with a fixed wait of Delay.

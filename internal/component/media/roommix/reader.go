@@ -37,6 +37,7 @@ type reader struct {
 	live     bool  // see Output
 	inDTX    bool  // by the newest packet
 	err      error // of the input
+	onPlaced func(t *sfu.Track, timestamp uint32, at int64)
 }
 
 func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
@@ -44,7 +45,7 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	if o.grace > 0 {
 		input.Absorb(o.wait + o.grace - Paced)
 	}
-	return &reader{voice: v, input: input, seat: s, part: "audio " + t.ID(), problems: component.NewProblems(s), live: o.live}
+	return &reader{voice: v, input: input, seat: s, part: "audio " + t.ID(), problems: component.NewProblems(s), live: o.live, onPlaced: o.OnPlaced}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
@@ -78,6 +79,9 @@ func (r *reader) mix(until int64) error {
 		r.note(r.addFrame(r.waiting[done]))
 	}
 	r.waiting = slices.Delete(r.waiting, 0, done)
+	if done > 0 && r.onPlaced != nil {
+		r.onPlaced(r.track(), r.expected, r.placed.End)
+	}
 	if errors.Is(r.err, io.EOF) && len(r.waiting) > 0 {
 		return nil
 	}
