@@ -11,7 +11,7 @@ import (
 )
 
 // releases are the commits or tags of all releases, newest first.
-var releases = []string{"28a43990", "f99d79c3", "24202af3", "915440e2", "1528153", "8772480"}
+var releases = []string{"01a4c386", "28a43990", "f99d79c3", "24202af3", "915440e2", "1528153", "8772480"}
 
 // Releases returns the commits to compare this tree with: the previous release, or all in make soak.
 func Releases() []string {
