@@ -28,6 +28,7 @@ func TestInstalledEnvFile(t *testing.T) {
 		"an unrelated variable": {line: "drain --undo", env: "FJ_DRAIN_TIMEOUT=1", file: service, want: "takes new rooms"},
 		"config":                {line: "config", file: service, want: "the service's settings, from " + installedEnvFile},
 		"token":                 {line: "token room ana", file: service + "FJ_JOIN_KEY=" + strings.Repeat("3f9a27c1", 5), want: "eyJ"},
+		"an expired token":      {line: "token --valid=0 room ana", file: service + "FJ_JOIN_KEY=" + strings.Repeat("3f9a27c1", 5), want: "eyJ"},
 		"another join key":      {line: "token room ana", env: "FJ_JOIN_KEY=" + strings.Repeat("3f9a27c1", 5), file: "A='", want: "eyJ"},
 		"another by variable":   {line: "config", env: "JF_IP=127.0.0.2", file: service, want: "development mode"},
 		"another by flag":       {line: "config --port=" + closed, file: service, want: "development mode"},

@@ -65,9 +65,10 @@ func (a *inviteArgs) setLifetime(value string) error {
 }
 
 // validity reads the flag --valid. It refuses a small number without a unit, which means hours or days more often than seconds.
+// Zero is the same in all units.
 func validity(text string) (time.Duration, error) {
 	valid, err := durationOrSeconds(text)
-	if err == nil && valid < time.Minute && strings.Trim(text, "0123456789") == "" {
+	if err == nil && valid != 0 && valid < time.Minute && strings.Trim(text, "0123456789") == "" {
 		return 0, errors.New("want a time with a unit, such as 7d or 30s, or at least 60 seconds")
 	}
 	return valid, err
