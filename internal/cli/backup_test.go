@@ -45,3 +45,32 @@ func TestBackupSurvivesAPowerLoss(t *testing.T) {
 	}
 	disk.ExpectAllSynced()
 }
+
+func TestBackupPrintsOnlyAnIntactCopy(t *testing.T) {
+	good, err := os.ReadFile("../../testdata/formats/events-1/backup.db")
+	if err != nil {
+		t.Fatal(err)
+	}
+	temporary := t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+
+	var out bytes.Buffer
+	err = printBackup(&out, bytes.NewReader(good[:len(good)/2]))
+	if err == nil || out.Len() > 0 {
+		t.Errorf("half a copy: %v, after %d bytes", err, out.Len())
+	}
+	err = printBackup(&out, bytes.NewReader(good))
+	if err != nil || !bytes.Equal(out.Bytes(), good) {
+		t.Errorf("a whole copy: %v, after %d of %d bytes", err, out.Len(), len(good))
+	}
+	left, _ := os.ReadDir(temporary)
+	if len(left) > 0 {
+		t.Errorf("TMPDIR still has %v", left)
+	}
+
+	t.Setenv("TMPDIR", filepath.Join(temporary, "missing"))
+	err = printBackup(io.Discard, io.MultiReader(bytes.NewReader(good[:100]), iotest.ErrReader(io.ErrUnexpectedEOF)))
+	if err == nil {
+		t.Error("an interrupted response without TMPDIR is no error")
+	}
+}
