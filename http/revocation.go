@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -18,17 +19,25 @@ type revoker struct {
 }
 
 // revoke returns the edition of the invitations that follow. This node chooses it, because its copy of a
-// spanning room may lag behind the owner's response. admit.ErrNoHostTools.
-func (v revoker) revoke(ctx context.Context, rooms room.Service, peers room.PeerService, r room.Room) (int64, error) {
+// spanning room may lag behind the owner's response. link is admit.Command.Link.
+// admit.ErrNoHostTools, room.ErrTokenRevoked.
+func (v revoker) revoke(ctx context.Context, peers room.PeerService, r room.Room, link *int64) (int64, error) {
 	if v.enforced != nil && !v.enforced() {
 		return 0, admit.ErrNoHostTools
 	}
-	edition := r.Meeting.NextEdition(time.Now().UnixMicro())
-	if err := room.Moderate(ctx, peers, r.ID, room.HostAction{Command: admit.Command{Tool: admit.Revoke, Edition: edition}}); err != nil {
-		return 0, err
+
+	command := admit.Command{Tool: admit.Revoke, Edition: r.Meeting.NextEdition(time.Now().UnixMicro()), Link: link}
+	if link != nil {
+		command.Edition = max(command.Edition, *link+1)
 	}
-	r, err := rooms.Get(roomtype.WithAttendingPeers(ctx), r.ID) // a concurrent revocation may have made a later edition
-	return max(edition, r.Meeting.Edition()), err
+
+	err := room.Moderate(ctx, peers, r.ID, room.HostAction{Command: command})
+	if link != nil && errors.Is(err, room.ErrUnsupported) {
+		// An owner of release 0.7.0 does not know the field, so only this node's copy has checked the link.
+		command.Link = nil
+		err = room.Moderate(ctx, peers, r.ID, room.HostAction{Command: command})
+	}
+	return command.Edition, err
 }
 
 // newLinksJSON is the response to POST /room/:room_id/revoke_invitations.
@@ -51,12 +60,17 @@ func (a *roomAPI) revokeInvitations(c *gin.Context) {
 	if !ok {
 		return
 	}
-	edition, err := a.revoker.revoke(c.Request.Context(), a.Rooms, a.Peers, r)
+	id := r.ID
+	edition, err := a.revoker.revoke(c.Request.Context(), a.Peers, r, nil)
+	if err == nil {
+		r, err = a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
+	}
 	if err != nil {
-		a.peerFailed(c, r.ID, "", err)
+		a.peerFailed(c, id, "", err)
 		return
 	}
-	grant.Room, grant.Edition = c.Param("room_id"), edition
+	grant.Room = c.Param("room_id")
+	grant.Edition = max(edition, r.Meeting.Edition()) // a concurrent revocation may have made a later edition
 	guests, ok := a.link(c, grant)
 	if !ok {
 		return
@@ -73,27 +87,35 @@ type renewedJSON struct {
 	GuestInvitation string `json:"guestInvitation,omitempty"`
 }
 
-// revokeInvitations is POST /call/revoke_invitations. The new invitations end when the host's would have,
-// so a host cannot extend its own access.
+// revokeInvitations is POST /call/revoke_invitations. Unlike the other host tools, it needs a host's link that
+// is not revoked, and the new invitations end when that link would have. So a host cannot extend its own access.
 func (a *callAPI) revokeInvitations(c *gin.Context) {
 	r, ok := a.hostedRoom(c)
 	if !ok {
 		return
 	}
-	edition, err := a.revoker.revoke(c.Request.Context(), a.Rooms, a.Peers, r)
+
+	// hostedRoom also accepts a running session with a link that has expired, or is a guest's or another room's.
+	text, _ := paramsOf(c.Request).body["invitation"].(string)
+	link, err := a.Tokens.ReadInvitation(text, time.Unix(0, 0))
+	isHostLink := err == nil && link.Host && link.Room == string(r.ID)
+	if !isHostLink || r.Meeting.Revokes(link.Edition) {
+		a.joinFailed(c, room.ErrTokenRevoked)
+		return
+	}
+
+	link.Edition, err = a.revoker.revoke(c.Request.Context(), a.Peers, r, new(link.Edition))
 	if err != nil {
 		a.joinFailed(c, err)
 		return
 	}
 	a.Logger.Info("Host link used", "action", "revoke the invitations", "room_id", r.ID)
+
 	var renewed renewedJSON
-	// An invitation that hostedRoom has not accepted by itself is a revoked one, which may be a guest's or another room's.
-	invited, err := a.invitation(c)
-	if err == nil && invited.Host && invited.Room == string(r.ID) {
-		invited.Edition = edition
-		renewed.HostInvitation = a.Tokens.Invite(invited)
-		invited.Host = false
-		renewed.GuestInvitation = a.Tokens.Invite(invited)
+	if time.Now().Before(link.Until) {
+		renewed.HostInvitation = a.Tokens.Invite(link)
+		link.Host = false
+		renewed.GuestInvitation = a.Tokens.Invite(link)
 	}
 	writeJSON(c.Writer, http.StatusCreated, data{renewed})
 }

@@ -1,8 +1,10 @@
 package httpapi_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -87,11 +90,86 @@ func TestHostRevokesInvitations(t *testing.T) {
 		t.Error("a revoked link gives a new one")
 	}
 
-	expired := s.tokens.Invite(token.Invitation{Room: "r", Life: before.Life, Host: true, Until: time.Now().Add(-time.Second)})
-	for _, invitation := range []string{renewed.GuestInvitation, expired} {
-		postForLinks(t, api, "/room/r/revoke_invitations", "")
-		if got := postForLinks(t, api, "/call/revoke_invitations", with(invitation, stays)); got.HostInvitation+got.GuestInvitation != "" {
-			t.Errorf("a host has extended its access: %+v", got)
-		}
+	current, _ := s.tokens.ReadInvitation(renewed.HostInvitation, time.Now())
+	current.Until = time.Now().Add(-time.Second)
+	if got := postForLinks(t, api, "/call/revoke_invitations", with(s.tokens.Invite(current), stays)); got.HostInvitation+got.GuestInvitation != "" {
+		t.Errorf("a host has extended its access: %+v", got)
 	}
+	wantAsVisitor(t, api, "info", renewed.GuestInvitation, http.StatusGone, "no longer valid")
+}
+
+func TestRevokedHostLinkGivesNoNewOne(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	leaked := invitationTo(t, api, id, `{"host":true,"permanent":true}`)
+	holder := postForLinks(t, api, "/call/join", invitationBody(leaked))
+	if _, err := s.rooms.Join(t.Context(), id, holder.Peer.ID, silentSocket{}); err != nil {
+		t.Fatal(err)
+	}
+
+	claims, _ := s.tokens.ReadInvitation(leaked, time.Now())
+	past := time.Now().Add(-time.Second)
+	attempts := map[string]string{
+		"the leaked link":        leaked,
+		"the guests' link":       postForLinks(t, api, "/call/info", invitationBody(leaked)).GuestInvitation,
+		"an expired host link":   s.tokens.Invite(token.Invitation{Room: "r", Life: claims.Life, Host: true, Until: past}),
+		"another room's link":    s.tokens.Invite(token.Invitation{Room: "other", Host: true, Until: past, Edition: math.MaxInt64}),
+		"a later link of guests": s.tokens.Invite(token.Invitation{Room: "r", Life: claims.Life, Until: past, Edition: math.MaxInt64}),
+	}
+	_, replacement, _ := strings.Cut(postForLinks(t, api, "/room/r/revoke_invitations", `{"permanent":true}`).HostURL, "#")
+
+	for name, invitation := range attempts {
+		t.Run(name, func(t *testing.T) {
+			body := fmt.Sprintf(`{"invitation":%q,"token":%q}`, invitation, holder.Token)
+			expectAnswer(t, api, http.MethodPost, "/call/revoke_invitations", body, http.StatusGone, "no longer valid")
+			expectAnswer(t, api, http.MethodPost, "/call/meeting", body, http.StatusOK, "") // the other tools stay
+			wantAsVisitor(t, api, "info", replacement, http.StatusOK, `"host":true`)
+		})
+	}
+}
+
+// interceptedModeration lets a test act between a request's check of its link and the room's decision.
+type interceptedModeration struct {
+	*room.Local
+	before func(admit.Command) error
+}
+
+func (p interceptedModeration) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	if err := p.before(action.(room.HostAction).Command); err != nil {
+		return err
+	}
+	return p.Local.Moderate(ctx, id, action)
+}
+
+func TestHostCannotRaceARevocation(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	leaked := invitationTo(t, api, id, `{"host":true,"permanent":true}`)
+
+	var replacement string
+	overtaken := surfaceAPI(s, func(o *httpapi.Options) {
+		o.Peers = interceptedModeration{s.rooms, func(admit.Command) error {
+			_, replacement, _ = strings.Cut(postForLinks(t, api, "/room/r/revoke_invitations", "").HostURL, "#")
+			return nil
+		}}
+	})
+	wantAsVisitor(t, overtaken, "revoke_invitations", leaked, http.StatusGone, "no longer valid")
+	wantAsVisitor(t, api, "info", replacement, http.StatusOK, `"host":true`)
+}
+
+func TestHostRevokesAtAnOlderOwner(t *testing.T) {
+	s := startSurface(t, nil)
+	api := surfaceAPI(s, func(o *httpapi.Options) {
+		o.Peers = interceptedModeration{s.rooms, func(c admit.Command) error {
+			if c.Link != nil {
+				return room.ErrUnsupported
+			}
+			return nil
+		}}
+	})
+	link := invitationTo(t, surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"}), `{"host":true}`)
+
+	renewed := postForLinks(t, api, "/call/revoke_invitations", invitationBody(link))
+	wantAsVisitor(t, api, "info", renewed.HostInvitation, http.StatusOK, `"host":true`)
+	wantAsVisitor(t, api, "info", link, http.StatusGone, "no longer valid")
 }

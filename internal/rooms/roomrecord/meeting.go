@@ -73,10 +73,13 @@ func (e *Edit) mark(p *Peer, mark string, set bool) {
 
 func (s *Record) participants() int { return s.index.participants }
 
-// host carries out a host's command. admit.ErrNoHostTools.
+// host carries out a host's command. admit.ErrNoHostTools, room.ErrTokenRevoked.
 func (e *Edit) host(a room.HostAction) error {
 	if a.Command.NeedsAllNodes() && e.NoHostTools {
 		return admit.ErrNoHostTools
+	}
+	if e.meeting.State.RefusesRevocation(a.Command) {
+		return room.ErrTokenRevoked
 	}
 	plan, err := a.Plan(e.Snapshot(), e.Stamp().Time)
 	switch {

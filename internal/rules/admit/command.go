@@ -36,6 +36,8 @@ type Command struct {
 	Except   []string       `json:",omitzero"` // peer ids or identities, for MuteAll and UnmuteAll
 	Settings map[string]int `json:",omitzero"` // for Configure
 	Edition  int64          `json:",omitzero"` // of the invitations that follow Revoke
+	// Link is the edition of the invitation with which a host asks for Revoke, or nil for the backend.
+	Link *int64 `json:",omitzero"`
 }
 
 // Valid reports whether this release knows the tool and the settings.

@@ -28,6 +28,13 @@ func (m Meeting) waitsWithRevokedLink(v Visitor) bool {
 	return v.Status == waiting && v.Identity == "" && v.At < m.Edition()
 }
 
+// RefusesRevocation reports whether another revocation has overtaken the link with which a host asks for one.
+// The room's owner decides that, because a host could otherwise race the backend for a new link.
+// The repetition of a command that has taken effect is not refused.
+func (m Meeting) RefusesRevocation(c Command) bool {
+	return c.Link != nil && m.Revokes(*c.Link) && c.Edition != m.Edition()
+}
+
 // revoke changes nothing if it is repeated. It also takes effect if the requesting node has missed a later edition.
 func (m Meeting) revoke(edition int64) Meeting {
 	if edition != m.Edition() {
