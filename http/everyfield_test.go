@@ -239,6 +239,26 @@ func TestValuesAsBackendsWriteThem(t *testing.T) {
 	}
 }
 
+func TestDroppedRoomFilterIsNamed(t *testing.T) {
+	api := surfaceAPI(startSurface(t, nil), func(o *httpapi.Options) { o.Archive, o.Events = testArchive(t, t.TempDir()), testEvents(t) })
+	for _, path := range []string{"GET /local-recording", "GET /events"} {
+		for query, want := range map[string]string{
+			"?roomId=":           "is empty, so the response covers all rooms",
+			"?room":              "is empty, so the response covers all rooms",
+			"?roomId=a%":         "a part of the query is ignored",
+			"?roomId=a;limit=5":  "a part of the query is ignored",
+			"?room=a&roomId=b":   "several rooms",
+			"?roomId=a&roomId=b": "several rooms",
+			"?room=a&roomId=a":   "",
+		} {
+			w, warning := warned(api, path+query, "", "")
+			if w.Code != http.StatusOK || !strings.Contains(warning, want) || (want == "") != (warning == "") {
+				t.Errorf("%s%s: %d %q, want 200 %q", path, query, w.Code, warning, want)
+			}
+		}
+	}
+}
+
 func TestRoomFilterHasTwoNames(t *testing.T) {
 	api := surfaceAPI(startSurface(t, nil), func(o *httpapi.Options) { o.Archive, o.Events = testArchive(t, t.TempDir()), testEvents(t) })
 	for _, path := range []string{"GET /local-recording", "GET /events"} {

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"mime"
 	"net/http"
 	"path/filepath"
@@ -67,7 +66,7 @@ func (a *fileAPI) listLocalRecordings(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	page := a.Archive.List(c.Request.Context(), cmp.Or(c.Query("roomId"), c.Query("room")), offset, limit)
+	page := a.Archive.List(c.Request.Context(), a.errors.roomFilter(c, "roomId", "room"), offset, limit)
 	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
 	for _, r := range page.Recordings {
 		list.Recordings = append(list.Recordings, describeRecording(r))

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -54,7 +53,7 @@ func (a *operatorAPI) listEvents(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Expected after to be the whole cursor of an earlier response, got: "+inspect(c.Query("after")))
 		return
 	}
-	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, cmp.Or(c.Query("room"), c.Query("roomId")), limit))
+	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, a.errors.roomFilter(c, "room", "roomId"), limit))
 }
 
 func (a *operatorAPI) writeEvents(c *gin.Context, page eventcluster.Page) {

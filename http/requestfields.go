@@ -37,6 +37,10 @@ func described(c *gin.Context) fields.Request {
 // readFields converts the values of a request to their documented types, and warns of what its route does
 // not read. It refuses nothing, because Fishjam accepts such requests.
 func (a *api) readFields(c *gin.Context) {
+	if text := malformedQueryAdvice(c.Request.URL.RawQuery); text != "" {
+		a.errors.warn(c, text)
+	}
+
 	p := paramsOf(c.Request)
 	if len(p.body)+len(p.query) == 0 && !p.ignored {
 		return
@@ -63,6 +67,8 @@ func (a *api) readFields(c *gin.Context) {
 // adviseOnFields is readFields for a request with a valid invitation. It converts and logs nothing, because
 // any visitor can send one. The call page sends its token to every route.
 func adviseOnFields(c *gin.Context) {
+	advise(c.Writer, malformedQueryAdvice(c.Request.URL.RawQuery))
+
 	p, known := paramsOf(c.Request), described(c).Known
 	for _, text := range slices.Concat(known.Warnings(formParams(c.Request.URL.Query())), known.Warnings(p.unread, "token")) {
 		advise(c.Writer, text)

@@ -60,6 +60,8 @@ func TestUnknownFieldsWarn(t *testing.T) {
 		{"POST /room/r/unmute_all?excepted=p", "", "", 400, "'except'?"},
 		{"POST /room/r/mute_all", jsonContent, `{"except":["hunter2"]}`, 204, "except[0] is neither"},
 		{"GET /local-recording?room_id=mine", "", "", 200, "did you mean 'roomId'?"},
+		{"POST /room?maxPeers=2;roomId=x", "", "", 201, "a part of the query is ignored"},
+		{"POST /room", jsonContent, `{"roomId":4711}`, 400, "'roomId' must be a string"},
 		{"GET /room?roomId=mine", "", "", 200, "unknown field 'roomId'; this request has no fields"},
 		{"POST /call/join", jsonContent, `{"invite":"x"}`, 400, "'invitation'"},
 		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, 404, "'options.subscribeMode'?"},

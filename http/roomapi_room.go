@@ -24,7 +24,7 @@ type createdJSON struct {
 func (a *roomAPI) createRoom(c *gin.Context) {
 	cfg, err := roomConfig(paramsOf(c.Request), a.IgnoreRoomID)
 	if err != nil {
-		advise(c.Writer, roomFieldAdvice(err))
+		advise(c.Writer, roomFieldAdvice(paramsOf(c.Request), err))
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}

@@ -45,7 +45,13 @@ func roomConfig(p params, serverID bool) (room.Config, error) {
 }
 
 // roomFieldAdvice is for those of Fishjam's texts that can show a value of the kind that they ask for.
-func roomFieldAdvice(err error) string {
+func roomFieldAdvice(p params, err error) string {
+	id, _ := p.get("roomId")
+	_, isString := id.(string)
+	if !isString && strings.HasPrefix(err.Error(), "Cannot add room with id") {
+		return "'roomId' must be a string; put a number in quotes"
+	}
+
 	switch field, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "Expected "), " "); field {
 	case "maxPeers":
 		return "'maxPeers' must be an integer without quotes, 0 or more; leave it out for no limit"
