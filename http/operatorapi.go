@@ -13,6 +13,7 @@ type operatorAPI struct {
 	Distribution  Distribution
 	Version       string
 	GitCommit     string
+	Instance      string
 	Ready         func() error
 	Cluster       ClusterView
 	Overview      Overviewer
@@ -33,7 +34,7 @@ type operatorAPI struct {
 
 func newOperatorAPI(o Options, errs errorWriter) *operatorAPI {
 	return &operatorAPI{
-		Distribution: o.Distribution, Version: o.Version, GitCommit: o.GitCommit, Ready: o.Ready,
+		Distribution: o.Distribution, Version: o.Version, GitCommit: o.GitCommit, Instance: o.Instance, Ready: o.Ready,
 		Cluster: o.Cluster, Overview: o.Overview, RoomPages: o.RoomPages, Measurements: o.Measurements,
 		Events: o.Events, PeerTypes: o.PeerTypes, CallReports: o.CallReports, OpenBackup: o.OpenBackup, Backup: o.Backup,
 		RetryWebhooks: o.RetryWebhooks, LogLevel: o.LogLevel, Logger: o.Logger, uptime: startClock(), errors: errs,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -57,9 +58,16 @@ func (a *operatorAPI) health(c *gin.Context) {
 //
 // With ?balancer it is a check for HAProxy, which has no other way to keep the websockets of a
 // draining node and close those of a failed one. Older releases ignore the parameter.
+//
+// With ?instance it names this process, so that fjord check can recognize its server at a public URL without a secret.
 func (a *operatorAPI) livez(c *gin.Context) {
+	query := c.Request.URL.Query()
+	if query.Has("instance") {
+		c.Header(overview.InstanceHeader, a.Instance)
+	}
+
 	switch {
-	case !c.Request.URL.Query().Has("balancer") || a.Ready == nil:
+	case !query.Has("balancer") || a.Ready == nil:
 		c.String(http.StatusOK, "ok")
 	case errors.Is(a.Ready(), room.ErrDraining):
 		c.String(http.StatusNotFound, "draining")

@@ -42,6 +42,7 @@ type Options struct {
 	Version      string       // version that /health names
 	Release      string       // Fjord's own version, for /openapi.json
 	GitCommit    string       // commit that /health names
+	Instance     string       // public name of this process, for /livez?instance
 	Logger       *slog.Logger // nil: no log
 	Ready        func() error // why the node is not ready, nil when it is; nil func: always ready
 	Sockets      *Sockets     // nil: no websockets

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -107,8 +108,10 @@ func runCheck(c call, args checkArgs) int {
 		return exitFailure
 	}
 	switch {
+	case args.media != "" && args.from != "":
+		return max(checkPorts(c, cfg, args.from), checkMedia(c, cfg, args.media, args.strict))
 	case args.media != "":
-		return checkMedia(c, cfg, args.media)
+		return checkMedia(c, cfg, args.media, args.strict)
 	case args.from != "":
 		return checkPorts(c, cfg, args.from)
 	case args.ports:
@@ -151,6 +154,8 @@ func runCheck(c call, args checkArgs) int {
 		status = exitFailure
 	}
 	printProblems(c, view)
+	printUnappliedSettings(c, view)
+	printPublicURLs(c.stdout, cfg, view)
 	if args.peers && (printPeers(c, report.Nodes) != nil || !printMissing(c, report)) {
 		status = exitFailure
 	}
@@ -181,6 +186,22 @@ func printProblems(c call, view overview.View) {
 			where = " on " + p.Node
 		}
 		_, _ = fmt.Fprintf(c.stdout, "%s%s: %s\n", p.Severity, where, strings.TrimSpace(p.Text+"\n  "+p.Fix))
+	}
+}
+
+// printUnappliedSettings names the files of variables that are newer than the server's process. A file may have
+// changed only in its comments, so this is no warning.
+func printUnappliedSettings(c call, view overview.View) {
+	i := slices.IndexFunc(view.Nodes, func(n overview.Node) bool { return n.Here && n.Since != nil })
+	if i < 0 {
+		return
+	}
+
+	for _, path := range c.envFiles {
+		info, err := os.Stat(path)
+		if err == nil && info.Mode().IsRegular() && info.ModTime().After(*view.Nodes[i].Since) {
+			_, _ = fmt.Fprintf(c.stdout, "note: %s has changed since the server started. A restart applies it.\n", path)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,7 @@ const (
 
 // checkMedia is fjord check --media=URL: two clients meet in a room of a server, once by
 // each way that it offers for media. Status 0: they see each other by all of them.
-func checkMedia(c call, cfg config.Config, address string) int {
+func checkMedia(c call, cfg config.Config, address string, strict bool) int {
 	base, err := serverAt(address)
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord check:", err)
@@ -45,11 +46,15 @@ func checkMedia(c call, cfg config.Config, address string) int {
 		_, _ = fmt.Fprintln(c.stdout, "FAILED  API:", err)
 		return exitFailure
 	}
-	status := exitOK
-	for _, p := range report.Ports {
-		if !strings.HasPrefix(p.Name, "media") {
-			continue
+	ports := slices.DeleteFunc(report.Ports, func(p httpapi.Port) bool { return !strings.HasPrefix(p.Name, "media") })
+	if len(ports) == 0 {
+		_, _ = fmt.Fprintln(c.stdout, "warning: No call was tried, because the server has no media port. For calls, unset FJ_WEBRTC_USED there.")
+		if strict { // released scripts may check nodes that serve only components
+			return exitFailure
 		}
+	}
+	status := exitOK
+	for _, p := range ports {
 		took, err := room.meet(ctx, &p, c.stdout)
 		way := fmt.Sprintf("media over %s, at %s", wayOf(p), p.Reached)
 		if errors.Is(err, errNotOffered) {

@@ -32,6 +32,10 @@ func runCredentials(c call) int {
 		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord credentials [flags] FOLDER")
 		return exitUsage
 	}
+	if c.args[0] == "-" {
+		_, _ = fmt.Fprintln(c.stderr, "fjord credentials: it writes several files, so it needs a folder and cannot use standard output")
+		return exitUsage
+	}
 	cfg, _, ok := load(c)
 	if !ok {
 		return exitFailure

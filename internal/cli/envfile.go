@@ -91,6 +91,7 @@ func runWithEnvFiles(c call, cmd command, paths []string) int {
 	for _, v := range slices.DeleteFunc(found, func(v envfile.Variable) bool { return isSet(c, v.Name) }) {
 		_ = c.setenv(v.Name, v.Value) // fails only for what Parse refuses
 	}
+	c.envFiles = paths
 	return cmd.run(c)
 }
 
@@ -150,6 +151,9 @@ func readEnvFiles(c call, paths []string) (all []envfile.Variable, err error) {
 	for _, path := range paths {
 		if path == "" {
 			return nil, errors.New("the path is missing; write --env-file=fjord.env")
+		}
+		if path == "-" {
+			return nil, errors.New("--env-file takes a file; for standard input, write --env-file=/dev/stdin")
 		}
 		data, err := c.sys.ReadFile(path)
 		if err != nil {

@@ -18,8 +18,8 @@ func runLargeMeeting(ctx context.Context, c call, args loadArgs, server *loadtes
 	end, cancel := context.WithTimeout(context.Background(), toolTimeout)
 	defer cancel()
 	server.Close(end)
-	if args.json && len(steps) > 0 {
-		printJSON(c.stdout, steps)
+	if args.json && len(steps) > 0 && printJSON(c.stdout, steps) != exitOK {
+		return exitFailure
 	}
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)

@@ -183,7 +183,7 @@ func reportLoad(c call, args loadArgs, steps []loadtest.Step, failed error) int 
 		status = exitFailure
 	}
 	if args.json && len(steps) > 0 {
-		printJSON(c.stdout, steps)
+		status = max(status, printJSON(c.stdout, steps))
 	}
 	if args.plot != "" && len(steps) > 0 {
 		if err := plotLoad(args, steps); err != nil {

@@ -61,7 +61,10 @@ func runToken(c call, f tokenFlags) int {
 		_, _ = fmt.Fprintln(c.stderr, "fjord token:", err)
 		return exitUsage
 	}
-	_, _ = fmt.Fprintln(c.stdout, signed)
+	if _, err := fmt.Fprintln(c.stdout, signed); err != nil {
+		_, _ = fmt.Fprintln(c.stderr, "fjord token:", err)
+		return exitFailure
+	}
 	return exitOK
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -58,6 +59,7 @@ type server struct {
 	nodes      otherNodes
 	waitedFor  atomic.Bool // FJ_DIST_WAIT_FOR nodes have been linked
 	began      time.Time   // when it was started
+	instance   string      // see overview.Node
 	oldToken   diagnostics.OldTokenUse
 	reporter   *diagnostics.Reporter
 	offers     httpapi.OfferSessions
@@ -85,7 +87,7 @@ type server struct {
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful
 	setGCPercent(300) // most of what a start allocates is restored rooms, which stay
-	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now(), forced: signals.Force.Done()}
+	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now(), instance: rand.Text(), forced: signals.Force.Done()}
 	defer func() {
 		if s.cluster != nil {
 			if s.spans() && len(s.cfg.LiveKit.Keys) > 0 {
@@ -236,7 +238,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	view := clusterView{s.reporter, s.drain, s.cluster}
 	api := httpapi.New(s.reporter.Extend(s.frontend.extend(httpapi.Options{
 		Rooms: s.cluster.Service(), Distribution: s.cluster, Token: string(s.cfg.ServerAPIToken), OldToken: s.oldAPIToken(),
-		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Logger: s.log.Slog("http"), Ready: s.ready,
+		Version: APIVersion, Release: s.version, GitCommit: s.cfg.GitCommit, Instance: s.instance, Logger: s.log.Slog("http"), Ready: s.ready,
 		Cluster: view, Nodes: nodeRooms{s.name(), s.cfg.Host, s.cluster, s.keys.Signer()},
 		IgnoreRoomID: s.cfg.FeatureRequestRouting, RoomElsewhere: s.cluster.Elsewhere, Offers: &s.offers, EndSessionElsewhere: s.endOfferElsewhere,
 		Archive: s.recordings.Archive, RequireSignedURLs: s.cfg.RequireSignedURLs,

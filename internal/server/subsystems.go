@@ -98,7 +98,7 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 func (s *server) newReporter() *diagnostics.Reporter {
 	f := s.frontend
 	return diagnostics.New(diagnostics.Inputs{
-		Logger: s.log.Slog("sfu"), Config: s.cfg, Version: s.version, Started: s.began, Ready: s.ready, OldToken: &s.oldToken,
+		Logger: s.log.Slog("sfu"), Config: s.cfg, Version: s.version, Started: s.began, Instance: s.instance, Ready: s.ready, OldToken: &s.oldToken,
 		Cluster: func() *cluster.Cluster { return s.cluster }, Node: s.node, Rooms: s.rooms,
 		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.recordings.Uploads, Webhooks: f.delivery.Hooks, FFmpeg: f.encoders.probe,
 		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,

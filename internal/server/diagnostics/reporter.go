@@ -27,6 +27,8 @@ type Inputs struct {
 	Logger  *slog.Logger
 	Version string
 	Started time.Time
+	// Instance is that of overview.Node.
+	Instance string
 	// Cluster is a function because a cluster needs the request handlers before it can start.
 	Cluster  func() *cluster.Cluster
 	Node     *node.Node // nil without distribution

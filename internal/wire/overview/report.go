@@ -159,7 +159,13 @@ type Node struct {
 	Here            bool       `json:"here"`            // it has made this View
 	Detail          string     `json:"detail"`          // why it is not up, or not as it should be
 	Moves           *Moves     `json:"moves,omitempty"` // while it moves its calls to other nodes
+
+	// Instance is a random, public name of the running process. It is empty up to release 0.7.0.
+	Instance string `json:"instance,omitempty"`
 }
+
+// InstanceHeader has a node's Instance in the response to GET /livez?instance.
+const InstanceHeader = "Fjord-Instance"
 
 // Moves count the peers of a node that moves its calls.
 type Moves struct {
