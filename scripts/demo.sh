@@ -8,7 +8,9 @@ fjord=${FJORD_BIN:-bin/fjord}
 testpicture=${FJORD_TESTPICTURE_BIN:-bin/testpicture}
 
 token="authorization: Bearer development"
-log=$(mktemp -d)
+tmp=${TMPDIR:-/tmp}
+work=$(mktemp -d)
+log=$(mktemp -d "${tmp%/}/fjord-demo.XXXXXX") # stays, so that a failure can be looked up
 pids=() # of the nodes
 guest=  # pid of the test picture, which ends with its room
 
@@ -18,7 +20,8 @@ finish() {
   [ -z "$guest" ] || { kill "$guest" 2>/dev/null && wait "$guest"; } || true
   [ ${#pids[@]} -eq 0 ] || kill "${pids[@]}" 2>/dev/null
   wait
-  rm -rf "$log"
+  rm -rf "$work"
+  rmdir "$log" 2>/dev/null # if no node has started
   exit "$1"
 }
 trap 'finish 0' INT TERM HUP
@@ -33,13 +36,9 @@ port_free() {
   fi
 }
 
-# prefix NAME prints a node's log with its name, and keeps a copy. It ends after the node.
-prefix() {
-  local line
-  trap '' INT TERM
-  while IFS= read -r line; do
-    printf '%s | %s\n' "$1" "$line"
-  done | tee "$log/$1"
+# show NAME PATTERN prints the matching lines of a node's log, with its name.
+show() {
+  grep -E "$2" "$log/$1.log" | sed "s/^/$1 | /"
 }
 
 # node NAME VARIABLE=VALUE... starts a node in the background. Job control gives it a process
@@ -49,16 +48,20 @@ node() {
   shift
   set -m
   env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded FJ_COMPONENTS_USED=recording FJ_MAX_PLAYOUT_DELAY=350ms \
-    "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$log/$name-resources" "$@" \
-    "$fjord" </dev/null > >(prefix "$name") 2>&1 &
+    "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$work/$name-resources" "$@" \
+    "$fjord" </dev/null >"$log/$name.log" 2>&1 &
   set +m
   pids+=($!)
 }
 
 check_nodes() {
-  local pid
+  local pid number=0
   for pid in "${pids[@]}"; do
-    kill -0 "$pid" 2>/dev/null || { sleep 0.3; die "a node has ended; its last lines above say why"; }
+    number=$((number + 1))
+    kill -0 "$pid" 2>/dev/null && continue
+
+    show "f$number" . | tail -n 20 >&2
+    die "f$number has ended; its last lines above say why, and $log/f$number.log has the rest"
   done
 }
 
@@ -68,7 +71,7 @@ await() {
   shift 2
   until "$@" >/dev/null 2>&1; do
     check_nodes
-    [ $((tries -= 1)) -gt 0 ] || die "$what: not within the time allowed"
+    [ $((tries -= 1)) -gt 0 ] || die "$what: not within the time allowed; the logs are in $log"
     sleep 0.1
   done
 }
@@ -80,23 +83,23 @@ room() {
   echo '$ curl -X POST -H "authorization: Bearer development" http://localhost:4002/room'
   answer=$(curl -sS -X POST -H "$token" http://localhost:4002/room) || die "the request failed"
   echo "$answer"
-  echo "$answer" | sed 's/.*"fishjam_address":"\([^"]*\)".*"id":"\([^"]*\)".*/\1 \2/' >>"$log/rooms"
+  echo "$answer" | sed 's/.*"fishjam_address":"\([^"]*\)".*"id":"\([^"]*\)".*/\1 \2/' >>"$work/rooms"
 }
 
 # call brings the test picture into the first room and shows a link to it.
 call() {
   local address room link bold= plain=
-  read -r address room <"$log/rooms"
+  read -r address room <"$work/rooms"
   set -m
-  "$testpicture" -api "http://$address" "$room" </dev/null >"$log/testpicture" &
+  "$testpicture" -api "http://$address" "$room" </dev/null >"$work/testpicture" &
   set +m
   guest=$!
-  await 10 "the test picture is in its room" grep -q "is in room $room" "$log/testpicture"
+  await 10 "the test picture is in its room" grep -q "is in room $room" "$work/testpicture"
   link=$(curl -sS -X POST -H "$token" -d host=true "http://$address/room/$room/invitation" | grep -o 'http://[^"]*') || die "no link to the call"
   [ ! -t 1 ] || bold=$'\e[1m' plain=$'\e[0m'
-  printf '\nOpen this link in a browser. It is a call with a test pattern in it:\n\n  %s\n\n' "$bold$link$plain"
-  echo '"Record" records it. Download the file before Ctrl-C, which deletes the recordings.'
+  echo '"Record" on the call page records the call. Download the file before Ctrl-C, which deletes the recordings.'
   echo "In Firefox, first set media.peerconnection.ice.loopback to true in about:config."
+  printf '\nOpen this link in a browser. It is a call with a test pattern in it:\n\n  %s\n' "$bold$link$plain"
 }
 
 command -v curl >/dev/null || die "curl is missing: install it"
@@ -112,14 +115,19 @@ node f1 FJ_HOST=localhost:4001 FJ_PORT=4001 FJ_METRICS_PORT=9568 FJ_DIST_NODES=f
 await 10 "f1 answers" curl -sf http://localhost:4001/livez
 node f2 FJ_HOST=localhost:4002 FJ_PORT=4002 FJ_METRICS_PORT=9468 FJ_DIST_NODES=f1@localhost
 await 10 "f2 answers" curl -sf http://localhost:4002/livez
-await 10 "f2 connects to f1" grep -q 'connected to :f1@localhost' "$log/f2"
+await 10 "f2 connects to f1" grep -q 'connected to :f1@localhost' "$log/f2.log"
+await 10 "f1 accepts f2" grep -q 'accepted connection from :f2@localhost' "$log/f1.log"
 
+echo "The nodes f1 and f2 log to $log/f1.log and $log/f2.log"
+echo
+show f2 '\[(warning|error)\]|connected to :f1@localhost'
+show f1 '\[(warning|error)\]|accepted connection from :f2@localhost'
 echo
 echo "The nodes are a cluster. Two rooms, both asked of f2:"
 room
 room
 echo
-[ "$(cut -d' ' -f1 "$log/rooms" | sort -u | wc -l)" -eq 2 ] || die "both rooms are on one node"
+[ "$(cut -d' ' -f1 "$work/rooms" | sort -u | wc -l)" -eq 2 ] || die "both rooms are on one node"
 
 cat <<'EOF'
 One room is on localhost:4001 and one on localhost:4002: each went to the node with the lowest load.

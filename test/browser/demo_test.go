@@ -20,7 +20,7 @@ func TestDemoCall(t *testing.T) {
 	}
 	demo := testkit.Start(t, testkit.Command{
 		Name: "make demo", Path: filepath.Join(testkit.Root(t), "scripts", "demo.sh"), Host: host,
-		Env: []string{"FJORD_BIN=" + testkit.Binary(t), "FJORD_TESTPICTURE_BIN=" + testkit.TestPicture(t)},
+		Env: []string{"FJORD_BIN=" + testkit.Binary(t), "FJORD_TESTPICTURE_BIN=" + testkit.TestPicture(t), "TMPDIR=" + t.TempDir()},
 	})
 	const link = `http://localhost:4001/call#\S+`
 	demo.WaitLog(t, 15*time.Second, link)

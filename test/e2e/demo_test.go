@@ -18,7 +18,7 @@ func demo(t *testing.T, place testkit.Place) *testkit.Process {
 	t.Helper()
 	return testkit.Start(t, testkit.Command{
 		Name: "make demo", Path: filepath.Join(testkit.Root(t), "scripts", "demo.sh"), Host: place.Host,
-		Env: []string{"FJORD_BIN=" + testkit.Binary(t), "FJORD_TESTPICTURE_BIN=" + testkit.TestPicture(t)},
+		Env: []string{"FJORD_BIN=" + testkit.Binary(t), "FJORD_TESTPICTURE_BIN=" + testkit.TestPicture(t), "TMPDIR=" + t.TempDir()},
 	})
 }
 
@@ -26,8 +26,7 @@ func TestDemo(t *testing.T) {
 	place := testkit.NewPlace(t)
 	p := demo(t, place)
 	p.WaitLog(t, 10*time.Second, `Both nodes stay up until Ctrl-C`)
-	// The shell writes line by line, so a node's log can come in between.
-	p.WaitLog(t, 5*time.Second, `test pattern in it:\n(.*\n)+  http://localhost:4001/call#\S+\n`)
+	p.WaitLog(t, 5*time.Second, `test pattern in it:\n\n  http://localhost:4001/call#\S+\n`)
 	p.WaitLog(t, time.Second, `f2 \| .*\[info\] \[libcluster:epmd_cluster\] connected to :f1@localhost\n`)
 	p.WaitLog(t, time.Second, `f1 \| .*accepted connection from :f2@localhost\n`)
 	wanted := 0
@@ -45,10 +44,22 @@ func TestDemo(t *testing.T) {
 	testkit.During(t, 2*time.Second, "both nodes answer", func() bool {
 		return testkit.PortOpen(place.Host, "127.0.0.1:4001") && testkit.PortOpen(place.Host, "127.0.0.1:4002")
 	})
+	mustMatch(t, "the end of the output", p.Log(), `\n  http://localhost:4001/call#\S+\n$`)
+
+	// The files also have what the nodes have logged since their start.
+	logs := p.Matches(`/\S+/f[12]\.log`)
+	if len(logs) != 2 {
+		t.Fatalf("the demo names the logs %q", logs)
+	}
+	if logged := readLogs(t, logs); strings.Count(logged, "[warning]")+strings.Count(logged, "[error]") != wanted {
+		t.Errorf("the nodes should log %d warnings: %s", wanted, logged)
+	}
+
 	p.Signal(t, os.Interrupt)
 	if code := p.WaitExit(t, 5*time.Second); code != 0 {
 		t.Errorf("exit code %d after Ctrl-C", code)
 	}
+	mustMatch(t, "the logs after Ctrl-C", readLogs(t, logs), `(?s)accepted connection from :f2@localhost.*connected to :f1@localhost`)
 	if pictures := p.Matches(`testpicture: .*`); len(pictures) != 0 {
 		t.Errorf("the test picture had trouble: %q", pictures)
 	}
@@ -57,6 +68,19 @@ func TestDemo(t *testing.T) {
 			t.Errorf("port %s is still open after Ctrl-C", port)
 		}
 	}
+}
+
+func readLogs(t *testing.T, paths []string) string {
+	t.Helper()
+	var all strings.Builder
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all.Write(text)
+	}
+	return all.String()
 }
 
 func TestDemoSaysWhichPortIsInUse(t *testing.T) {
