@@ -238,13 +238,13 @@ func (r *roomActor) endComponents(self *actor.Self, suspend bool) {
 	if suspend && len(leaving) > 0 {
 		for _, m := range leaving {
 			m.seat.Suspend()
+			m.tracks = nil
 		}
-		defer func() { // the state file gets their last state, and the snapshot their ids
-			for _, m := range leaving {
-				m.tracks = nil
-			}
-			r.setComponents(self, leaving)
-		}()
+
+		// They stay in the snapshot, or its readers would conclude that they have ended.
+		r.components = nil
+		r.setComponents(self, leaving)
+		defer r.setComponents(self, leaving) // the state file gets their last state
 	}
 	for _, m := range leaving {
 		r.takeComponent(self, m)

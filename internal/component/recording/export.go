@@ -1,12 +1,18 @@
 package recording
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"iter"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 )
@@ -54,7 +60,9 @@ func (l *Library) exports(dir string) iter.Seq2[string, string] {
 func (l *Library) exported(name string, links ...string) string {
 	name = filepath.Join(l.Root, name)
 	for _, to := range links {
-		if link := filepath.Join(l.Root, ExportFolder, to); sameFile(name, link) {
+		link := filepath.Join(l.Root, ExportFolder, to)
+		own, _ := isExport(name, link) // the file itself is always a right answer
+		if own {
 			name = link
 		}
 	}
@@ -62,17 +70,69 @@ func (l *Library) exported(name string, links ...string) string {
 	return absolute
 }
 
-func sameFile(a, b string) bool {
-	first, _ := os.Lstat(a)
-	second, _ := os.Lstat(b)
-	return os.SameFile(first, second)
+// isExport reports whether a path below ExportFolder has a part's file. A move to another machine may have
+// turned the link into a copy. One with further names belongs to a later recording, even if its content is equal.
+func isExport(file, link string) (bool, error) {
+	original, originalErr := os.Lstat(file)
+	exported, exportedErr := os.Lstat(link)
+	if isAbsent(originalErr) || isAbsent(exportedErr) {
+		return false, nil
+	}
+	err := cmp.Or(originalErr, exportedErr)
+	if err != nil {
+		return false, err
+	}
+
+	if os.SameFile(original, exported) {
+		return true, nil
+	}
+	stat, known := exported.Sys().(*syscall.Stat_t)
+	hasFurtherNames := known && stat.Nlink > 1
+	if hasFurtherNames || !exported.Mode().IsRegular() || exported.Size() != original.Size() {
+		return false, nil
+	}
+
+	originalSum, originalErr := contentSum(file)
+	exportedSum, exportedErr := contentSum(link)
+	err = cmp.Or(originalErr, exportedErr)
+	return err == nil && bytes.Equal(originalSum, exportedSum), err
 }
 
-// removeExports deletes the links of a part that no later recording has replaced.
-func (l *Library) removeExports(dir string) {
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ENAMETOOLONG)
+}
+
+func contentSum(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+
+	sum := sha256.New()
+	_, err = io.Copy(sum, file)
+	return sum.Sum(nil), err
+}
+
+// removeExports deletes the exported files of a part that no later recording has replaced.
+func (l *Library) removeExports(dir string) error {
+	// Unlike for other readers, an unreadable list must not count as an empty one.
+	_, err := os.ReadFile(filepath.Join(dir, exportList))
+	if isAbsent(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
 	for name, link := range l.exports(dir) {
-		if sameFile(filepath.Join(dir, name), link) {
-			_ = durable.Remove(link)
+		own, err := isExport(filepath.Join(dir, name), link)
+		if own {
+			err = durable.Remove(link)
+		}
+		if err != nil && !isAbsent(err) {
+			return err
 		}
 	}
+	return nil
 }

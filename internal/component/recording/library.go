@@ -3,6 +3,7 @@ package recording
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -251,9 +252,18 @@ func (l *Library) Delete(room, part string) error {
 	if l.isRunning(room, part) {
 		return ErrRunning
 	}
+
+	// The directories go last, because only they name the exported files for a retry. This loop
+	// also fails for a directory that find has missed because it is closed to the server.
+	for _, dir := range l.dirs(room, part) {
+		err := l.removeExports(dir)
+		if err != nil {
+			return fmt.Errorf("the recording is not deleted, because a copy of it would stay: %w", err)
+		}
+	}
+
 	var errs []error
 	for _, dir := range dirs {
-		l.removeExports(dir)
 		errs = append(errs, store.RemoveFolder(dir))
 	}
 	return errors.Join(errs...)

@@ -105,7 +105,7 @@ func TestDocsRecording(t *testing.T) {
 	shell.await(`fjord api GET /local-recording | jq '.data.recordings[]?.files[]? | select(.size > 20000) | .name'`, "composed.mp4")
 	shell.run(testkit.Doc(t, "docs/guides/recording.md", "Stop the recording", 1)...)
 
-	download := testkit.Doc(t, "docs/guides/recording.md", "Download the files", 4)
+	download := testkit.Doc(t, "docs/guides/recording.md", "Download the files", 5)
 	shell.await(download[0], `"state": "finished"`)
 	shell.run(download[1:]...)
 	frames := tool(t, "ffmpeg", "-i", filepath.Join(shell.terminal.Dir, "meeting.mp4"), "-map", "0:v", "-frames:v", "5", "-f", "framecrc", "-")
