@@ -86,7 +86,9 @@ type server struct {
 // supervisor tree gives up.
 func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger) (err error) {
 	ctx := signals.Graceful
-	setGCPercent(300) // most of what a start allocates is restored rooms, which stay
+	// Forwarding allocates almost nothing, so a small target saves memory at little cost. It also applies to
+	// the start, or a container whose limit suffices for the running server could be killed at every start.
+	setGCPercent(50)
 	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now(), instance: rand.Text(), forced: signals.Force.Done()}
 	defer func() {
 		if s.cluster != nil {
@@ -106,7 +108,6 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		}
 		return err
 	}
-	setGCPercent(50) // forwarding allocates almost nothing, so a small target saves memory at little cost
 	s.releaseStartMemory(ctx)
 	return s.wait(signals)
 }

@@ -90,27 +90,29 @@ func (s *oldServer) request(method, path, body string, want int) {
 	}
 }
 
-// storeMembers applies the room's rules for a join token, a connection and its end to the state file.
+// storeMembers applies the rules for a join token, a connection and its end to each room of the state file.
 func (s *oldServer) storeMembers() {
 	store, err := statestore.Open(statestore.Options{Base: s.env["FJ_RESOURCES_BASE_PATH"], Logger: slog.New(slog.DiscardHandler)})
 	s.must(err)
 	disk := roomstore.Rooms{Store: store}
 	rooms, err := disk.Local()
 	s.must(err)
-	e := roomrecord.Edit{
-		Record: &roomrecord.Record{Header: roomrecord.Header{ID: oldRoom}},
-		Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: time.Now()},
+	for _, stored := range rooms {
+		e := roomrecord.Edit{
+			Record: &roomrecord.Record{Header: roomrecord.Header{ID: stored.ID}},
+			Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: time.Now()},
+		}
+		e.Restore(stored)
+		for i := range s.members {
+			who := room.Identity{Subject: fmt.Sprint("visitor", i), Attributes: `{"name":"A former visitor"}`}
+			p, err := e.AddPeer(string(room.NewID()), room.PeerConfig{Type: room.PeerWebRTC, Identity: who, Issued: e.Now.UnixMilli()})
+			s.must(err)
+			e.TakeReport(p.ID, e.Entry(p.ID).Presence.Next(e.Stamp(), roomrecord.Local, "", e.Now))
+			e.TakeReport(p.ID, e.Entry(p.ID).Presence.After(room.PeerDisconnected{Reason: room.Left}, ""))
+			e.Effects = roomrecord.Effects{}
+		}
+		disk.Replace(stored.ID, e.Export())
 	}
-	e.Restore(rooms[0])
-	for i := range s.members {
-		who := room.Identity{Subject: fmt.Sprint("visitor", i), Attributes: `{"name":"A former visitor"}`}
-		p, err := e.AddPeer(string(room.NewID()), room.PeerConfig{Type: room.PeerWebRTC, Identity: who, Issued: e.Now.UnixMilli()})
-		s.must(err)
-		e.TakeReport(p.ID, e.Entry(p.ID).Presence.Next(e.Stamp(), roomrecord.Local, "", e.Now))
-		e.TakeReport(p.ID, e.Entry(p.ID).Presence.After(room.PeerDisconnected{Reason: room.Left}, ""))
-		e.Effects = roomrecord.Effects{}
-	}
-	disk.Replace(oldRoom, e.Export())
 	s.must(errors.Join(store.Sync(s.t.Context()), store.Close(s.t.Context())))
 }
 

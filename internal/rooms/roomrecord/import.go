@@ -39,10 +39,11 @@ func (e *Edit) Import(stored *room.StoredRoom) {
 	for _, c := range stored.Components {
 		u.Components.Value.List = append(u.Components.Value.List, Component{StoredComponent: c})
 	}
-	for _, p := range peers {
-		u.Peers = append(u.Peers, p.restored())
+	converted := &Stored{Update: u, header: storedHeader{PeerlessSince: max(0, stored.PeerlessSince.UnixMilli()), Tokens: stored.Tokens}}
+	for i := range peers {
+		converted.addPeer(&peers[i])
 	}
-	e.Restore(&Stored{Update: u, peers: peers, header: storedHeader{PeerlessSince: max(0, stored.PeerlessSince.UnixMilli()), Tokens: stored.Tokens}})
+	e.Restore(converted)
 }
 
 func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {

@@ -43,6 +43,10 @@ func (e *Edit) merge(u Update, authored bool) {
 	if before.Deleted != after.Deleted {
 		e.dropEndedLives(tellChange)
 	}
+	if len(e.peers) == 0 { // all are new, and growing step by step would leave several copies as garbage
+		news.Peers = slices.Grow(news.Peers, len(u.Peers))
+	}
+	firstChanged := len(e.Effects.Peers)
 	for _, p := range u.Peers {
 		tellPeerChange := tellChange
 		if known := e.peers[p.ID]; known != nil && (known.retracts(p, e.Clock.Node) || wasHome && p.deletesUnknown()) && goesOn {
@@ -53,6 +57,7 @@ func (e *Edit) merge(u Update, authored bool) {
 			e.changed(p.ID)
 		}
 	}
+	changedPeers := e.Effects.Peers[firstChanged:]
 	news.Meeting = e.mergeMeeting(u.Meeting, now.UnixMicro())
 	changed = changed || !news.Meeting.State.IsZero()
 	if len(u.Attributes) > 0 || before.Deleted != after.Deleted {
@@ -71,7 +76,7 @@ func (e *Edit) merge(u Update, authored bool) {
 		e.takeTimers(u.Timers, !goesOn)
 	}
 	if changed {
-		e.planTimers(news.Peers)
+		e.planTimers(changedPeers)
 		e.Effects.Unsaved = true
 		e.Effects.Updates = append(e.Effects.Updates, news)
 	}

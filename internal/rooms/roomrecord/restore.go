@@ -1,17 +1,21 @@
 package roomrecord
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Restore fills an empty record from a disk.
 func (e *Edit) Restore(stored *Stored) {
 	e.Clock.Witness(stored.Clock)
 	e.Merge(stored.Update)
-	for _, p := range stored.peers {
-		state := e.peers[p.ID]
+	for id, p := range stored.times {
+		state := e.peers[id]
 		if state != nil {
-			state.Since = e.past(max(p.Ended, p.AwaySince))
+			state.Since = e.past(p.since)
 		}
-		if state != nil && p.Connected {
+		if state != nil && p.connected {
 			state.restoredAt = e.Now
 		}
 	}
@@ -22,7 +26,7 @@ func (e *Edit) Restore(stored *Stored) {
 	if e.lapsed = !e.Persistent(e.Now) && e.Persistent(e.ExpiryTime()); e.lapsed {
 		e.wake(e.Now.Add(lagCheck))
 	}
-	e.planTimers(e.Whole().Peers)
+	e.planTimers(slices.Collect(maps.Keys(e.peers)))
 	if e.saved = stored.saved; e.saved.digests != nil {
 		e.saved.extent, e.saved.deleted = e.extent(e.ExpiryTime()), e.Deleted.At
 	}

@@ -20,8 +20,14 @@ type Stored struct {
 	Tombstone Tombstone // if that is all that the disk has
 
 	header storedHeader
-	peers  []storedPeer
+	times  map[string]peerTimes // by the id of each of its Peers
 	saved  saved
+}
+
+// peerTimes is what Restore needs beside a Peer. A second copy of each peer would raise the memory of a start.
+type peerTimes struct {
+	since     int64 // in Unix milliseconds
+	connected bool
 }
 
 // Decode reads the records of a room.
@@ -45,21 +51,37 @@ func Decode(id room.ID, records map[string][]byte) (*Stored, error) {
 	if records[attributesRecord] != nil {
 		err = errors.Join(err, json.Unmarshal(records[attributesRecord], &s.Attributes))
 	}
-	for name, value := range records {
-		if strings.HasPrefix(name, peerRecord) {
-			var p storedPeer
-			err = errors.Join(err, json.Unmarshal(value, &p))
-			s.peers = append(s.peers, p)
-		}
-	}
-	slices.SortFunc(s.peers, func(a, b storedPeer) int { return a.Added.Compare(b.Added) })
-	for _, p := range s.peers {
-		s.Peers = append(s.Peers, p.restored())
-	}
+	err = errors.Join(err, s.decodePeers(records))
 	if s.header.Ended != 0 {
 		s.EndedAt = time.UnixMilli(s.header.Ended)
 	}
 	return s, err
+}
+
+func (s *Stored) decodePeers(records map[string][]byte) (err error) {
+	var values [][]byte
+	for name, value := range records {
+		if strings.HasPrefix(name, peerRecord) {
+			values = append(values, value)
+		}
+	}
+
+	s.Peers = slices.Grow(s.Peers, len(values))
+	for _, value := range values {
+		var p storedPeer
+		err = errors.Join(err, json.Unmarshal(value, &p))
+		s.addPeer(&p)
+	}
+	slices.SortFunc(s.Peers, func(a, b Peer) int { return a.Added.Compare(b.Added) })
+	return err
+}
+
+func (s *Stored) addPeer(p *storedPeer) {
+	s.Peers = append(s.Peers, p.restored())
+	if s.times == nil {
+		s.times = map[string]peerTimes{}
+	}
+	s.times[p.ID] = peerTimes{since: max(p.Ended, p.AwaySince), connected: p.Connected}
 }
 
 func (p *storedPeer) restored() Peer {

@@ -105,12 +105,12 @@ func (e *Edit) due(since time.Time, seconds *int) bool {
 }
 
 // planTimers sets Effects.Wake for the room and for some of its peers.
-func (e *Edit) planTimers(peers []Peer) {
+func (e *Edit) planTimers(peers []string) {
 	if e.unsettled && len(peers) > 0 && e.Home.Value == e.Clock.Node {
 		e.wake(e.Now)
 	}
-	for i := range peers {
-		if p := e.peers[peers[i].ID]; !p.Visible() {
+	for _, id := range peers {
+		if p := e.peers[id]; !p.Visible() {
 			e.wake(p.Since.Add(Remember))
 		} else if seconds := e.awayLimit(p); seconds != nil {
 			e.wake(e.deadline(p.Since, *seconds))

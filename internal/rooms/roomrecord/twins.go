@@ -40,8 +40,8 @@ func (e *Edit) absorbRoom(a room.Absorb) error {
 	}
 	u, own := older.Update, e.Options()
 	u.Home, u.Components = e.Home, Register[Components]{}
-	for i, p := range older.peers {
-		if p.Connected {
+	for i := range u.Peers {
+		if older.times[u.Peers[i].ID].connected {
 			u.Peers[i].DisconnectedAt = e.Now.UnixMilli()
 		}
 	}
