@@ -7,7 +7,7 @@ import { explain } from "./errors.js";
 import { guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
-import { refreshRecordings } from "./recordings.js";
+import { refreshAdvice, refreshRecordings } from "./recordings.js";
 import { call, self, setHand } from "./session.js";
 
 /** @typedef {import("./fjord.js").Device} Device */
@@ -52,6 +52,7 @@ async function toggleRecording() {
   if (starts && !info.recordable) return showHint(info.recordingAdvice ?? "This call cannot be recorded.");
   await record(starts);
   refreshRecordings();
+  if (starts) await refreshAdvice();
   showHint(starts ? (info.recordingAdvice ?? "") : "The recording has stopped. Its download will appear in the host tools.");
 }
 

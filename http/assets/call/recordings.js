@@ -3,8 +3,9 @@
 import { here } from "./api.js";
 import { arrange, byId, make, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { info, request } from "./invitation.js";
+import { info, loadInfo, request } from "./invitation.js";
 import { hasComponent, showHint } from "./notices.js";
+import { call } from "./session.js";
 
 /** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problem?: string, warning?: string}} Recording */
 /** @typedef {{files: {name: string, path: string, size: number}[], unavailableParts: number}} Files */
@@ -115,8 +116,18 @@ export function refreshRecordings() {
   outdated = true;
 }
 
+/** The operator may have followed the advice since the page was loaded. */
+export async function refreshAdvice() {
+  if (!info.recordingAdvice) return;
+  await loadInfo().catch(() => {}); // the next connection or recording tries again
+  drawRecordings();
+}
+
 export function startRecordings() {
   if (!info.host) return;
+  call.on("stateChanged", ({ status }) => {
+    if (status === "connected") void refreshAdvice();
+  });
   byId("dismiss-alert").onclick = () => {
     dismissed = `${recordings?.[0]?.id} ${alertText()}`;
     byId("record").focus();
