@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "../../http/assets/client/api.js";
+import { poll } from "../../http/assets/dashboard/poll.js";
 import { simulate } from "./world.mjs";
 
 test("the dashboard's websocket outlasts pauses, and is replaced after silence", async (t) => {
@@ -18,4 +19,32 @@ test("the dashboard's websocket outlasts pauses, and is replaced after silence",
   end();
   await clock.advance(6000);
   assert.equal(clock.timers.size, 0);
+});
+
+test("the dashboard waits longer after a costly response, also when events ask for a turn", async (t) => {
+  const { clock } = simulate(t);
+  t.mock.method(Date, "now", () => clock.now);
+  globalThis.document = { hidden: false, addEventListener() {}, removeEventListener() {} };
+  t.after(() => delete globalThis.document);
+
+  let turns = 0;
+  let least;
+  const polling = poll(async () => {
+    turns++;
+    return least;
+  }, 5000);
+  const turnsInAMinute = async (hasEvents) => {
+    await polling.run();
+    turns = 0;
+    for (let step = 0; step < 120; step++) {
+      if (hasEvents) polling.soon();
+      await clock.advance(500);
+    }
+    return turns;
+  };
+
+  assert.deepEqual([await turnsInAMinute(false), await turnsInAMinute(true)], [12, 60]);
+  least = 30_000;
+  assert.deepEqual([await turnsInAMinute(false), await turnsInAMinute(true)], [2, 2]);
+  polling.stop();
 });

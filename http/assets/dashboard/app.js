@@ -26,11 +26,12 @@ let polls = []; // those of the part that is seen
 // tolerant has a part say that it cannot be shown. A silent node is told of above all parts.
 const tolerant = (refresh, trouble) => async () => {
   let said = "";
-  await refresh().catch((e) => {
+  const least = await refresh().catch((e) => {
     if (!e.silent && !e.status) throw e; // a fault of this page
     if (e.status) said = e.status === 404 ? "The node that answers runs a release that doesn't tell this." : e.message;
   });
   $(trouble).textContent = said;
+  return least;
 };
 
 function choose(part) {

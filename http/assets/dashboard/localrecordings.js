@@ -7,6 +7,9 @@ import { deleteRecording } from "./recordings.js";
 import { request } from "./session.js";
 import { action, fill, guarded, mark } from "./view.js";
 
+// A page costs a node about 0.04 ms for each of its recordings, so this keeps it near 1 % of a core.
+const waitPerRecording = 3; // ms
+
 const pages = pager("local-recordings-pages", 12, () => guarded(refreshLocalRecordings));
 const marks = { recording: "good", uploading: "warn", finished: "dim" };
 
@@ -16,6 +19,7 @@ export async function refreshLocalRecordings() {
   $("local-recordings-missing").textContent = missingNodes.map(({ node, reason }) => `Recordings of ${node || "this node"} are not listed: ${reason}.`).join(" ");
   pages.show(total);
   fill($("local-recordings"), recordings.map(card));
+  return waitPerRecording * total;
 }
 
 function card({ node, roomId, path, startedAt, state, size, files, parts }) {

@@ -3,10 +3,12 @@ const pause = 1000; // ms between turns that events ask for
 // poll does something again and again while the page is seen, and now and then while it is
 // not. It returns functions: run does it as soon as a turn that goes on has ended, soon
 // within a second however often that is asked for, and stop ends it all.
+// After a costly response, what resolves to the least ms until the next turn, which only run skips.
 export function poll(what, period) {
   let timer, queued, hurried, stopped;
   let turn = Promise.resolve();
   let last = 0;
+  let least = 0;
   const plan = (ms) => {
     clearTimeout(timer);
     if (!stopped) timer = setTimeout(run, ms);
@@ -17,9 +19,10 @@ export function poll(what, period) {
     if (stopped) return;
     last = Date.now();
     try {
-      await what();
+      least = (await what()) ?? 0;
     } finally {
-      plan(hurried ? pause : document.hidden ? 6 * period : period);
+      const usual = Math.max(least, period);
+      plan(hurried ? Math.max(least, pause) : document.hidden ? 6 * usual : usual);
     }
   };
   const run = () => (queued ??= turn = turn.then(once, once));
@@ -30,7 +33,7 @@ export function poll(what, period) {
     run,
     soon() {
       hurried = true;
-      plan(Math.max(0, last + pause - Date.now()));
+      plan(Math.max(0, last + Math.max(least, pause) - Date.now()));
     },
     stop() {
       stopped = true;

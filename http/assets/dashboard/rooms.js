@@ -12,6 +12,9 @@ import { request } from "./session.js";
 import { shareRooms } from "./trunks.js";
 import { fill, guarded, say } from "./view.js";
 
+// A peer takes 170 bytes of a response, also if it has left, so the page loads at most 170 kB/s.
+const waitPerPeer = 1; // ms
+
 const pages = pager("rooms-pages", 24, refreshRooms);
 let joinWith; // puts a peer of this page into a room
 
@@ -29,6 +32,7 @@ export async function refreshRooms() {
   fill($("rooms"), rooms.length ? rooms.map(card) : [el("li", { className: "dim" }, search ? "No room has that in its id." : "No rooms yet.")]);
   forgetCards();
   watch(rooms.filter(({ room }) => room.peers.length).map(({ room }) => room.id));
+  return waitPerPeer * rooms.reduce((sum, { room }) => sum + room.peers.length, 0);
 }
 
 function card({ node, address, room, locked, waitingRoom }) {
