@@ -67,6 +67,9 @@ func runBackup(c call) int {
 	}
 
 	_, _ = fmt.Fprintf(messages, "Wrote %s. Keep it private: it has the signing key and the credentials of components.\n", target)
+	if c.args[0] != standardOutput && !statestore.IsRestorable(target) {
+		_, _ = fmt.Fprintln(messages, "When you restore it, give it a name such as backup.db, because a server ignores other files.")
+	}
 	return exitOK
 }
 

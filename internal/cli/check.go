@@ -76,8 +76,9 @@ func causedByRooms(p overview.Problem) bool {
 
 // fails reports whether a problem gives status 1. Small buffers never do, because a container cannot change them,
 // and neither does an incomplete ffmpeg, which an installation may not need, or a recovered panic, which a client may have caused.
+// Nor do the warnings about folders, which installations that pass may have had since earlier releases.
 func (a checkArgs) fails(p overview.Problem) bool {
-	advisory := p.Kind == overview.KindSocketBuffers || p.Kind == overview.KindFFmpeg || p.Kind == overview.KindPanic
+	advisory := p.Kind == overview.KindSocketBuffers || p.Kind == overview.KindFFmpeg || p.Kind == overview.KindPanic || p.Kind == overview.KindFolder
 	return (a.strict && !advisory || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
 }
 

@@ -5,9 +5,12 @@ package e2e
 // Backups and restores, with the commands that an operator types.
 
 import (
+	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -58,4 +61,58 @@ func TestBackupToStandardOutput(t *testing.T) {
 	if err == nil {
 		t.Error("there is a file named -")
 	}
+}
+
+// The server stays empty after each of these mistakes, and says why. The advice then restores the backup.
+func TestMistakenRestoreIsReported(t *testing.T) {
+	t.Parallel()
+	f := startIn(t, t.TempDir()).WaitUp(t)
+	f.MustPostRoom(t, `{"roomId":"weekly"}`)
+	link := invite(t, f, "weekly")
+	nightly := operatorShell(t, f)
+	mustMatch(t, "fjord backup", nightly.Run(t, "fjord backup fjord-2027-01-04"), `a name such as backup.db`)
+
+	for _, place := range []string{"state/fjord-2027-01-04", "backup.db", "state/state/backup.db"} {
+		machine := testkit.Terminal{Dir: t.TempDir()}
+		machine.Run(t, fmt.Sprintf("mkdir -p %s && cp '%s/fjord-2027-01-04' %s", filepath.Dir(place), nightly.Dir, place))
+		copied := filepath.Join(machine.Dir, place)
+		empty := startIn(t, machine.Dir).WaitUp(t)
+		empty.WaitLog(t, restartLimit, regexp.QuoteMeta(copied)+`.*rename that file`)
+		report := operatorShell(t, empty).Run(t, "fjord check --strict")
+		advice := regexp.MustCompile(`restored nothing from ` + regexp.QuoteMeta(copied) + `\.\s.*rename the backup to (\S+),`).FindStringSubmatch(report)
+		if advice == nil {
+			t.Fatalf("%s: fjord check prints %s", place, report)
+		}
+
+		empty.Stop(t)
+		machine.Run(t, fmt.Sprintf("mv '%s' '%s'", copied, advice[1]))
+		restored := startIn(t, machine.Dir).WaitUp(t)
+		expect(t, restored, http.StatusCreated, "POST", "/call/join", link)
+		mustMatch(t, "fjord check", operatorShell(t, restored).Run(t, "fjord check"), `^standalone node: ready`)
+		restored.Stop(t)
+	}
+}
+
+// The package has started the server on the new machine, so it has a state file already.
+func TestBackupBesideTheStateFileIsReported(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	shell := operatorShell(t, startIn(t, folder).WaitUp(t))
+	shell.Run(t, fmt.Sprintf("fjord backup backup.db && cp backup.db '%s/state/'", folder))
+	testkit.Within(t, restartLimit, "fjord check names the backup", func() bool {
+		return strings.Contains(shell.Run(t, "fjord check --strict"), "restored nothing from "+folder+"/state/backup.db.")
+	})
+}
+
+func TestRecordingsOnASecondDiskAreReported(t *testing.T) {
+	t.Parallel()
+	testkit.NeedRoot(t)
+	machine := testkit.Terminal{Dir: t.TempDir()}
+	t.Cleanup(func() { _ = exec.Command("umount", "-l", filepath.Join(machine.Dir, "second")).Run() })
+	machine.Run(t, "mkdir second resources && mount -t tmpfs -o size=1m tmpfs second")
+	machine.Run(t, "mkdir second/raw_recordings resources/kept_recordings && ln -s ../second/raw_recordings resources/")
+
+	env := map[string]string{"FJ_RESOURCES_BASE_PATH": filepath.Join(machine.Dir, "resources"), "FJ_COMPONENTS_USED": "recording"}
+	f := testkit.StartFjord(t, testkit.FjordOptions{Env: env}).WaitUp(t)
+	mustMatch(t, "fjord check", operatorShell(t, f).Run(t, "fjord check --strict"), `another disk fills, which has: raw_recordings\.\s.*move the whole folder`)
 }

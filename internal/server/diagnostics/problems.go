@@ -28,7 +28,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, recordProblems, dialInProblems, registrationProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems, panicProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, unusedBackupProblems, otherDiskProblems, recordProblems, dialInProblems, registrationProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems, panicProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found

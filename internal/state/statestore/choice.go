@@ -72,7 +72,7 @@ func listFiles(folder string, o Options) (candidates, error) {
 	for _, entry := range entries {
 		name := entry.Name()
 		info, err := entry.Info()
-		if err != nil || info.IsDir() || strings.HasPrefix(name, ".") || !strings.HasSuffix(name, extension) {
+		if err != nil || info.IsDir() || !IsRestorable(name) {
 			continue
 		}
 		c := candidate{path: filepath.Join(folder, name), written: info.ModTime()}

@@ -112,6 +112,8 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 	}
 	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
 	removeOldCopies(folder, s.ExpiryTime(), o.Logger)
+	s.created = taken.path == ""
+	s.warnOfIgnored()
 	if taken.match == copied { // the backups of earlier versions lack the record
 		s.Put(Events, GapGroup, GapName, []byte("true"))
 	}

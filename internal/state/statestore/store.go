@@ -69,6 +69,8 @@ type Store struct {
 	wake   chan struct{} // one value is enough: the writer takes all that is queued
 	commit func(batch) error
 
+	created bool // by this start, because the node had no file
+
 	volume  diskspace.Disk
 	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
 

@@ -121,6 +121,7 @@ const (
 	KindMissingNode   = "missing_node"
 	KindDisk          = "disk"
 	KindState         = "state"
+	KindFolder        = "folder"
 	KindClock         = "clock"
 	KindNameServer    = "name_server"
 	KindCertificate   = "certificate"
