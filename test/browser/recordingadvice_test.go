@@ -28,6 +28,6 @@ func TestHostPageForgetsFollowedAdvice(t *testing.T) {
 	n.Stop(t)
 	delete(env, "FJ_FFMPEG")
 	startNode(t, env)
-	ana.join("camera")
+	ana.join("")
 	ana.until("the advice is gone", `document.querySelector("#recording-advice").textContent === ""`)
 }

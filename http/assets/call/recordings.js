@@ -119,7 +119,7 @@ export function refreshRecordings() {
 /** The operator may have followed the advice since the page was loaded. */
 export async function refreshAdvice() {
   if (!info.recordingAdvice) return;
-  await loadInfo().catch(() => {}); // the next connection or recording tries again
+  await loadInfo().catch(() => {}); // the next connection or recording retries
   drawRecordings();
 }
 
