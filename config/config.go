@@ -106,7 +106,11 @@ type Config struct {
 
 	sources map[string]string // variable → the name it was read by, absent: default
 	derived []string          // variables whose value follows from FJ_DOMAIN
+	unknown []string          // FJ_ names of the environment that are not variables
 }
+
+// UnknownVariables returns the sorted FJ_ names that are set but ignored. Most are misspelt.
+func (c Config) UnknownVariables() []string { return c.unknown }
 
 // TLS reports whether the HTTP listener speaks HTTPS.
 func (c Config) TLS() bool { return c.SSLCertPath != "" || c.ACME.Used() }

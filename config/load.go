@@ -128,6 +128,7 @@ func noteUnknown(r *reader) {
 		}
 	}
 	slices.Sort(unknown)
+	r.c.unknown = unknown
 	for _, name := range unknown {
 		r.note(slog.LevelWarn, name, name+" is not a variable of Fjord and is ignored; see the list: fjord config")
 	}

@@ -75,6 +75,9 @@ type ClusterReport struct {
 
 	// WaitsFor names what keeps a drain from ending.
 	WaitsFor []string `json:"waitsFor,omitempty"`
+
+	// UnknownVariables are not among the warnings or problems, for which a released fjord check --strict fails.
+	UnknownVariables []string `json:"unknownVariables,omitempty"`
 }
 
 // UsageJSON is a node's load.

@@ -127,6 +127,9 @@ func runCheck(c call, args checkArgs) int {
 		printPendingUploads(c.stderr, cfg.ResourcesBasePath)
 		return exitFailure
 	}
+	for _, name := range report.UnknownVariables {
+		_, _ = fmt.Fprintf(c.stderr, "warning: %s is not a variable of Fjord, so the server ignores it.\n  Correct its name, and restart the server. `fjord config` lists the variables.\n", name)
+	}
 	view, err := askView(ctx, cfg)
 	var refusal *statusError
 	switch older := errors.As(err, &refusal) && refusal.status == http.StatusNotFound; {

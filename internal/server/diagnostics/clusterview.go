@@ -16,7 +16,7 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 		Release: s.in.Version, Draining: s.in.Rooms.Draining(), Refusing: refuses, Members: 1,
 		Usage:         httpapi.UsageJSON{ForwardedTracks: usage.ForwardedTracks, Rooms: usage.Rooms},
 		ExpectedNodes: s.in.Config.Dist.ExpectedNodes, Warnings: s.warnings(), Nodes: []httpapi.ClusterNode{}, Trunks: s.trunks(),
-		Cordons: s.in.Cluster().Cordoned(), Paths: s.paths.measure(&s.in),
+		Cordons: s.in.Cluster().Cordoned(), Paths: s.paths.measure(&s.in), UnknownVariables: s.in.Config.UnknownVariables(),
 	}
 	if s.in.Node != nil {
 		r.Node = s.in.Node.Name()
