@@ -42,6 +42,20 @@ func TestWarningsOfEarlierValues(t *testing.T) {
 	expectWarnings(t, https+"persistence: {enabled: true}\nenv: {FJ_ROOM_ROUTING: transparent, FJ_DIST_TLS_CERT: /cert}")
 }
 
+// Helm reports success for an image that does not exist, so the notes name the image and the command that waits for it.
+func TestNotesNameTheImage(t *testing.T) {
+	files, err := renderChart(t, chartWith(t, "templates/notes.yaml", []byte(withNotes)), with(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, want := range []string{"all pods run fjord:dev,", "kubectl rollout status -n media statefulset/calls-fjord"} {
+		if notes := files["fjord/templates/notes.yaml"]; !strings.Contains(notes, want) {
+			t.Errorf("the notes lack %q: %s", want, notes)
+		}
+	}
+}
+
 // expectWarnings takes a part of each warning in the notes, in order.
 func expectWarnings(t *testing.T, text string, want ...string) {
 	t.Helper()

@@ -232,6 +232,8 @@ npm_packages serversdk
 [ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; encoder; player; }
 [ "$scope" = test ] || newest_otp
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
+# With ./ the PATH does not count, where Debian's docker-compose 1 may be, which lacks --wait.
+[ "$scope" = test ] || conda compose "The tests of the manual's Docker commands" ./docker-compose 'docker-compose>=2.24'
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
 [ "$scope" != soak ] || [ "$debian" = no ] || [ "$(id -u)" != 0 ] || internal/testkit/otp/trees.sh >/dev/null

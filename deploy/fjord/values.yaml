@@ -5,7 +5,7 @@ replicas: 2
 # There is no public image yet: run `make image` and push it to a registry of yours.
 image:
   repository: fjord
-  tag: "" # default: appVersion of the chart
+  tag: "" # the tag that you have pushed; default: dev, the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 

@@ -77,7 +77,8 @@ func (a *initArgs) printFile(c call) error {
 	if _, err := fmt.Fprint(c.stdout, setup.Header+plan.Text); err != nil {
 		return err
 	}
-	setup.Summary{Plan: plan, Start: "docker compose -f production.yaml up --detach", MissingFFmpeg: lacksFFmpeg("")}.Print(c.stderr)
+	const start = "docker compose -f production.yaml run --rm fjord config && docker compose -f production.yaml up --wait --wait-timeout 300"
+	setup.Summary{Plan: plan, Start: start, MissingFFmpeg: lacksFFmpeg("")}.Print(c.stderr)
 	return nil
 }
 

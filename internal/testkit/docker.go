@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,6 +21,8 @@ type Docker struct {
 	sock string // empty: the client's default
 	// program is the command line of an engine that the test starts, without its folders.
 	program []string
+	// clientConfig is the client's folder for Shell, once that has run.
+	clientConfig string
 }
 
 // engineStart is how long an engine may take to answer; with a cold disc
@@ -178,6 +181,39 @@ func (d *Docker) Run(args ...string) string {
 		d.t.Fatalf("docker %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return out
+}
+
+// Shell runs a command line of the manual in a folder, with a current docker compose.
+func (d *Docker) Shell(dir, line string) (string, error) {
+	d.t.Helper()
+	if d.clientConfig == "" {
+		d.clientConfig = d.configWithCompose()
+	}
+
+	return d.tool(dir, "env", []string{"DOCKER_CONFIG=" + d.clientConfig, "sh", "-c", line})
+}
+
+// configWithCompose makes a folder in which the client finds the plug-in that scripts/deps.sh has
+// installed. Without that one, the client must have its own.
+func (d *Docker) configWithCompose() string {
+	t := d.t
+	t.Helper()
+	dir := t.TempDir()
+	plugin, err := exec.LookPath(filepath.Join(Cache(t), "tools", "compose", "bin", "docker-compose"))
+	if err != nil {
+		_, err = d.Try("", "--config", dir, "compose", "version")
+		if err != nil {
+			Lacks(t, "docker compose (with micromamba, make deps gets it from conda-forge)")
+		}
+		return dir
+	}
+
+	plugins := filepath.Join(dir, "cli-plugins")
+	err = errors.Join(os.Mkdir(plugins, 0o700), os.Symlink(plugin, filepath.Join(plugins, "docker-compose")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 func (d *Docker) tool(dir, name string, args []string) (string, error) {

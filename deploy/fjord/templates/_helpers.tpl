@@ -7,6 +7,10 @@ chart 0.1.0 lacks may be absent: hence (.Values.tls).secretName and the defaults
 {{ .Values.nameOverride | default (eq .Release.Name "fjord" | ternary "fjord" (printf "%s-fjord" .Release.Name)) | trunc 50 | trimSuffix "-" }}
 {{- end }}
 
+{{- define "fjord.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
 {{- define "fjord.selector" -}}
 app.kubernetes.io/name: fjord
 app.kubernetes.io/instance: {{ quote .Release.Name }}

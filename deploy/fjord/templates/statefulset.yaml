@@ -70,7 +70,7 @@ spec:
         {{- end }}
       containers:
         - name: fjord
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "fjord.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           env: {{- include "fjord.env" . | trim | nindent 12 }}
           {{- with .Values.envFrom }}

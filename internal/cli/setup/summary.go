@@ -44,7 +44,7 @@ func (s Summary) Print(w io.Writer) {
 		say("%s", proxyBlocks(c))
 	}
 	if c.CheckOrigin.Mode == config.OriginHost {
-		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com.")
+		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com. After --print, add FJ_CHECK_ORIGIN to the file instead.")
 	}
 	if len(s.Omitted) > 0 {
 		say("Your backend may rely on the present behavior, so these recommended settings were not added: %s. `fjord init --print %s` shows them.",

@@ -137,16 +137,43 @@ func TestAPIServer(t *testing.T) {
 	plane, current := startControlPlane(t), chart(t)
 
 	t.Run("the manual", func(t *testing.T) {
-		for _, command := range testkit.Doc(t, "docs/operate/kubernetes.md", "Install", 2) {
-			plane.run(t, command)
+		install := installGuide(t)
+		upgrades := testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 5)
+		plane.run(t, install.secret)
+
+		// No pod starts here, which the commands must report. After a correction, the first can be repeated.
+		for range 2 {
+			out, err := plane.try(t, install.helm+" --timeout=2s")
+			if err == nil || !strings.Contains(out, "not ready") {
+				t.Fatalf("%s: %v\n%s", install.helm, err, out)
+			}
 		}
+		plane.run(t, strings.TrimSuffix(install.helm, " --wait"))
+		plane.run(t, withExampleValues(upgrades[0]))
+		out, err := plane.try(t, upgrades[1]+" --timeout=2s")
+		if err == nil || !strings.Contains(out, "Waiting for") {
+			t.Errorf("%s: %v\n%s", upgrades[1], err, out)
+		}
+
 		i := installation{plane, t, "default"}
 		last := i.apply(current, "", "--reuse-values")
 		i.kubectl(`patch secret fjord -p '{"stringData":{"api-token":"new"}}'`)
 		if i.apply(current, "", "--reuse-values") == last {
 			t.Error("a change of existingSecret restarts no pod")
 		}
-		scaling := testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 3)
+
+		// The suite "image" runs the restore's containers. Here the API server accepts them, and Helm brings the pods back.
+		restore := testkit.Doc(t, "docs/operate/state.md", "On Kubernetes", 2)[1]
+		restore = strings.NewReplacer("--rm --stdin", "--dry-run=server", " --wait", "", "fjord-backup.db", tempFile(t, "a copy")).Replace(restore)
+		const claims = "get pvc -o jsonpath='{.items[*].metadata.uid}'"
+		before := i.kubectl(claims)
+		plane.run(t, withExampleValues(restore))
+		i.apply(current, "", "--reuse-values")
+		if i.kubectl(claims) != before {
+			t.Error("the restore has replaced a claim")
+		}
+
+		scaling := upgrades[2:]
 		if notes := plane.run(t, scaling[1]); !strings.Contains(notes, "lowers replicas from 3") {
 			t.Errorf("the notes have no warning: %s", notes)
 		}

@@ -61,7 +61,8 @@ func startCluster(t *testing.T, namespace, manifests string) *cluster {
 	transport := &http.Transport{DialContext: c.dial, DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: c.addCertificate()}}
 	c.client = &http.Client{Transport: transport, Timeout: 30 * time.Second}
 
-	records := []string{"--local=/cluster.local/"}
+	// The guide asks for a name, and the names below it, that lead to the ingress controller.
+	records := []string{"--local=/cluster.local/", "--local=/" + ingressHost + "/", "--address=/" + ingressHost + "/" + c.clients.Addr()}
 	for i := range set.Replicas {
 		p := &pod{cluster: c, name: fmt.Sprint("fjord-", i), node: fmt.Sprint("node-", i+1), machine: lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i+1))}
 		if p.network = p.machine; !c.spec.HostNetwork {

@@ -17,17 +17,32 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
+
 	"github.com/fjord-media/fjord/internal/testkit"
 )
+
+// guide has the manual's commands that install the chart, for the root of the repository and the example file as it is.
+type guide struct{ tag, push, secret, helm, check string }
+
+func installGuide(t *testing.T) guide {
+	t.Helper()
+	commands := testkit.Doc(t, "docs/operate/kubernetes.md", "Install", 5)
+	return guide{commands[0], commands[1], commands[2], withExampleValues(commands[3]), commands[4]}
+}
+
+func withExampleValues(command string) string {
+	return strings.Replace(command, "my-values.yaml", "deploy/example-values.yaml", 1)
+}
 
 // installed returns the objects that the manual's commands create. The secret gets the tests' API token.
 func installed(t *testing.T) string {
 	t.Helper()
-	commands := testkit.Doc(t, "docs/operate/kubernetes.md", "Install", 2)
+	commands := installGuide(t)
 	terminal := testkit.Terminal{Dir: testkit.Root(t)}
-	arguments, ok := strings.CutPrefix(commands[0], "kubectl create secret generic ")
+	arguments, ok := strings.CutPrefix(commands.secret, "kubectl create secret generic ")
 	if !ok {
-		t.Fatalf("this test cannot run %s", commands[0])
+		t.Fatalf("this test cannot run %s", commands.secret)
 	}
 	words := strings.Fields(terminal.Run(t, "echo "+arguments))
 	var pairs []string
@@ -38,15 +53,30 @@ func installed(t *testing.T) string {
 		}
 		pairs = append(pairs, key, value)
 	}
-	return terminal.Run(t, strings.Replace(commands[1], "helm install", tool(t, "helm", "deps")+" template", 1)) + secret(words[0], pairs...)
+	return terminal.Run(t, strings.Replace(commands.helm, "helm upgrade --install", tool(t, "helm", "deps")+" template", 1)) + secret(words[0], pairs...)
+}
+
+// TestPodsRunThePushedImage: Helm would report success for any other name too.
+func TestPodsRunThePushedImage(t *testing.T) {
+	t.Parallel()
+	commands := installGuide(t)
+	tagged, _ := strings.CutPrefix(commands.tag, "docker tag fjord ")
+	pushed, _ := strings.CutPrefix(commands.push, "docker push ")
+	rendered := parse(t, installed(t))["StatefulSet/fjord"].Spec.Template.Spec.Containers[0].Image
+
+	if tagged != pushed || pushed != rendered {
+		t.Errorf("the guide tags %q and pushes %q, but the pods pull %q", tagged, pushed, rendered)
+	}
 }
 
 // TestDocumentedInstallation: every pod serves every room, and the links outlast all pods and the removal of one.
 func TestDocumentedInstallation(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, "default", installed(t))
-	invitations := c.invite(6)
+	invitations := c.invite("https://"+ingressHost, 6)
 	c.everyPodServes(invitations)
+	c.servesTheApplication()
+	c.pods[0].exec(strings.TrimPrefix(installGuide(t).check, "kubectl exec fjord-0 -- "))
 	c.checkInPod()
 	for _, p := range slices.Backward(c.pods) {
 		c.replace(syscall.SIGTERM, p)
@@ -57,7 +87,7 @@ func TestDocumentedInstallation(t *testing.T) {
 
 	// The other two commands need an API server.
 	removed := c.pods[2]
-	drain, ok := strings.CutPrefix(testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 3)[0], "kubectl exec "+removed.name+" -- ")
+	drain, ok := strings.CutPrefix(testkit.Doc(t, "docs/operate/kubernetes.md", "Upgrades and scaling", 5)[2], "kubectl exec "+removed.name+" -- ")
 	if !ok {
 		t.Fatalf("the manual does not remove %s", removed.name)
 	}
@@ -78,7 +108,7 @@ func TestConversion(t *testing.T) {
 	const earlier = "existingSecret: mine\npersistence: {enabled: true}\ndrainSeconds: 0\n"
 	own := secret("mine", "api-token", apiToken, "cookie", rand.Text(), "key-base", rand.Text(), "cluster-secret", rand.Text()+rand.Text())
 	c := startCluster(t, "media", render(t, "media", earlier)+own)
-	invitations := c.invite(4)
+	invitations := c.invite("http://"+serviceHost+":8080", 4)
 	c.objects = parse(t, render(t, "media", earlier+"existingClusterSecret: mine\n")+own)
 	c.spec = c.objects["StatefulSet/fjord"].Spec.Template.Spec
 	c.replace(syscall.SIGTERM, c.pods...)
@@ -86,8 +116,32 @@ func TestConversion(t *testing.T) {
 	c.checkInPod()
 }
 
-// invite creates rooms through the Service, and returns their invitations by the room's id.
-func (c *cluster) invite(rooms int) map[string]string {
+// servesTheApplication checks what the chart's defaults lack: the application's origin, join tokens and components.
+func (c *cluster) servesTheApplication() {
+	c.t.Helper()
+	api := "https://" + ingressHost
+	for origin, want := range map[string]int{"https://app.example.com": http.StatusSwitchingProtocols, "https://other.example.com": http.StatusForbidden} {
+		options := &websocket.DialOptions{HTTPClient: c.client, HTTPHeader: http.Header{"Origin": {origin}}}
+		conn, response, err := websocket.Dial(c.t.Context(), api+"/socket/peer/websocket", options) //nolint:bodyclose // Dial closes it
+		if err == nil {
+			_ = conn.CloseNow()
+		}
+		if response == nil || response.StatusCode != want {
+			c.t.Errorf("a page of %s does not get %d: %v", origin, want, err)
+		}
+	}
+
+	c.pods[0].exec("/fjord token streamed alice")
+
+	var created any
+	c.post(api+"/room", `{"roomId":"streamed","videoCodec":"h264"}`, &created)
+	c.post(api+"/room/streamed/component", `{"type":"hls"}`, &created)
+	request(c.client, http.MethodDelete, api+"/room/streamed", apiToken, "")
+}
+
+// invite creates rooms through api, and returns their invitations by the room's id.
+func (c *cluster) invite(api string, rooms int) map[string]string {
+	scheme, _, _ := strings.Cut(api, "://")
 	invitations := map[string]string{}
 	for range rooms {
 		var created struct {
@@ -95,8 +149,8 @@ func (c *cluster) invite(rooms int) map[string]string {
 			Room    struct{ ID string }
 			URL     string
 		}
-		c.post("http://"+serviceHost+":8080/room", "{}", &created)
-		c.post("http://"+created.Address+"/room/"+created.Room.ID+"/invitation", "{}", &created)
+		c.post(api+"/room", "{}", &created)
+		c.post(scheme+"://"+created.Address+"/room/"+created.Room.ID+"/invitation", "{}", &created)
 		_, invitations[created.Room.ID], _ = strings.Cut(created.URL, "#")
 	}
 	return invitations

@@ -115,6 +115,7 @@ type podSpec struct {
 }
 
 type container struct {
+	Image   string
 	EnvFrom []struct{ SecretRef struct{ Name string } }
 	Env     []struct {
 		Name, Value string

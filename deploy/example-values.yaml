@@ -1,0 +1,39 @@
+# Three pods under one name, with the settings that `fjord init` writes. docs/operate/kubernetes.md has the steps,
+# and fjord/values.yaml all other values. Add to the keys that this file has: Helm keeps only the last of two `env` keys.
+replicas: 3
+
+# The name under which you have pushed the image. Give each new image a new tag, or the pods keep the old one.
+image:
+  repository: registry.example.com/fjord
+  tag: "1.2.3"
+
+existingClusterSecret: fjord
+
+# Clients reach the pods at this name, and each single pod at a name below it. Both must lead to your ingress controller.
+spanning:
+  host: media.example.com
+ingress:
+  enabled: true
+  className: nginx
+  tlsSecretName: tls # for media.example.com and *.media.example.com
+  podDomain: media.example.com
+
+env:
+  # The pages of these sites may join calls, besides Fjord's own.
+  FJ_CHECK_ORIGIN: https://app.example.com
+  # Your backend signs join tokens with this secret.
+  FJ_JOIN_KEY: {valueFrom: {secretKeyRef: {name: fjord, key: join-key}}}
+  # Calls can be recorded and streamed. The other components are rtsp, file, sip and rtmp.
+  FJ_COMPONENTS_USED: recording,hls
+  # A room's id alone does not open its HLS stream.
+  FJ_REQUIRE_SIGNED_URLS: true
+  # Webhooks are JSON. Remove this setting and the next if your backend uses one of Fishjam's SDKs.
+  FJ_WEBHOOK_FORMAT: json
+  # Webhooks also report finished recordings.
+  FJ_WEBHOOK_TOPICS: recording
+  # Your backend verifies webhooks with this secret.
+  FJ_WEBHOOK_SECRET: {valueFrom: {secretKeyRef: {name: fjord, key: webhook-secret}}}
+  # A single pod restarts at once, and its calls continue.
+  FJ_RESTART_IN_PLACE: all
+  # Under packet loss, video waits up to 350 ms for retransmissions instead of freezing.
+  FJ_MAX_PLAYOUT_DELAY: 350
