@@ -115,15 +115,36 @@ func namesInstalledNode(c call) bool {
 	if err != nil || len(c.args) == 0 {
 		return errors.Is(err, fs.ErrPermission)
 	}
-	file, _ := envfile.Parse(data) // a damaged file describes no cluster
+	cfg, err := loadEnvFile(c.sys, data)
+	return err == nil && isMember(cfg.Dist, c.args[0])
+}
+
+// loadEnvFile returns the settings of a server that has only this file's variables.
+func loadEnvFile(sys config.System, data []byte) (config.Config, error) {
+	file, err := envfile.Parse(data)
+	if err != nil {
+		return config.Config{}, err
+	}
+
+	only := config.Env(byName(file.Variables))
+	sys.LookupEnv = only.LookupEnv
+	sys.Environ = only.Environ
+	cfg, _, err := config.Load(sys, nil)
+	return cfg, err
+}
+
+func byName(variables []envfile.Variable) map[string]string {
 	env := map[string]string{}
-	for _, v := range file.Variables {
+	for _, v := range variables {
 		env[v.Name] = v.Value
 	}
-	sys := c.sys
-	sys.LookupEnv, sys.Environ = config.Env(env).LookupEnv, config.Env(env).Environ
-	cfg, _, err := config.Load(sys, nil)
-	return err == nil && isMember(cfg.Dist, c.args[0])
+	return env
+}
+
+// isInstalled reports whether a path, which may be relative, names the service's file.
+func (c call) isInstalled(path string) bool {
+	absolute, err := filepath.Abs(path)
+	return err == nil && absolute == c.installed
 }
 
 // isMember resolves no DNS name, so any address may be among those of a name.
@@ -164,14 +185,14 @@ func readEnvFiles(c call, paths []string) (all []envfile.Variable, err error) {
 			return nil, fmt.Errorf("%s, %w", path, err)
 		}
 		for _, w := range file.Warnings {
-			if !w.Systemd || filepath.Clean(path) == c.installed {
+			if !w.Systemd || c.isInstalled(path) {
 				_, _ = fmt.Fprintf(c.stderr, "warning: %s, line %d: %s\n", path, w.Line, w.Text)
 			}
 		}
 		for _, v := range file.Variables {
 			if !slices.Contains(runtimeVariables, v.Name) {
 				all = append(all, v)
-			} else if filepath.Clean(path) != c.installed {
+			} else if !c.isInstalled(path) {
 				_, _ = fmt.Fprintf(c.stderr, "warning: %s: %s is ignored, because Go reads it only from the environment\n", path, v.Name)
 			}
 		}

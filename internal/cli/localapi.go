@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -60,7 +61,8 @@ func sendToServer(cfg config.Config, request *http.Request) (*http.Response, err
 	}
 	response, err := transport.RoundTrip(request) // no client: it would follow redirects, with the token
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. Is the server using other settings? Try --env-file, --port or --domain.", cfg.Port), err}
+		advice := cmp.Or(serviceAdvice(cfg), "Is the server using other settings? Try --env-file, --port or --domain.")
+		return nil, &otherSettingsError{fmt.Sprintf("Nothing on port %d. %s", cfg.Port, advice), err}
 	}
 	return response, err
 }
@@ -75,10 +77,12 @@ func refusalOf(cfg config.Config, response *http.Response) error {
 	}
 	err = &statusError{status, answer}
 	if status == http.StatusUnauthorized {
-		return &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. Is it using another one? Try --server-api-token.", cfg.Port), err}
+		advice := cmp.Or(serviceAdvice(cfg), "Is it using another one? Try --server-api-token.")
+		return &otherSettingsError{fmt.Sprintf("The server on port %d refuses the token. %s", cfg.Port, advice), err}
 	}
 	if status == http.StatusBadRequest && bytes.HasPrefix(answer, []byte(plainToTLS)) {
-		return &otherSettingsError{fmt.Sprintf("The server on port %d uses HTTPS. Give this command its variables (--env-file), with FJ_DOMAIN or FJ_SSL_CERT_PATH.", cfg.Port), err}
+		advice := cmp.Or(serviceAdvice(cfg), "Give this command its variables (--env-file), with FJ_DOMAIN or FJ_SSL_CERT_PATH.")
+		return &otherSettingsError{fmt.Sprintf("The server on port %d uses HTTPS. %s", cfg.Port, advice), err}
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 // runServe reads the configuration, starts the log, and runs the server until
 // it fails or a signal ends it.
 func runServe(c call) int {
+	started := reportStart(c)
 	cfg, notes, ok := load(c, c.args...)
 	if !ok {
 		return exitFailure
@@ -34,6 +35,7 @@ func runServe(c call) int {
 	defer release()
 	defer run.Supervise(&run.Process{Log: main, Flush: log.Close, Exit: func() { os.Exit(exitFailure) }})()
 	signals.Exits = true
+	signals.Started = started
 	if err := server.Serve(signals, cfg, c.version, log); err != nil {
 		main.Error(err.Error())
 		return exitFailure

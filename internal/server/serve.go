@@ -108,6 +108,9 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 		}
 		return err
 	}
+	if signals.Started != nil {
+		signals.Started()
+	}
 	s.releaseStartMemory(ctx)
 	return s.wait(signals)
 }
@@ -168,7 +171,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		s.main.Warn(text)
 	}
 	if text := diagnostics.WebhookWarning(s.cfg); text != "" {
-		s.main.Warn(text)
+		s.main.Info(text) // no warning: it takes the API token, and many receivers are on a private network
 	}
 	if text := diagnostics.DevelopmentWarning(s.cfg); text != "" {
 		s.main.Warn(text)
@@ -359,4 +362,5 @@ type Shutdown struct {
 	Graceful context.Context // done: end
 	Force    context.Context // done: do not wait for rooms
 	Exits    bool            // the process exits when Serve returns
+	Started  func()          // if not nil, is called when the server responds to requests
 }

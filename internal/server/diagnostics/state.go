@@ -1,6 +1,7 @@
 package diagnostics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/sandbox"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -19,7 +21,7 @@ func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 		return []overview.Problem{{
 			Severity: overview.SeverityWarning, Kind: overview.KindState,
 			Text: "This node runs in memory, so a restart ends its rooms, invitations, stream keys, revocations and events: " + s.in.Stateless.Error() + ".",
-			Fix:  "Set FJ_RESOURCES_BASE_PATH to a writable folder, and restart the node.",
+			Fix:  cmp.Or(sandbox.Advice(s.in.Config.ResourcesBasePath, s.in.Stateless), "Set FJ_RESOURCES_BASE_PATH to a writable folder, and restart the node."),
 		}}
 	}
 	err := s.in.State.Err()

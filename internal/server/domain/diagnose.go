@@ -17,6 +17,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/sandbox"
 )
 
 // fault is why an attempt failed, and what the operator can do.
@@ -175,10 +176,11 @@ func storageFault(cfg config.Config, err error) *fault {
 			fix: fmt.Sprintf("Free some space for %s, or set FJ_ACME_STORAGE_PATH to a folder on another disk.", cfg.ACME.StoragePath),
 		}
 	}
-	return &fault{
-		cause: fmt.Sprintf("The storage is not writable: %v.", err), free: true,
-		fix: fmt.Sprintf("Let user %d write to %s, or set FJ_ACME_STORAGE_PATH to another folder.", os.Getuid(), cfg.ACME.StoragePath),
+	fix := sandbox.Advice(cfg.ACME.StoragePath, err)
+	if fix == "" {
+		fix = fmt.Sprintf("Let user %d write to %s, or set FJ_ACME_STORAGE_PATH to another folder.", os.Getuid(), cfg.ACME.StoragePath)
 	}
+	return &fault{cause: fmt.Sprintf("The storage is not writable: %v.", err), free: true, fix: fix}
 }
 
 // clockFault prevents a loop of renewals, which would exhaust the CA's weekly limit.
