@@ -3,15 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
-	"syscall"
-	"time"
 
 	urfave "github.com/urfave/cli/v3"
 
@@ -89,28 +86,46 @@ func (a *initArgs) write(c call) error {
 	} else if c.installed != "" && c.sys.IsDir(filepath.Dir(c.installed)) {
 		path = c.installed
 	}
-	service := filepath.Clean(path) == c.installed
+	service := c.isInstalled(path)
+
 	file, err := setup.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	plan, err := setup.New(a.Request, file.Variables, setup.Machine{PortTaken: portTaken, LowPorts: service || c.sys.IsRoot(), ReadFile: os.ReadFile})
+	file.ForService = service
+
+	var warnings strings.Builder
+	checking := c
+	checking.stderr = io.MultiWriter(c.stderr, &warnings)
+	variables, err := readEnvFiles(checking, []string{path})
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+
+	plan, err := setup.New(a.Request, byName(variables), setup.ThisMachine(service, c.sys.IsRoot()))
 	if err != nil {
 		return err
 	}
+	printNotes(checking, slices.Concat(plan.Warnings, exampleSecretNotes(plan.Config)))
+
 	done := "Nothing is missing in " + path + "."
+	if warnings.Len() > 0 {
+		done = "Added nothing to " + path + "."
+	}
 	if plan.Text != "" {
 		if err := file.Add(plan.Text); err != nil {
 			return err
 		}
 		done = "Wrote " + path + "."
 	}
+	if warnings.Len() > 0 {
+		done += " Read the warnings about it before you continue."
+	}
 	_, _ = fmt.Fprintln(c.stdout, done)
+
 	summary := setup.Summary{Plan: plan, Start: "fjord --env-file " + shellWord(path), MissingFFmpeg: lacksFFmpeg(plan.Config.FFmpeg)}
-	if service && plan.Fresh {
-		summary.Start = "systemctl enable --now fjord"
-	} else if service {
-		summary.Start = "systemctl restart fjord"
+	if service {
+		summary.Start = applyServiceSettings
 	}
 	summary.Print(c.stdout)
 	return nil
@@ -127,20 +142,4 @@ func shellWord(text string) string {
 func lacksFFmpeg(setting string) bool {
 	_, err := exec.LookPath("ffmpeg")
 	return setting == "" && err != nil
-}
-
-// portTaken connects to the port if this user may not open it.
-func portTaken(port int) bool {
-	listener, err := net.Listen("tcp", ":"+strconv.Itoa(port))
-	if err == nil {
-		_ = listener.Close()
-	}
-	if !errors.Is(err, syscall.EACCES) {
-		return errors.Is(err, syscall.EADDRINUSE)
-	}
-	conn, err := net.DialTimeout("tcp", "127.0.0.1:"+strconv.Itoa(port), time.Second)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err == nil
 }

@@ -18,10 +18,14 @@ func load(c call, extra ...string) (cfg config.Config, notes []config.Note, ok b
 		_, _ = fmt.Fprintln(c.stderr, err)
 		return cfg, notes, false
 	}
+	return cfg, append(notes, exampleSecretNotes(cfg)...), true
+}
+
+func exampleSecretNotes(cfg config.Config) (notes []config.Note) {
 	for _, p := range diagnostics.ExampleSecrets(cfg) {
 		notes = append(notes, config.Note{Level: slog.LevelError, Message: p.Text + " " + p.Fix})
 	}
-	return cfg, notes, true
+	return notes
 }
 
 // printNotes shows notes where there is no log.

@@ -194,8 +194,8 @@ func TestInitWithAnAddress(t *testing.T) {
 	in.Client(in.client).Run(t, "curl --fail --silent --show-error --noproxy '*' --cacert "+certificate+" "+in.url+"/readyz")
 }
 
-// nginx has port 443 before fjord init runs. It then gets the printed block, and later the same
-// without proxy_http_version, so that it speaks HTTP/1.0.
+// nginx has port 443 before fjord init runs. It then gets the printed block with the operator's own certificate, and
+// later the same without proxy_http_version, so that it speaks HTTP/1.0.
 func TestInitBehindNginx(t *testing.T) {
 	in := newInstallation(t, "https://"+clusterName, 1)
 	server, program := in.servers[0], filepath.Join(testkit.NeedInstalled(t, "tools/nginx"), "usr/sbin/nginx")
@@ -210,17 +210,19 @@ func TestInitBehindNginx(t *testing.T) {
 		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 			settings += kind + "_temp_path " + kind + ";\n"
 		}
-		settings += strings.ReplaceAll(block, "/etc/letsencrypt/live/"+clusterName, server.Dir) + "}"
+		settings += block + "}"
 		if err := os.WriteFile(filepath.Join(server.Dir, "nginx.conf"), []byte(settings), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		nginx = server.Serve(t, program+" -e stderr -p "+server.Dir+" -c nginx.conf", "127.0.0.1:443")
 	}
 	serve("server { listen 443; }")
-	block := regexp.MustCompile(`(?ms)^    server \{.*?^    \}`).FindString(in.initialize(readmeInit(t)))
-	if !strings.Contains(block, "proxy_http_version 1.1;") {
-		t.Fatalf("the printed block: %q", block)
+	printed := in.initialize(readmeInit(t))
+	block := regexp.MustCompile(`(?ms)^    server \{.*?^    \}`).FindString(printed)
+	if !strings.Contains(block, "proxy_http_version 1.1;") || !strings.Contains(printed, "In the `listen` lines, replace `80` with `443 ssl`") {
+		t.Fatalf("the printed steps: %s", printed)
 	}
+	block = strings.NewReplacer(" 80;", " 443 ssl;", ":80;", ":443 ssl;", "location /", "ssl_certificate fullchain.pem; ssl_certificate_key privkey.pem; location /").Replace(block)
 	serve(block)
 	in.start(server)
 	in.callSurvives()

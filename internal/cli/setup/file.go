@@ -12,28 +12,34 @@ import (
 	"os/user"
 	"strconv"
 	"syscall"
-
-	"github.com/fjord-media/fjord/internal/cli/envfile"
 )
 
 // Header begins a new file.
 const Header = "# The settings of a Fjord server. `man fjord` describes all variables. Restart the server after a change.\n"
 
 // templateSum is the SHA-256 of the packaged fjord.env. That has only comments, which the new ones replace.
+// The template must never change: it is a conffile, so dpkg would ask every user who has run fjord init which version to keep.
 const templateSum = "cef84d391a2103c14ca775855a9a4b87ee91fe094e07afb6243b7646a37ce040"
 
 // File is an environment file, which need not exist yet.
 type File struct {
-	Path      string
-	Variables map[string]string
+	Path string
+	// ForService gives a new file to the service's group, as the package does, so that its members can run fjord check.
+	ForService bool
 
-	data  []byte
-	blank bool // it has nothing of the user's
+	data    []byte
+	missing bool
+	blank   bool // it has nothing of the user's
 }
 
 // ReadFile refuses a file that could not be extended safely.
 func ReadFile(path string) (File, error) {
-	f := File{Path: path, Variables: map[string]string{}}
+	f := File{Path: path}
+	info, err := os.Stat(path)
+	if path == "-" || (err == nil && !info.Mode().IsRegular()) {
+		return f, fmt.Errorf("%s is not a regular file; --print writes the settings to standard output", path)
+	}
+
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return f, err
@@ -41,13 +47,8 @@ func ReadFile(path string) (File, error) {
 	if bytes.IndexByte(data, 0) >= 0 {
 		return f, fmt.Errorf("%s is not UTF-8. Save it as UTF-8 first", path)
 	}
-	parsed, err := envfile.Parse(data)
-	if err != nil {
-		return f, fmt.Errorf("%s, %w", path, err)
-	}
-	for _, v := range parsed.Variables {
-		f.Variables[v.Name] = v.Value
-	}
+
+	f.missing = err != nil
 	sum := sha256.Sum256(data)
 	f.data, f.blank = data, len(data) == 0 || hex.EncodeToString(sum[:]) == templateSum
 	return f, nil
@@ -60,7 +61,7 @@ func (f File) Add(text string) error {
 	if err != nil {
 		return err
 	}
-	err = restrict(file)
+	err = f.restrict(file)
 	if err == nil {
 		err = f.checkUnchanged()
 	}
@@ -109,18 +110,34 @@ func (f File) write(file appender, text string) error {
 }
 
 // restrict leaves access to the owner, and to the group if that is the service's.
-func restrict(file *os.File) error {
+func (f File) restrict(file *os.File) error {
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file; --print writes the settings to standard output", file.Name())
+
+	group := serviceGroup()
+	if f.missing && f.ForService && group >= 0 && file.Chown(-1, group) == nil {
+		return file.Chmod(0o640)
 	}
+
 	allowed := fs.FileMode(0o600)
 	stat, known := info.Sys().(*syscall.Stat_t)
-	if service, err := user.LookupGroup("fjord"); err == nil && known && service.Gid == strconv.Itoa(int(stat.Gid)) {
+	if known && int(stat.Gid) == group {
 		allowed = 0o640
 	}
 	return file.Chmod(info.Mode().Perm() & allowed)
+}
+
+// serviceGroup is -1 on a machine without the service.
+func serviceGroup() int {
+	group, err := user.LookupGroup("fjord")
+	if err != nil {
+		return -1
+	}
+	id, err := strconv.Atoi(group.Gid)
+	if err != nil {
+		return -1
+	}
+	return id
 }

@@ -17,10 +17,17 @@ func splitList(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return c == ',' || unicode.IsSpace(c) || unicode.Is(unicode.Cf, c) })
 }
 
+// unquote removes the quotes and brackets that a shell leaves around a pasted value.
+func unquote(text string) string {
+	return strings.TrimFunc(text, func(c rune) bool {
+		return unicode.IsSpace(c) || unicode.Is(unicode.Quotation_Mark, c) || strings.ContainsRune("<>`", c)
+	})
+}
+
 // parseOrigins turns pasted URLs and host names into entries of FJ_CHECK_ORIGIN.
 func parseOrigins(typed []string) (origins []string, err error) {
 	for _, text := range splitList(strings.Join(typed, ",")) {
-		origin, ok := parseOrigin(strings.Trim(text, `"'<>“”`))
+		origin, ok := parseOrigin(unquote(text))
 		if !ok {
 			return nil, fmt.Errorf("--app: %q is not the address of a web site, such as https://app.example.com or http://localhost:3000", text)
 		}

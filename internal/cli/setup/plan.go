@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
@@ -24,27 +25,26 @@ type Request struct {
 	Servers string
 }
 
-// Machine is what a plan depends on besides the request.
-type Machine struct {
-	// PortTaken reports whether another program listens on a TCP port.
-	PortTaken func(port int) bool
-	// LowPorts says that the server will be allowed to open port 443.
-	LowPorts bool
-	ReadFile func(path string) ([]byte, error)
-}
-
 // Plan is what to add to a file.
 type Plan struct {
 	// Text has the new lines, with their comments. It is empty if the file needs none.
 	Text string
 	// Config is what the server will make of the whole file.
 	Config config.Config
+	// Warnings are those that the server will log about the whole file.
+	Warnings []config.Note
 	// Fresh says that the file had no API token, so no backend depends on it yet.
 	Fresh bool
 	// TookProxy says that the proxy was chosen because port 443 is taken.
 	TookProxy bool
+	// NeedsProxy says that the user has yet to set up the reverse proxy, or has asked for one.
+	NeedsProxy bool
+	// NoIPv6 is that of the Machine.
+	NoIPv6 bool
 	// Obstacle says why the server may be unable to open its port.
 	Obstacle string
+	// Untrusted says how to replace a self-signed certificate that the name does not need.
+	Untrusted string
 	// Omitted are the recommended variables that a file which is in use lacks.
 	Omitted []string
 }
@@ -60,15 +60,15 @@ type planner struct {
 func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 	p := &planner{machine: m, env: maps.Clone(existing)}
 	p.Fresh = !p.has("FJ_SERVER_API_TOKEN")
-	name, err := p.setName(r.Name)
+	name, err := p.setName(unquote(r.Name))
 	if err == nil {
-		err = p.setHTTPS(r.HTTPS, name)
+		err = p.setHTTPS(unquote(r.HTTPS), name)
 	}
 	if err != nil {
 		return Plan{}, err
 	}
 	p.add("FJ_SERVER_API_TOKEN", randomHex(), "Your backend sends this secret with its requests, and the dashboard asks for it.")
-	if err := errors.Join(p.setApps(r.Apps), p.setServers(r.Servers)); err != nil {
+	if err := errors.Join(p.setApps(r.Apps), p.setServers(unquote(r.Servers))); err != nil {
 		return Plan{}, err
 	}
 	for _, s := range recommended() {
@@ -78,8 +78,17 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 			p.Omitted = append(p.Omitted, s.name)
 		}
 	}
-	if p.Config, err = p.load(p.env); err != nil {
+
+	p.Config, p.Warnings, err = p.load(p.env)
+	if err != nil {
 		return Plan{}, fmt.Errorf("the server would refuse these settings:\n%w", err)
+	}
+	p.Warnings = slices.DeleteFunc(p.Warnings, func(n config.Note) bool { return n.Level < slog.LevelWarn })
+
+	if p.Config.HTTPS == config.HTTPSProxy {
+		lacksLocalProxy := p.Config.IP.IsLoopback() && !m.PortTaken(443)
+		p.NeedsProxy = p.Fresh || r.HTTPS != "" || lacksLocalProxy
+		p.NoIPv6 = m.NoIPv6
 	}
 	if p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0 {
 		return Plan{}, errors.New("a cluster needs a DNS name, because browsers would refuse each further server's self-signed certificate")
@@ -127,16 +136,22 @@ func (p *planner) add(name, value, comment string) {
 	}
 }
 
-func (p *planner) load(env map[string]string) (config.Config, error) {
+func (p *planner) load(env map[string]string) (config.Config, []config.Note, error) {
 	sys := config.Env(env)
 	sys.ReadFile = p.machine.ReadFile
-	c, _, err := config.Load(sys, nil)
-	return c, err
+	sys.LookupIPv4 = p.machine.LookupIPv4
+	sys.Environ = func() (lines []string) {
+		for _, name := range slices.Sorted(maps.Keys(env)) {
+			lines = append(lines, name+"="+env[name])
+		}
+		return lines
+	}
+	return config.Load(sys, nil)
 }
 
 // read interprets one variable as the server does. Its error lacks the advice, which would name the variable.
 func (p *planner) read(name, text string) (config.Config, error) {
-	c, err := p.load(map[string]string{
+	c, _, err := p.load(map[string]string{
 		"FJ_DOMAIN": "call.example.com", "FJ_HTTPS": config.HTTPSProxy, "FJ_SERVER_API_TOKEN": "token", "FJ_CLUSTER_SECRET": randomHex(), name: text,
 	})
 	if problems, ok := errors.AsType[config.Problems](err); ok {
@@ -162,10 +177,53 @@ func (p *planner) setName(typed string) (string, error) {
 		return "", fmt.Errorf("%w. Give the server's DNS name or IP address, such as call.example.com", err)
 	}
 	if old, _ := p.read("FJ_DOMAIN", stored); has && old.Domain != c.Domain {
-		return "", conflict("FJ_DOMAIN", stored, c.Domain)
+		return "", fmt.Errorf("%w%s. Or delete the file to start over, with new secrets", conflict("FJ_DOMAIN", stored, c.Domain), p.httpsEdits(c.Domain))
 	}
 	p.add("FJ_DOMAIN", c.Domain, "Clients reach this server at this name or address.")
 	return c.Domain, nil
+}
+
+// httpsEdits continues the advice to change FJ_DOMAIN with the other lines that do not fit the new name.
+func (p *planner) httpsEdits(name string) string {
+	stored, _ := p.read("FJ_HTTPS", cmp.Or(p.env["FJ_HTTPS"], config.HTTPSACME))
+	certifiable := p.certifiable(name)
+	switch {
+	case stored.HTTPS == config.HTTPSProxy:
+		return ", and give your reverse proxy that name and a certificate for it"
+	case p.has("FJ_SSL_CERT_PATH"):
+		return ", and put a certificate for it into FJ_SSL_CERT_PATH"
+	case stored.HTTPS == config.HTTPSSelfSigned && certifiable:
+		return ". " + trustedCertificateEdits(p.env, p.machine.PortTaken(443))
+	case stored.HTTPS != config.HTTPSSelfSigned && !certifiable:
+		return ", and set FJ_HTTPS=self-signed, because no public CA certifies it"
+	}
+	return ""
+}
+
+// trustedCertificateEdits says how to undo what setHTTPS writes for a self-signed certificate.
+func trustedCertificateEdits(env map[string]string, portTaken bool) string {
+	const purpose = "For a certificate that browsers trust, "
+	if portTaken {
+		return purpose + "change FJ_HTTPS=self-signed to FJ_HTTPS=proxy, and run this command with --https=proxy"
+	}
+
+	lines := []string{"FJ_HTTPS=self-signed"}
+	for _, name := range []string{"FJ_PORT", "FJ_REDIRECT_PORT"} {
+		if env[name] != "" {
+			lines = append(lines, name+"="+env[name])
+		}
+	}
+	return purpose + "delete " + strings.Join(lines, " and ")
+}
+
+// certifiable reports whether the server's CA may issue a certificate for a name.
+func (p *planner) certifiable(name string) bool {
+	return !isAddress(name) && (!isPrivateName(name) || p.has("FJ_ACME_DIRECTORY"))
+}
+
+func isAddress(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil
 }
 
 func (p *planner) setHTTPS(typed, name string) error {
@@ -180,6 +238,9 @@ func (p *planner) setHTTPS(typed, name string) error {
 	if !p.Fresh || p.has("FJ_HTTPS") {
 		stored, has := p.env["FJ_HTTPS"]
 		old, _ := p.read("FJ_HTTPS", cmp.Or(stored, config.HTTPSACME))
+		if mode == "" && old.HTTPS == config.HTTPSSelfSigned && p.certifiable(name) {
+			p.Untrusted = trustedCertificateEdits(p.env, p.machine.PortTaken(443))
+		}
 		switch {
 		case mode == "" || mode == old.HTTPS:
 			return nil
@@ -188,13 +249,15 @@ func (p *planner) setHTTPS(typed, name string) error {
 		}
 		return fmt.Errorf("the server of this file serves HTTPS itself, and fjord init does not change that. Add the line FJ_HTTPS=%s yourself", mode)
 	}
-	_, notAddress := netip.ParseAddr(name)
 	taken := p.machine.PortTaken(443)
 	switch {
 	case mode != "", p.has("FJ_SSL_CERT_PATH"):
-	case notAddress == nil, isPrivateName(name) && !p.has("FJ_ACME_DIRECTORY"):
+	case !p.certifiable(name):
 		mode = config.HTTPSSelfSigned
 	case !p.has("FJ_PORT") && taken:
+		if p.machine.FjordHas != nil && p.machine.FjordHas(443) {
+			return errors.New("another Fjord server has port 443. Stop it first; `ss -ltnp sport = 443` shows its process")
+		}
 		mode, p.TookProxy = config.HTTPSProxy, true
 	}
 	switch mode {

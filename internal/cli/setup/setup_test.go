@@ -2,6 +2,7 @@ package setup
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/cli/envfile"
 )
 
 func machine(taken ...int) Machine {
@@ -22,13 +24,27 @@ func initialize(t *testing.T, path string, r Request, m Machine) (Plan, string, 
 	file, err := ReadFile(path)
 	var plan Plan
 	if err == nil {
-		plan, err = New(r, file.Variables, m)
+		plan, err = New(r, variablesOf(t, file.data), m)
 	}
 	if err == nil {
 		err = file.Add(plan.Text)
 	}
 	text, _ := os.ReadFile(path)
 	return plan, string(text), err
+}
+
+func variablesOf(t *testing.T, data []byte) map[string]string {
+	t.Helper()
+	parsed, err := envfile.Parse(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	env := map[string]string{}
+	for _, v := range parsed.Variables {
+		env[v.Name] = v.Value
+	}
+	return env
 }
 
 func fileWith(t *testing.T, text string) string {
@@ -102,6 +118,57 @@ func TestChoiceOfHTTPS(t *testing.T) {
 	}
 }
 
+func TestPastedQuotes(t *testing.T) {
+	for _, quotes := range []string{"“%s”", "‘%s’", "„%s“", "«%s»", `"%s"`, "<%s>", "`%s`"} {
+		quote := func(text string) string { return fmt.Sprintf(quotes, text) }
+		r := Request{Name: quote("a.example"), HTTPS: quote("proxy"), Apps: []string{quote("b.example")}, Servers: quote("192.0.2.1,192.0.2.2")}
+		plan, err := New(r, map[string]string{}, machine())
+		for _, line := range []string{"FJ_DOMAIN=a.example", "FJ_HTTPS=proxy", "FJ_CHECK_ORIGIN=b.example", "FJ_CLUSTER_SERVERS=192.0.2.1,192.0.2.2"} {
+			if !strings.Contains(plan.Text, "\n"+line+"\n") {
+				t.Errorf("%+v gives no %s: %v", r, line, err)
+			}
+		}
+	}
+}
+
+func TestStepsForHTTPS(t *testing.T) {
+	const (
+		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
+		proxied = inUse + "FJ_HTTPS=proxy\n"
+	)
+	withoutIPv6 := machine(443)
+	withoutIPv6.NoIPv6 = true
+
+	for name, c := range map[string]struct {
+		file          string
+		r             Request
+		m             Machine
+		prints, omits string
+	}{
+		"certbot needs port 80":    {"", Request{Name: "a.example"}, machine(443), "Open TCP ports 443, 80 and 3478", "letsencrypt/live"},
+		"no IPv6":                  {"", Request{Name: "a.example"}, withoutIPv6, "listen 80;", "[::]"},
+		"no CA for an address":     {"", Request{Name: "192.0.2.1", HTTPS: "proxy"}, machine(443), "ssl_certificate_key", "certbot"},
+		"the proxy runs":           {proxied, Request{}, machine(443), "Open TCP port 443 ", "nginx"},
+		"the proxy is missing":     {proxied, Request{}, machine(), "certbot --nginx -d a.example", "Another program"},
+		"the proxy is elsewhere":   {proxied + "FJ_IP=192.0.2.1\n", Request{}, machine(), "Open TCP", "nginx"},
+		"the steps again":          {proxied, Request{HTTPS: "proxy"}, machine(443), "certbot --nginx -d a.example", "Another program"},
+		"self-signed for a name":   {inUse + "FJ_HTTPS=self-signed\n", Request{}, machine(), "delete FJ_HTTPS=self-signed.", "proxy"},
+		"self-signed beside nginx": {inUse + "FJ_HTTPS=self-signed\n", Request{}, machine(443), "to FJ_HTTPS=proxy", "delete"},
+		"self-signed by choice":    {inUse + "FJ_HTTPS=self-signed\n", Request{HTTPS: "self-signed"}, machine(), "Open TCP", "Browsers warn"},
+	} {
+		plan, err := New(c.r, variablesOf(t, []byte(c.file)), c.m)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+
+		var out strings.Builder
+		Summary{Plan: plan}.Print(&out)
+		if !strings.Contains(out.String(), c.prints) || strings.Contains(out.String(), c.omits) {
+			t.Errorf("%s:\n%s", name, &out)
+		}
+	}
+}
+
 // A backend may depend on a file with a token, so that gets only what the flags ask for.
 func TestFileInUse(t *testing.T) {
 	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=secret\r\nFJ_WEBHOOK_FORMAT=protobuf"
@@ -138,6 +205,9 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{"", Request{Name: "a.example", Servers: "192.0.2.1:9000"}, "--servers: "},
 		{"", Request{Name: "a.example", Apps: []string{"ftp://a.example"}}, "--app: "},
 		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
+		{inUse, Request{Name: "192.0.2.1"}, "to use 192.0.2.1, and set FJ_HTTPS=self-signed"},
+		{inUse + "FJ_HTTPS=proxy\n", Request{Name: "b.example"}, "give your reverse proxy that name"},
+		{inUse + "FJ_HTTPS=self-signed\nFJ_PORT=8443\n", Request{Name: "b.example"}, "delete FJ_HTTPS=self-signed and FJ_PORT=8443."},
 		{inUse, Request{HTTPS: "proxy"}, "Add the line FJ_HTTPS=proxy"},
 		{inUse + "FJ_CHECK_ORIGIN=b.example\n", Request{Apps: []string{"c.example"}}, "already has FJ_CHECK_ORIGIN"},
 		{inUse + "FJ_CHECK_ORIGIN=https://b.example\n", Request{Apps: []string{"https://c.example"}}, "to use https://b.example,https://c.example"},

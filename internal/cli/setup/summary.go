@@ -24,24 +24,27 @@ func (s Summary) Print(w io.Writer) {
 	if s.Fresh {
 		say("Your backend and the dashboard need this token:\n\n    FJ_SERVER_API_TOKEN=%s", string(c.ServerAPIToken))
 	}
-	say("Open TCP %s and UDP port %d to your clients.", ports(clientPorts(c)), c.WebRTC.TurnPortMin)
+	say("Open TCP %s and UDP port %d to your clients.", ports(s.clientPorts()), c.WebRTC.TurnPortMin)
 	if len(c.Dist.Servers) > 0 {
 		say("Between the servers, open TCP %s and UDP port %d. Keep 4369 and %d closed to everyone else.", ports(nodePorts(c)), c.WebRTC.TurnPortMin, c.Dist.MinPort)
 		if c.HTTPS == config.HTTPSProxy {
-			say("Each server needs its own reverse proxy on port 443, set up like this server's.")
+			say("Each server needs its own reverse proxy on port 443, set up like this server's. " +
+				"When the name has several addresses, certbot must validate it by DNS, or each server needs a copy of one certificate.")
 		}
 	}
 	switch {
+	case s.NeedsProxy:
+		if s.TookProxy {
+			say("Another program has port 443, so Fjord will run behind it.")
+		}
+		say("%s", s.proxySteps())
+	case s.Untrusted != "":
+		say("Browsers warn of this server's self-signed certificate. %s.", s.Untrusted)
 	case !s.Fresh:
 	case c.ACME.Used():
 		say("Point %s at this server. Fjord then obtains a certificate, and accepts the CA's terms for you.", c.Domain)
 	case c.HTTPS == config.HTTPSSelfSigned:
 		say("Each browser must open https://%s once, and accept the self-signed certificate.", c.Host)
-	case c.HTTPS == config.HTTPSProxy:
-		if s.TookProxy {
-			say("Another program has port 443, so Fjord will run behind it.")
-		}
-		say("%s", proxyBlocks(c))
 	}
 	if c.CheckOrigin.Mode == config.OriginHost {
 		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com. After --print, add FJ_CHECK_ORIGIN to the file instead.")
@@ -74,8 +77,13 @@ func otherServers(c config.Config) string {
 	return steps + fmt.Sprintf(" When `fjord check --peers` lists all servers, give %s an address record for each, or point it at your load balancer.", c.Domain)
 }
 
-func clientPorts(c config.Config) []string {
-	return numbers(httpsPort(c), c.RedirectPort, c.WebRTC.TurnTCPPort, c.WebRTC.TurnTLSPort)
+func (s Summary) clientPorts() []string {
+	c := s.Config
+	plainHTTP := c.RedirectPort
+	if s.NeedsProxy && s.certbotCanHelp() {
+		plainHTTP = 80
+	}
+	return numbers(httpsPort(c), plainHTTP, c.WebRTC.TurnTCPPort, c.WebRTC.TurnTLSPort)
 }
 
 func nodePorts(c config.Config) []string {
@@ -104,31 +112,4 @@ func ports(list []string) string {
 		return "ports " + strings.Join(list[:last], ", ") + " and " + list[last]
 	}
 	return "port " + list[0]
-}
-
-func proxyBlocks(c config.Config) string {
-	return fmt.Sprintf(`For nginx, save this as /etc/nginx/conf.d/fjord.conf with the paths of your certificate, and reload nginx:
-
-    server {
-        listen 443 ssl;
-        listen [::]:443 ssl;
-        server_name %[1]s;
-        ssl_certificate /etc/letsencrypt/live/%[1]s/fullchain.pem;
-        ssl_certificate_key /etc/letsencrypt/live/%[1]s/privkey.pem;
-        location / {
-            proxy_pass http://%[2]s;
-            proxy_http_version 1.1;
-            proxy_set_header Host $host;
-            proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-            proxy_set_header Upgrade $http_upgrade;
-            proxy_set_header Connection "upgrade";
-            proxy_read_timeout 1h;
-        }
-    }
-
-For Caddy, add this to the Caddyfile instead:
-
-    %[3]s {
-        reverse_proxy %[2]s
-    }`, c.Domain, net.JoinHostPort(c.IP.String(), strconv.Itoa(c.Port)), c.Host)
 }
