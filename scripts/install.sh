@@ -34,10 +34,10 @@ fi
 for unit in fjord fjord-epmd; do
   while IFS= read -r line; do
     case $line in
-      *=/usr/bin/fjord\ *)
+      */usr/bin/fjord*)
         program=$prefix/bin/fjord
         [[ $program != *" "* ]] || program=\"$program\"
-        line=${line%%=*}=$program${line#*=/usr/bin/fjord}
+        line=${line%%/usr/bin/fjord*}$program${line#*/usr/bin/fjord}
         ;;
       EnvironmentFile=*) # settings in /etc stay in effect, unless the prefix has others
         [ "$settings" = /etc/fjord/fjord.env ] || line+=$'\n'EnvironmentFile=-$settings
@@ -57,7 +57,10 @@ if ! getent passwd fjord >/dev/null; then
 fi
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
-  if systemctl --quiet is-active fjord; then
+  loaded=$(systemctl show --value --property=FragmentPath fjord || true)
+  if [ -f "$loaded" ] && ! [ "$loaded" -ef "$prefix/lib/systemd/system/fjord.service" ]; then
+    echo "install: warning: the service uses $loaded, and not the unit in $prefix. A restart may not run this version." >&2
+  elif systemctl --quiet is-active fjord; then
     echo "The service still runs the previous version. To switch: systemctl restart fjord"
     exit 0
   fi
@@ -73,4 +76,4 @@ case $prefix in
   /usr | /usr/local) ;;
   *) echo "  systemctl link $prefix/lib/systemd/system/fjord.service $prefix/lib/systemd/system/fjord-epmd.service" ;;
 esac
-echo "  systemctl enable --now fjord"
+echo "  systemctl enable fjord && systemctl restart fjord"

@@ -1,6 +1,8 @@
 package testkit
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,14 +17,17 @@ const debianSuite = "trixie"
 // debianPackages are what the recipes need beyond a minimal system.
 const debianPackages = "systemd,curl,openssl"
 
-// DebianRoot mounts a fresh Debian system, which is made once and kept in $FJORD_CACHE. The test's changes stay in memory.
-func DebianRoot(t testing.TB) string {
+// DebianRoot mounts a fresh Debian system with any further packages. It is made once and kept in $FJORD_CACHE. The test's changes stay in memory.
+func DebianRoot(t testing.TB, packages ...string) string {
 	t.Helper()
 	NeedTools(t, "debootstrap")
 	NeedRoot(t)
 	fresh, dir := filepath.Join(Cache(t), "debian", debianSuite+"-"+strings.ReplaceAll(debianPackages, ",", "-")), t.TempDir()
 	if _, err := os.Stat(fresh); err != nil {
 		bootstrap(t, fresh)
+	}
+	if len(packages) > 0 {
+		fresh = withPackages(t, fresh, packages)
 	}
 	mustRun(t, "", "mount", "-t", "tmpfs", "tmpfs", dir)
 	t.Cleanup(func() { mustRun(t, "", "umount", "--lazy", dir) })
@@ -54,6 +59,40 @@ func bootstrap(t testing.TB, fresh string) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// installPackages uses apt, because debootstrap resolves no virtual packages. The policy keeps their servers from starting on this machine.
+const installPackages = `cp -a "$0" root
+cp --remove-destination /etc/resolv.conf root/etc/resolv.conf
+printf '#!/bin/sh\nexit 101\n' >root/usr/sbin/policy-rc.d
+chmod +x root/usr/sbin/policy-rc.d
+export DEBIAN_FRONTEND=noninteractive TMPDIR=/tmp
+chroot root apt-get update -q
+chroot root apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"
+rm -r root/usr/sbin/policy-rc.d root/var/cache/apt root/var/lib/apt/lists`
+
+// withPackages returns a copy of a system that also has these packages. Like bootstrap, it works aside.
+func withPackages(t testing.TB, base string, packages []string) string {
+	t.Helper()
+	extended := base + "-" + strings.Join(packages, "-")
+	_, err := os.Stat(extended)
+	if err == nil {
+		return extended
+	}
+
+	aside, err := os.MkdirTemp(filepath.Dir(base), "."+debianSuite+"-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(aside)
+
+	t.Logf("making a Debian system in %s", extended)
+	mustRun(t, aside, "sh", append([]string{"-ec", installPackages, base}, packages...)...)
+	err = os.Rename(filepath.Join(aside, "root"), extended)
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		t.Fatal(err)
+	}
+	return extended
 }
 
 // MakeRelease makes a release of a clone or a source archive, for this machine's architecture.

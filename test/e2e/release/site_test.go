@@ -53,10 +53,10 @@ func newSite(t *testing.T) *site {
 }
 
 // addMachine boots a system whose /var/lib/fjord is a file system of its own, which a test can fill.
-func (s *site) addMachine(address string) *machine {
+func (s *site) addMachine(address string, packages ...string) *machine {
 	t := s.t
 	t.Helper()
-	d := &debian{root: testkit.DebianRoot(t), host: s.AddHost(address + "/24")}
+	d := &debian{root: testkit.DebianRoot(t, packages...), host: s.AddHost(address + "/24")}
 	d.run(t, "systemctl set-default multi-user.target 2>&1")
 	m := &machine{t: t, labOnly: s.Connect(d.root), api: testkit.Reach(serverURL)}
 	m.booted = d.boot(t)
@@ -137,6 +137,25 @@ func (m *machine) run(commands ...string) (output string) {
 			m.t.Fatalf("%v\n%s", err, out)
 		}
 		output += out
+	}
+	return output
+}
+
+// fails types a command that must exit with another status than 0, and print this text.
+func (m *machine) fails(command, text string) {
+	m.t.Helper()
+	out, err := m.try("cd /root\n" + command)
+	if err == nil || !strings.Contains(out, text) {
+		m.t.Fatalf("%s# %s: %v, want a failure with %q\n%s", m.address(), command, err, text, out)
+	}
+}
+
+// prints types a command that must exit with status 0, and print this text.
+func (m *machine) prints(command, text string) (output string) {
+	m.t.Helper()
+	output = m.run(command)
+	if !strings.Contains(output, text) {
+		m.t.Fatalf("%s# %s does not print %q:\n%s", m.address(), command, text, output)
 	}
 	return output
 }

@@ -210,7 +210,7 @@ func (s *site) record(m *machine, l links) recording {
 		s.request(m, http.MethodPost, "/room/"+l.room+"/component", `{"type":"recording","options":{"format":"webm"}}`, &component)
 		testkit.Within(s.t, 5*time.Second, "the recording has audio", func() bool {
 			hears(30)
-			out, _ := m.try("find /var/lib/fjord -name '*.webm' -size +4k")
+			out, _ := m.try("find /var/lib/fjord /mnt -name '*.webm' -size +4k")
 			return out != ""
 		})
 		s.request(m, http.MethodDelete, "/room/"+l.room+"/component/"+component.ID, "", nil)
