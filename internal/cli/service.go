@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 const (
@@ -29,7 +30,7 @@ func reportStart(c call) (started func()) {
 	starting := filepath.Join(directory, "starting")
 	_ = os.WriteFile(starting, nil, 0o600)
 	return func() {
-		if os.Rename(starting, filepath.Join(directory, "listening")) != nil {
+		if durable.Rename(starting, filepath.Join(directory, "listening")) != nil {
 			_ = os.Remove(starting)
 		}
 	}
