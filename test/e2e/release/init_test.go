@@ -31,7 +31,6 @@ func TestSecondInit(t *testing.T) {
 	s := newSite(t)
 	m := s.addMachine("192.0.2.1")
 	installCurrent(t, m)
-	m.override()
 	s.serve(m)
 
 	t.Log("the service runs in development mode")
@@ -127,7 +126,6 @@ func TestDataOnASecondDisk(t *testing.T) {
 	s := newSite(t)
 	m := s.addMachine("192.0.2.1")
 	installCurrent(t, m)
-	m.override()
 	s.serve(m)
 	s.initialize(m, "fjord init "+domain)
 	m.waitReady()
@@ -189,7 +187,6 @@ func TestPackageAfterMakeInstall(t *testing.T) {
 	command(t, testkit.Root(t), "sh", "-ec", `mkdir -p "$0/bin"; cp --parents -r scripts/install.sh release/systemd "$0"; cp "$1" "$0/bin/fjord"`,
 		filepath.Join(m.root, "clone"), testkit.Binary(t))
 	start := lastLine(m.run("/clone/scripts/install.sh"))
-	m.override()
 	m.run("fjord init 192.0.2.1", start, "fjord check")
 
 	m.download(debianPackage(t, testkit.Root(t), testkit.Binary(t), "1"))

@@ -32,10 +32,10 @@ func (m *machine) write(path, text string) {
 	m.run("install -D -m 755 /dev/stdin " + path + " <<'END'\n" + text + "\nEND")
 }
 
-// override does what systemctl edit does, and forgets the starts so far: a test makes more of them than systemd allows.
+// override does what systemctl edit does.
 func (m *machine) override(lines ...string) {
 	m.t.Helper()
-	m.write("/etc/systemd/system/fjord.service.d/override.conf", "[Unit]\nStartLimitIntervalSec=0\n[Service]\n"+strings.Join(lines, "\n"))
+	m.write("/etc/systemd/system/fjord.service.d/override.conf", "[Service]\n"+strings.Join(lines, "\n"))
 	m.run("systemctl daemon-reload")
 }
 
@@ -76,8 +76,7 @@ func TestStartReturnsWhenTheServerListens(t *testing.T) {
 	m := newSite(t).addMachine("192.0.2.1")
 	installCurrent(t, m)
 	m.write("/etc/systemd/system.conf.d/short.conf", "[Manager]\nDefaultTimeoutStartSec=1s")
-	m.override()
-	m.run("fjord init 192.0.2.1")
+	m.run("systemctl daemon-reload", "fjord init 192.0.2.1")
 
 	m.startTellsTheResult("fjord check")
 	m.run(slowStart)
@@ -121,7 +120,6 @@ func TestStartReturnsWhenTheServerListens(t *testing.T) {
 func TestStartWithEPMD(t *testing.T) {
 	m := newSite(t).addMachine("192.0.2.1")
 	installCurrent(t, m)
-	m.override()
 	m.set("FJ_DIST_ENABLED=True", "FJ_DIST_NODE_NAME=f1@localhost") // as Ansible writes a boolean
 	m.run(restartService, "systemctl is-active fjord-epmd")
 	m.prints("fjord names", "name f1 at port")
@@ -140,7 +138,6 @@ func TestUnitWithTheProgramOf070(t *testing.T) {
 	m := newSite(t).addMachine("192.0.2.1")
 	m.download(debianPackage(t, testkit.Root(t), released, "1"))
 	m.run("dpkg -i fjord_*.deb", "fjord init 192.0.2.1")
-	m.override()
 
 	m.startTellsTheResult("fjord check")
 	m.run(slowStart)
