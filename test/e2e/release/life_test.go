@@ -219,7 +219,7 @@ func (l *life) fillDisk() {
 func (l *life) freeDisk() {
 	section(l.t, statePage, "A full disk").says("It takes rooms again by itself")
 	l.full.run("rm /var/lib/fjord/filler", "mount -o remount,size=20G /var/lib/fjord")
-	l.full.await("fjord check --peers")
+	l.full.await(testkit.Doc(l.t, "docs/cluster/failover.md", "What survives when a node stops or fails", 1)[0])
 }
 
 func (l *life) backUp() {
@@ -287,7 +287,7 @@ func (l *life) endRotation() {
 	section(l.t, secretsPage, "Steps").steps(3)[3].says("Unset `_OLD`")
 	for _, name := range []string{"FJ_CLUSTER_SECRET_OLD", section(l.t, restartsPage, "Go back to one server").sentence("too, unless").variables()[0]} {
 		last.unset(name)
-		last.run("systemctl restart fjord")
+		last.run(testkit.Doc(l.t, "docs/operate/restarts.md", "Restart without waiting", 1)...)
 		last.waitReady()
 		l.works(later)
 	}
