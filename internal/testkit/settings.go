@@ -3,7 +3,10 @@ package testkit
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/cli/envfile"
 )
@@ -42,4 +45,32 @@ func (u Terminal) Setting(t testing.TB, name string) (value string) {
 		t.Fatalf("%s has no %s: %v", settingsFile, name, err)
 	}
 	return value
+}
+
+// ServeRecommended starts a server with the settings of fjord init, and with the lines that a guide
+// adds to them. The returned terminal has all those settings, as root's has on a real server.
+// The server is on loopback, and expects a proxy, so that it needs no certificate.
+func (u Terminal) ServeRecommended(t testing.TB, added ...string) (Terminal, *Fjord) {
+	t.Helper()
+	u.Dir = t.TempDir()
+	u.Run(t, "fjord init --env-file="+settingsFile+" --https=proxy call.example.com")
+	local := []string{
+		u.Settings(t), "FJ_HOST=127.0.0.1:" + u.Setting(t, "FJ_PORT"), "FJ_WEBRTC_TURN_IP=127.0.0.1",
+		"FJ_RESOURCES_BASE_PATH=" + filepath.Join(u.Dir, "resources"),
+	}
+	u.SaveSettings(t, strings.Join(slices.Concat(local, added), "\n")+"\n")
+
+	file, err := envfile.Parse([]byte(u.Settings(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.Env = slices.Clone(u.Env)
+	for _, v := range file.Variables {
+		u.Env = append(u.Env, v.Name+"="+v.Value)
+	}
+
+	address := "127.0.0.1:" + u.Setting(t, "FJ_PORT")
+	server := ReachFrom(u.Host, "http://"+address, u.Serve(t, "fjord", address)).As(u.Setting(t, "FJ_SERVER_API_TOKEN"))
+	Within(t, 10*time.Second, "the server is ready", server.Ready)
+	return u, server
 }

@@ -51,15 +51,26 @@ func TestDocsWebhooks(t *testing.T) {
 	backend.Start()
 	t.Cleanup(backend.Close)
 
-	lines := testkit.Doc(t, "docs/guides/webhooks.md", "Send notifications to your backend", 2)
-	terminal.Serve(t, lines[0], "127.0.0.1:5002")
-	terminal.Run(t, lines[1])
-	testkit.Within(t, 10*time.Second, "a signed room_created arrives", func() bool {
-		for body, signature := range received.Range {
-			if text, _ := body.(string); strings.Contains(text, `"type":"room_created"`) && signature != "" {
-				return true
+	createsRoom := func(t *testing.T, terminal testkit.Terminal) {
+		t.Helper()
+		received.Clear()
+		terminal.Run(t, testkit.Doc(t, "docs/guides/webhooks.md", "Send notifications to your backend", 1)[0])
+		testkit.Within(t, 10*time.Second, "a signed room_created arrives", func() bool {
+			for body, signature := range received.Range {
+				if text, _ := body.(string); strings.Contains(text, `"type":"room_created"`) && signature != "" {
+					return true
+				}
 			}
-		}
-		return false
+			return false
+		})
+	}
+
+	t.Run("fjord init", func(t *testing.T) {
+		root, _ := terminal.ServeRecommended(t, testkit.Block(t, "docs/guides/webhooks.md", "Send notifications to your backend", "env"))
+		createsRoom(t, root)
+	})
+	t.Run("development", func(t *testing.T) {
+		terminal.Serve(t, testkit.Doc(t, "docs/guides/webhooks.md", "Other set-ups", 1)[0], "127.0.0.1:5002")
+		createsRoom(t, terminal)
 	})
 }

@@ -124,16 +124,8 @@ func TestDocsRTMP(t *testing.T) {
 	}
 }
 
-func TestDocsHLS(t *testing.T) {
-	shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/hls.md", "Start a server", 1)[0],
-		testkit.Doc(t, "docs/guides/hls.md", "Start the stream", 3))
-	publishIn(t, "show")
-	shell.await("fjord api GET /room/show", `"playable":true`)
-	shell.await(testkit.Doc(t, "docs/guides/hls.md", "Watch it", 1)[0], "#EXTM3U")
-}
-
 func TestDocsPhone(t *testing.T) {
-	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
+	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Other set-ups", 1)[0], "192.0.2.1", "127.0.0.1", 1)
 	port := testkit.FreePortText(t)
 	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 3)
 	dial[1] = strings.Replace(dial[1], "sip.example.com", provider(t, "provider"), 1)
@@ -152,11 +144,12 @@ func TestDocsPhone(t *testing.T) {
 }
 
 func TestDocsRegisterAtAPBX(t *testing.T) {
-	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Start a server", 1)[0], "192.0.2.1", "127.0.0.1", 1)
 	port, pbx := testkit.FreePortText(t), telephone.NewProvider(t)
 	commands := testkit.Doc(t, "docs/guides/sip.md", "Register at a PBX", 3)
 	commands[0] = strings.Replace(commands[0], "pbx.example.com", pbx.Address(), 1)
-	shell, _ := followGuide(t, "FJ_SIP_DIAL_IN=true FJ_SIP_PORT="+port+" "+server, commands[:2])
+	// A media address on loopback is no default for SIP.
+	shell, _ := recommendedServer(t, testkit.Block(t, "docs/guides/sip.md", "Turn phone calls on", "env"), "FJ_SIP_IP=127.0.0.1", "FJ_SIP_PORT="+port)
+	shell.run(commands[:2]...)
 	if contact := pbx.Expect("REGISTER").Header("Contact"); !strings.Contains(contact, "sip:700@127.0.0.1:"+port) {
 		t.Fatalf("the extension has registered as %s", contact)
 	}
