@@ -122,7 +122,7 @@ func (c *cluster) servesTheApplication() {
 	api := "https://" + ingressHost
 	for origin, want := range map[string]int{"https://app.example.com": http.StatusSwitchingProtocols, "https://other.example.com": http.StatusForbidden} {
 		options := &websocket.DialOptions{HTTPClient: c.client, HTTPHeader: http.Header{"Origin": {origin}}}
-		conn, response, err := websocket.Dial(c.t.Context(), api+"/socket/peer/websocket", options) //nolint:bodyclose // Dial closes it
+		conn, response, err := websocket.Dial(c.t.Context(), api+"/socket/peer/websocket", options)
 		if err == nil {
 			_ = conn.CloseNow()
 		}
