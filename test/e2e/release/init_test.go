@@ -28,6 +28,7 @@ func (s *site) initialize(m *machine, command string) {
 
 // Each attempt begins with the service that the previous one has left running.
 func TestSecondInit(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	m := s.addMachine("192.0.2.1")
 	installCurrent(t, m)
@@ -53,13 +54,13 @@ func TestSecondInit(t *testing.T) {
 	s.initialize(m, "fjord init "+domain)
 	m.prints("stat -c '%a %U %G' "+settingsPath, "640 root fjord")
 	s.WaitReady(s.clients, serverURL)
-	s.Calls(s.clients, serverURL, "192.0.2.1:50000")
 
 	// The test's system has no ffmpeg, and cannot raise the kernel's limits.
 	log := m.run("journalctl -o cat _SYSTEMD_INVOCATION_ID=$(systemctl show --value -p InvocationID fjord) | grep -v -e rmem_max -e ffmpeg")
 	if strings.Contains(log, "[warning]") || !strings.Contains(log, "[info]") {
 		t.Errorf("a start with the recommended settings logs a warning:\n%s", log)
 	}
+	s.Calls(s.clients, serverURL, "192.0.2.1:50000")
 
 	t.Log("systemd ignores a line")
 	m.run("sed -i 's/^FJ_SERVER_API_TOKEN/export &/' " + settingsPath)
@@ -75,6 +76,7 @@ non-interactive = true`
 
 // nginx serves another site with a certificate from certbot, and keeps doing so after each printed step.
 func TestInitBehindNginxWithCertbot(t *testing.T) {
+	t.Parallel()
 	const otherSite = "www.example.com"
 	s := newSite(t)
 	m := s.addMachine("192.0.2.1", "nginx", "python3-certbot-nginx")
@@ -123,6 +125,7 @@ func TestInitBehindNginxWithCertbot(t *testing.T) {
 }
 
 func TestDataOnASecondDisk(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	m := s.addMachine("192.0.2.1")
 	installCurrent(t, m)
@@ -182,6 +185,7 @@ func (s *site) issueEncoder(m *machine, room string) links {
 
 // Each way to install says when the service will run another one's program.
 func TestPackageAfterMakeInstall(t *testing.T) {
+	t.Parallel()
 	const program = "readlink /proc/$(systemctl show --value -p MainPID fjord)/exe"
 	m := newSite(t).addMachine("192.0.2.1")
 	command(t, testkit.Root(t), "sh", "-ec", `mkdir -p "$0/bin"; cp --parents -r scripts/install.sh release/systemd "$0"; cp "$1" "$0/bin/fjord"`,

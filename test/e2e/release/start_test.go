@@ -73,6 +73,7 @@ const byHand = `systemctl stop fjord
 systemd-run --unit=by-hand -p EnvironmentFile=` + settingsPath + ` fjord serve --resources-base-path=/root/by-hand 2>&1`
 
 func TestStartReturnsWhenTheServerListens(t *testing.T) {
+	t.Parallel()
 	m := newSite(t).addMachine("192.0.2.1")
 	installCurrent(t, m)
 	m.write("/etc/systemd/system.conf.d/short.conf", "[Manager]\nDefaultTimeoutStartSec=1s")
@@ -118,6 +119,7 @@ func TestStartReturnsWhenTheServerListens(t *testing.T) {
 
 // The units agree with the server on whether it joins a cluster, and a start without EPMD fails.
 func TestStartWithEPMD(t *testing.T) {
+	t.Parallel()
 	m := newSite(t).addMachine("192.0.2.1")
 	installCurrent(t, m)
 	m.set("FJ_DIST_ENABLED=True", "FJ_DIST_NODE_NAME=f1@localhost") // as Ansible writes a boolean
@@ -131,6 +133,7 @@ func TestStartWithEPMD(t *testing.T) {
 }
 
 func TestUnitWithTheProgramOf070(t *testing.T) {
+	t.Parallel()
 	released, ok := testkit.ReleaseBinary(t, "01a4c386")
 	if !ok {
 		testkit.Lacks(t, "a clone with release 0.7.0")
@@ -156,6 +159,7 @@ func TestUnitWithTheProgramOf070(t *testing.T) {
 
 // A script that trusts the status stops at the first server, so the others keep serving.
 func TestMistypedSettingStopsARollingRestart(t *testing.T) {
+	t.Parallel()
 	s := newSite(t)
 	servers := []*machine{s.addMachine("192.0.2.1"), s.addMachine("192.0.2.2"), s.addMachine("192.0.2.3")}
 	first := servers[0]
