@@ -1,5 +1,5 @@
 // Package publicurl requests a server's public URL as a client would, and names the step that fails.
-// It sends no secret, because the URL may lead to a stranger's machine.
+// It sends no secret, because the URL may lead to an unknown host.
 package publicurl
 
 import (
