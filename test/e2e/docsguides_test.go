@@ -74,3 +74,21 @@ func TestDocsWebhooks(t *testing.T) {
 		createsRoom(t, terminal)
 	})
 }
+
+// The page shows the output for the service, whose file and start command differ from this test's.
+func TestDocsInit(t *testing.T) {
+	terminal := testkit.Terminal{Host: testkit.NewPlace(t).Host, Dir: t.TempDir()}
+	command := testkit.Doc(t, "docs/start/install.md", "Write the settings", 1)[0]
+	printed := terminal.Run(t, strings.Replace(command, "fjord init", "fjord init --env-file=fjord.env", 1))
+
+	asHere := strings.NewReplacer(
+		"/etc/fjord/fjord.env", "fjord.env",
+		"f607ef1d…", terminal.Setting(t, "FJ_SERVER_API_TOKEN"),
+		"systemctl enable fjord && systemctl restart fjord", "fjord --env-file fjord.env",
+	)
+	for line := range strings.Lines(asHere.Replace(testkit.Block(t, "docs/start/install.md", "Write the settings", "text"))) {
+		if !strings.Contains(printed, line) {
+			t.Errorf("the page shows %q, and the command prints:\n%s", line, printed)
+		}
+	}
+}
