@@ -64,7 +64,12 @@ func buildOutside(t *testing.T) string {
 		t.Errorf("main.go has %d lines; it should be short", lines)
 	}
 	mod := "module example.com/hello\n\ngo 1.26.0\n\nrequire github.com/fjord-media/fjord v0.0.0\n\nreplace github.com/fjord-media/fjord => " + testkit.Root(t) + "\n"
-	for name, text := range map[string]string{"main.go": string(source), "go.mod": mod} {
+	// The test has no network, so the sums come from this checkout.
+	sums, err := os.ReadFile(filepath.Join(testkit.Root(t), "go.sum"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"main.go": string(source), "go.mod": mod, "go.sum": string(sums)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
