@@ -15,14 +15,25 @@
 //		_   struct{} `etf:"{price}"`
 //		SKU string
 //	}
-//	n.Serve("Prices", beam.OnCall(func(ctx context.Context, q Price) (int, error) { return prices[q.SKU], nil }))
+//	err = n.Supervise(ctx, "Prices", func(*beam.Service) []beam.Handler {
+//		prices := map[string]int{"apple": 3}
+//		return []beam.Handler{beam.OnCall(func(ctx context.Context, q Price) (int, error) { return prices[q.SKU], nil })}
+//	})
 //
-// Requests and replies are ordinary Go values: etf.FromGo says which is which term. What is
+// [Node.Supervise] restarts the server after a crash, and [Node.Shutdown] finishes its work before
+// the program exits. [Node.Handle] serves a function for :erpc.call.
+//
+// Requests and replies are ordinary Go values: etf.FromGo says which is which term. A struct is sent
+// as a map, so write a keyword list as etf.L(etf.T(etf.Atom("limit"), 5)). What is
 // below, processes, monitors, functions for erpc, links, is in package node, whose Node is
 // part of this one's.
 //
 // A node reconnects when it calls or sends. A program that only receives, such as a PubSub
-// subscriber, names its peers in Options.KeepConnected.
+// subscriber, names its peers in Options.KeepConnected. If their names change, as those of pods do,
+// let them discover the Go node instead, and pick one from Nodes.
+//
+// The node is in Node.list() of its peers, so libraries such as Horde and Quantum send it work that it
+// cannot run. Options.Hidden avoids that, but a hidden node has no PubSub and no global names.
 package beam
 
 import (
@@ -33,6 +44,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -52,6 +64,10 @@ type Options = node.Options
 
 // Node is a running node with all that others expect of one: a visible node has a global
 // name server.
+//
+// It also has the methods of the embedded type, among them [node.Node.WaitFor], which waits for
+// other nodes, [node.Node.KeepConnected], [node.Node.Nodes], and [node.Node.Failed], which reports
+// that the node has stopped by itself.
 type Node struct {
 	*node.Node
 	log      *slog.Logger
@@ -65,7 +81,8 @@ type Node struct {
 	started  uint64
 	stopped  bool
 
-	flushed chan struct{} // closed when Stop has sent what was queued
+	flushed      chan struct{} // closed when Stop has sent what was queued
+	shuttingDown atomic.Bool   // Shutdown has begun
 }
 
 // Start makes a node, which runs until Stop. ctx bounds the start only. Errors are those of

@@ -109,6 +109,9 @@ func TestElixir(t *testing.T) {
 	t.Run("atom requests", s.atomRequests)
 	t.Run("dropped casts and crashes", s.failures)
 	t.Run("ended services", s.endedServices)
+	t.Run("supervised crashes", s.crashes)
+	t.Run("converted results", s.convertedResults)
+	t.Run("deployment", s.deployment)
 	t.Run("global names", s.globalNames)
 	t.Run("broadcast of a struct", s.broadcast)
 	t.Run("reconnection", s.reconnection) // last, because it replaces the Elixir node

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
@@ -26,6 +27,10 @@ type Service struct {
 
 	once   sync.Once
 	reason etf.Term // why it ends; set before the process has ended
+
+	refusesCalls bool          // of other nodes, during Shutdown; only the handlers' goroutine uses it
+	deferred     deferredCalls // whose handlers have returned ErrLater
+	abandoned    atomic.Bool   // it handles no further message, and sends no further reply
 }
 
 // initialMailboxSize keeps an idle service small. The mailbox grows as needed.
@@ -141,16 +146,28 @@ func typed[T any](item any) (v T, err error) {
 }
 
 // Serve starts a service under a registered name, that of an Elixir module with or without
-// "Elixir."; "" for none. It runs until Stop, or the node's. Errors are those of
-// node.Node.Spawn.
+// "Elixir."; "" for none. It runs until it crashes, until Stop, or the node's. Supervise also
+// restarts it. Errors are those of node.Node.Spawn.
 func (n *Node) Serve(name string, list ...Handler) (*Service, error) {
-	s := &Service{node: n, log: n.log.With("service", name)}
+	s := &Service{}
+	s.handlers.add(list)
+	return n.start(s, name, nil)
+}
+
+func (h *handlers) add(list []Handler) {
 	for _, add := range list {
-		add(&s.handlers)
+		add(h)
 	}
+}
+
+// start runs a new service. Unless init is nil, it provides the handlers.
+func (n *Node) start(s *Service, name string, init func(*Service) []Handler) (*Service, error) {
+	s.node = n
+	s.log = n.log.With("service", name)
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.stopped {
+	if n.stopped || n.shuttingDown.Load() {
 		return nil, node.ErrLeaving
 	}
 	var err error
@@ -158,7 +175,10 @@ func (n *Node) Serve(name string, list ...Handler) (*Service, error) {
 		return nil, err
 	}
 	s.group = run.NewGroup(context.Background(), "service "+name, s.log)
-	s.group.GoOwned("handlers", nil, s.loop)
+	s.group.GoOwned("handlers", nil, func(ctx context.Context) error {
+		s.run(ctx, init)
+		return nil
+	})
 	n.started++
 	n.services[s] = n.started
 	return s, nil
@@ -178,50 +198,102 @@ func (s *Service) Stop(reason any) {
 		s.log.Warn("invalid stop reason, stopping with reason normal", "error", err)
 		term = etf.Atom("normal")
 	}
+	s.once.Do(func() { s.reason = term })
+	s.group.Stop()
+}
+
+// Wait returns the reason for which the service has ended, once its name is free. The error is ctx's.
+// After an exit signal kill or a full mailbox, a handler may still be running, and OnTerminate follows it.
+func (s *Service) Wait(ctx context.Context) (reason etf.Term, err error) {
+	select {
+	case <-s.box.Done():
+		return s.endReason(), nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// endReason is the reason that the service has chosen, or else that for which its process was ended from outside.
+func (s *Service) endReason() etf.Term {
 	s.once.Do(func() {
-		s.reason = term
-		s.group.Stop()
+		s.reason = etf.Atom("killed")
+		if errors.Is(s.box.Err(), node.ErrMailboxFull) {
+			s.reason = etf.Atom("mailbox_full")
+			s.logCrash(s.reason)
+		}
 	})
+	return s.reason
+}
+
+// abandon stops the service, and drops the messages that wait. Its callers get an exit, and no
+// error that the cancelled context has caused.
+func (s *Service) abandon(reason etf.Term) {
+	s.abandoned.Store(true)
+	s.Stop(reason)
 }
 
 // wait waits for the end.
 func (s *Service) wait(ctx context.Context) error { return s.group.StopAndWait(ctx) }
 
-// loop handles one signal after the other.
-func (s *Service) loop(ctx context.Context) error {
+// run handles one signal after the other.
+func (s *Service) run(ctx context.Context, init func(*Service) []Handler) {
 	defer s.end()
-	for {
+
+	reason, ends := s.initialize(init)
+	for !ends {
 		item, err := s.box.Receive(ctx)
-		if errors.Is(err, node.ErrMailboxFull) {
-			s.log.Error("service crashed", "reason", "mailbox_full")
+		if err != nil || s.abandoned.Load() {
+			return // it was stopped or killed
 		}
-		if err != nil {
-			return nil // it was stopped or killed
-		}
-		if reason, ends := s.handle(ctx, item); ends {
-			s.logCrash(reason)
-			s.once.Do(func() { s.reason = reason })
-			return nil
-		}
+		reason, ends = s.handle(ctx, item)
+	}
+
+	s.logCrash(reason)
+	s.once.Do(func() { s.reason = reason })
+}
+
+func (s *Service) initialize(init func(*Service) []Handler) (reason etf.Term, ends bool) {
+	defer s.recoverCrash(&reason, &ends)
+	if init != nil {
+		s.handlers.add(init(s))
+	}
+	return nil, false
+}
+
+// recoverCrash makes a panic end the service, as a crash does in Erlang. It must be deferred.
+func (s *Service) recoverCrash(reason *etf.Term, ends *bool) {
+	if v := recover(); v != nil {
+		s.log.Error("service panicked", "panic", v, "stack", string(run.Caught("service", v).Stack))
+		*reason = etf.Tuple{etf.Atom("go_panic"), []byte(fmt.Sprint(v))}
+		*ends = true
 	}
 }
 
 // logCrash logs a reason that OTP does not count as a regular exit. handle logs panics itself.
 func (s *Service) logCrash(reason etf.Term) {
-	kind := reason
-	if t, ok := etf.AsTuple(reason, 2); ok && t[0] != etf.Term(etf.Atom("normal")) {
-		kind = t[0]
-	}
-	if a, _ := etf.AsAtom(kind); a != "normal" && a != "shutdown" && a != "go_panic" {
+	if !isRegularExit(reason) && reasonKind(reason) != "go_panic" {
 		s.log.Error("service crashed", "reason", etf.Abbreviate(reason, maxLoggedTerm))
 	}
 }
 
+func isRegularExit(reason etf.Term) bool {
+	return reason == etf.Term(etf.Atom("normal")) || reasonKind(reason) == atomShutdown
+}
+
+// reasonKind is the reason itself, or the tag of a pair such as {shutdown, Detail}.
+func reasonKind(reason etf.Term) etf.Atom {
+	if t, ok := etf.AsTuple(reason, 2); ok {
+		reason = t[0]
+	}
+	kind, _ := etf.AsAtom(reason)
+	return kind
+}
+
 func (s *Service) end() {
-	s.once.Do(func() { s.reason = etf.Atom("killed") })
+	reason := s.endReason()
 	defer s.release() // also if OnTerminate panics, which the group logs
 	if s.handlers.terminate != nil {
-		s.handlers.terminate(s.reason)
+		s.handlers.terminate(reason)
 	}
 }
 
@@ -234,17 +306,15 @@ func (s *Service) release() {
 	delete(s.node.services, s)
 }
 
-// handle handles a signal. A handler that panics ends the service, as a crash does in Erlang.
+// handle handles a signal.
 func (s *Service) handle(ctx context.Context, item any) (reason etf.Term, ends bool) {
-	defer func() {
-		if v := recover(); v != nil {
-			s.log.Error("service panicked", "panic", v, "stack", string(run.Caught("service", v).Stack))
-			reason, ends = etf.Tuple{etf.Atom("go_panic"), []byte(fmt.Sprint(v))}, true
-		}
-	}()
+	defer s.recoverCrash(&reason, &ends)
 	m, isMessage := item.(node.Message)
 	if !isMessage {
 		return s.signal(ctx, item)
+	}
+	if step, ok := m.Term.(shutdownStep); ok {
+		return step()
 	}
 	if reason, ends, ok := s.system(m.Term); ok {
 		return reason, ends
@@ -254,6 +324,9 @@ func (s *Service) handle(ctx context.Context, item any) (reason etf.Term, ends b
 	if gen, ok := node.ParseGen(m.Term); ok {
 		if gen.Cast {
 			return s.deliver(ctx, "cast", s.handlers.casts, gen.Request)
+		}
+		if s.refusesCalls && string(gen.From.Node) != s.node.Name() {
+			return nil, false // the caller's monitor gives it an exit when the service ends
 		}
 		request.From, request.gen = gen.From, gen
 		s.answer(ctx, request)
@@ -276,14 +349,22 @@ func (s *Service) answer(ctx context.Context, r *Request) {
 	reply, err := first(ctx, s.handlers.calls, r.gen.Request)
 	switch {
 	case errors.Is(err, ErrLater):
+		s.deferred.add(r)
 		return
 	case err != nil:
 		reply = etf.Tuple{etf.Error, etf.Tuple{etf.Atom("bad_request"), []byte(err.Error())}}
 	}
-	err = s.box.PostReply(r.gen, reply)
+	err = s.reply(r, reply)
 	if errors.Is(err, node.ErrBusy) { // any other error means that the caller has disconnected
 		s.warnings.warn(s.log, "service dropped a reply", "error", err)
 	}
+}
+
+func (s *Service) reply(r *Request, reply etf.Term) error {
+	if s.abandoned.Load() {
+		return node.ErrNoProc
+	}
+	return s.box.PostReply(r.gen, reply)
 }
 
 // signal handles the end of what is monitored or linked.
@@ -329,6 +410,8 @@ type Request struct {
 	From    etf.Pid // who calls or sends; zero when that is not known, as with casts
 	service *Service
 	gen     node.GenRequest
+
+	deferred, replied bool // under the lock of deferredCalls
 }
 
 type requestKey struct{}
@@ -342,13 +425,17 @@ func FromContext(ctx context.Context) *Request {
 // Reply answers a call whose handler has returned ErrLater: with {:ok, value} or, for an error,
 // {:error, reason}, as OnCall does. It may be called from any goroutine.
 func (r *Request) Reply(value any) error {
-	if err, ok := value.(error); ok {
-		reply, _ := errorReply(err)
-		return r.service.box.PostReply(r.gen, reply)
+	var reply etf.Term
+	if failure, ok := value.(error); ok {
+		reply, _ = errorReply(failure)
+	} else {
+		term, err := etf.FromGo(value)
+		if err != nil {
+			return err
+		}
+		reply = etf.Tuple{etf.OK, term}
 	}
-	term, err := etf.FromGo(value)
-	if err != nil {
-		return err
-	}
-	return r.service.box.PostReply(r.gen, etf.Tuple{etf.OK, term})
+
+	defer r.service.deferred.remove(r)
+	return r.service.reply(r, reply)
 }

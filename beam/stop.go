@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/pubsub"
 )
 
 // flushTime bounds how long Stop waits for other nodes to receive what is queued.
 const flushTime = 2 * time.Second
 
-// Stop ends the services, sends what is queued, and then closes all connections at once. It
+// Stop ends the services, sends what is queued, and then closes all connections at once. It cancels
+// the context of the handlers before they get the messages that wait, so see also Shutdown. It
 // waits at most 2 s for other nodes to receive the messages and broadcasts, and its error names
 // each node for which some were still queued. ctx without a deadline gets 5 s. With a ctx that is
 // done, such as that of signal.NotifyContext, Stop waits for nothing.
@@ -33,9 +33,8 @@ func (n *Node) Stop(ctx context.Context) error {
 		ctx = limited
 	}
 	var errs []error
-	byStart := func(a, b *Service) int { return cmp.Compare(services[a], services[b]) }
-	for _, s := range slices.SortedFunc(maps.Keys(services), byStart) {
-		s.Stop(etf.Atom("shutdown"))
+	for _, s := range inStartOrder(services) {
+		s.Stop(atomShutdown)
 		errs = append(errs, s.wait(ctx))
 	}
 	if again {
@@ -56,6 +55,10 @@ func (n *Node) Stop(ctx context.Context) error {
 		errs = append(errs, n.global.Stop(ctx))
 	}
 	return errors.Join(append(errs, n.Node.Stop(ctx))...)
+}
+
+func inStartOrder(services map[*Service]uint64) []*Service {
+	return slices.SortedFunc(maps.Keys(services), func(a, b *Service) int { return cmp.Compare(services[a], services[b]) })
 }
 
 // flush leaves a part of the time to each later step, so that a frozen node fails only its own messages.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node/etf"
@@ -34,6 +35,8 @@ type listed struct {
 	run   Function
 	quick bool // it never blocks
 	fast.Promptness
+
+	loggedResult atomic.Bool // see logUnencodable
 }
 
 // functions is the list of what may be called.
@@ -127,6 +130,19 @@ func (n *Node) invoke(ctx context.Context, m mfa, fn Function, c Caller, args []
 	return fn(ctx, c, args)
 }
 
+// logUnencodable names the cause of a failed send if that is the function's result. It logs once for
+// each function, because other nodes choose how often it is called.
+func (n *Node) logUnencodable(m mfa, fn *listed, result etf.Term) {
+	if fn.loggedResult.Load() {
+		return
+	}
+
+	_, err := etf.Append(nil, result)
+	if err != nil && !fn.loggedResult.Swap(true) {
+		n.log.Error("the result of a called function is not a term", "module", m.module, "function", m.function, "arity", m.arity, "error", err)
+	}
+}
+
 // remoteError is what a function's error is for the caller.
 func remoteError(m mfa, err error) *RemoteError {
 	var remote *RemoteError
@@ -157,6 +173,7 @@ type callLimit struct {
 
 	mu      sync.Mutex
 	running int
+	idle    chan struct{} // closed when running reaches 0; nil unless AwaitCalls waits
 }
 
 func (c *callLimit) enter(l *link) bool {
@@ -175,4 +192,34 @@ func (c *callLimit) leave(l *link) {
 	defer c.mu.Unlock()
 	c.running--
 	l.calls--
+	if c.running == 0 && c.idle != nil {
+		close(c.idle)
+		c.idle = nil
+	}
+}
+
+// whenIdle returns nil if no call runs, and otherwise a channel that is closed when none does.
+func (c *callLimit) whenIdle() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.running > 0 && c.idle == nil {
+		c.idle = make(chan struct{})
+	}
+	return c.idle
+}
+
+// AwaitCalls waits until no function of Handle runs, and all their results are queued for sending.
+// It refuses no new call, so a busy node may never get there. The error is ctx's.
+func AwaitCalls(ctx context.Context, n *Node) error {
+	idle := n.calls.whenIdle()
+	if idle == nil {
+		return nil
+	}
+
+	select {
+	case <-idle:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

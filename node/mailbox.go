@@ -147,18 +147,30 @@ func (m *Mailbox) Receive(ctx context.Context) (any, error) {
 		select {
 		case <-m.wake:
 		case <-m.done:
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			if m.full {
-				return nil, fmt.Errorf("%w: %w", ErrNoProc, ErrMailboxFull)
-			}
-			return nil, ErrNoProc
+			return nil, m.Err()
 		case <-m.node.group.Context().Done():
 			return nil, ErrLeaving
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// Done is closed when the process has ended and its name is free.
+func (m *Mailbox) Done() <-chan struct{} { return m.done }
+
+// Err is nil while the process runs. Afterwards it is ErrNoProc, and also ErrMailboxFull if that has ended it.
+func (m *Mailbox) Err() error {
+	if m.Alive() {
+		return nil
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.full {
+		return fmt.Errorf("%w: %w", ErrNoProc, ErrMailboxFull)
+	}
+	return ErrNoProc
 }
 
 // Close ends the process with reason normal; Receive fails from then on.

@@ -131,10 +131,10 @@ func (p *Process) Terminate(reason etf.Term) {
 	if !first {
 		return
 	}
+	n.procs.remove(p) // first, so that whoever waits for the end finds the name free
 	if p.onEnd != nil {
 		p.onEnd()
 	}
-	n.procs.remove(p)
 	n.waiters.dropAliases(p)
 	for _, o := range out {
 		o.link.post(o.signal)

@@ -235,6 +235,7 @@ func (n *Node) rexRun(p *Process, r GenRequest, l *link, m mfa, fn *listed, args
 			value = badrpc(remoteError(m, err))
 		}
 		if err := p.Reply(ctx, r, value); err != nil {
+			n.logUnencodable(m, fn, value)
 			_ = p.PostReply(r, etf.Tuple{atomBadrpc, etf.Atom("unencodable")}) // fails only without a link
 		}
 		return nil

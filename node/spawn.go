@@ -245,6 +245,7 @@ func (n *Node) endJob(j *job, reason etf.Term) {
 		sig := dist.SigMonitorExit{From: w.named, To: w.by, Ref: j.request, Reason: reason}
 		ctx := n.group.Context()
 		if err := j.link.send(ctx, sig); err != nil {
+			n.logUnencodable(j.mfa, j.fn, reason)
 			j.link.post(sig) // which substitutes what cannot be encoded
 		}
 	}

@@ -23,6 +23,49 @@ defmodule Peer do
     error -> inspect(error.__struct__)
   end
 
+  # Returns the milliseconds from a service's end to its next reply, the reason, and that reply.
+  def crash({name, node} = service, cause) do
+    first_reply(service)
+    GenServer.call(service, :use, 60_000)
+    ref = Process.monitor(service)
+    cause.(:erpc.call(node, :erlang, :whereis, [name]))
+
+    receive do
+      {:DOWN, ^ref, :process, _, reason} ->
+        {microseconds, reply} = :timer.tc(fn -> first_reply(service) end)
+        {div(microseconds, 1000), reason, reply}
+    end
+  end
+
+  defp first_reply(service) do
+    GenServer.call(service, :used, 60_000)
+  catch
+    :exit, {:noproc, _} -> first_reply(service)
+  end
+
+  # Calls a service and a function in turn, 100 times a second, until their node disconnects.
+  # Returns the number of successes, and the results that are neither a success nor an exit.
+  def call_until_down(node) do
+    true = Node.connect(node)
+
+    results =
+      [fn -> GenServer.call({Shop.Query, node}, :query, 60_000) end, fn -> :erpc.call(node, Shop.Query, :query, []) end]
+      |> Stream.cycle()
+      |> Stream.take_while(fn _ -> Process.sleep(10) && node in Node.list() end)
+      |> Enum.map(fn call -> Task.async(fn -> outcome(call) end) end)
+      |> Task.await_many(60_000)
+
+    {Enum.count(results, &(&1 == :ok)), Enum.reject(results, &(&1 in [:ok, :exit]))}
+  end
+
+  defp outcome(call) do
+    call.()
+  catch
+    :exit, _ -> :exit
+    :error, {:erpc, :noconnection} -> :exit
+    :error, reason -> reason
+  end
+
   @impl true
   def init(_), do: {:ok, []}
 
