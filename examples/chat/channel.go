@@ -10,6 +10,9 @@ import (
 // maxTopic bounds the length of a topic.
 const maxTopic = 255
 
+// slowPage is how many broadcasts may wait for a page before it is cut off.
+const slowPage = 1024
+
 // handlers is the table of events; any other in a joined room ends the room
 // with phx_error, as an exception in a Phoenix channel does.
 func handlers() map[string]func(s *socket, r *room, f frame) {
@@ -60,7 +63,7 @@ func (s *socket) joinRoom(f frame) {
 		s.refuse(f, "too many rooms")
 		return
 	}
-	sub, err := s.pubsub.Subscribe(f.Topic, s.deliver, pubsub.OnEnd(func(error) { s.cancel(errSlow) }))
+	sub, err := s.pubsub.Subscribe(f.Topic, s.deliver, pubsub.Queue(slowPage), pubsub.OnEnd(func(error) { s.cancel(errSlow) }))
 	if err != nil { // the server stops
 		s.refuse(f, "unavailable")
 		return

@@ -93,6 +93,26 @@ func TestRoomsAreApart(t *testing.T) {
 	join(a, "room:y", `{"status":"error","response":{"reason":"too many rooms"}}`)
 }
 
+// TestPageOnAnotherPort: the Phoenix tutorial serves its page from another port of the same host.
+func TestPageOnAnotherPort(t *testing.T) {
+	l := newLab(t, 1)
+	l.start(t, 0, 1)
+	l.linked(t, 0)
+
+	for origin, accepted := range map[string]bool{
+		"http://127.0.0.1:8000": true, "https://127.0.0.1": true, "http://127.0.0.1.example:8000": false, "null": false,
+	} {
+		options := &websocket.DialOptions{HTTPHeader: http.Header{"Origin": {origin}}}
+		conn, _, err := websocket.Dial(t.Context(), "ws://"+l.address(0)+"/socket/websocket", options)
+		if (err == nil) != accepted {
+			t.Errorf("%s: %v", origin, err)
+		}
+		if err == nil {
+			_ = conn.CloseNow()
+		}
+	}
+}
+
 // TestBadPages are refused, or cut off with the reason.
 func TestBadPages(t *testing.T) {
 	l := newLab(t, 1)

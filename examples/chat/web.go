@@ -7,6 +7,8 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"net/url"
+	"strings"
 	"sync"
 
 	"github.com/coder/websocket"
@@ -63,16 +65,22 @@ func (w *web) nodes(rw http.ResponseWriter, _ *http.Request) {
 }
 
 // socket serves a page's connection. An unknown version of the protocol and
-// pages of other origins are refused.
+// pages of other hosts are refused.
 func (w *web) socket(rw http.ResponseWriter, r *http.Request) {
 	codec, ok := codecs()[r.URL.Query().Get("vsn")]
 	if !ok {
 		http.Error(rw, "unknown vsn", http.StatusForbidden)
 		return
 	}
+	if !isOwnHost(r) {
+		w.log.Warn("Refused a page of another host", "origin", r.Header.Get("Origin"), "host", r.Host)
+		http.Error(rw, "origin not allowed", http.StatusForbidden)
+		return
+	}
+
 	w.sockets.Add(1) // before the server gives the connection away
 	defer w.sockets.Done()
-	conn, err := websocket.Accept(rw, r, nil)
+	conn, err := websocket.Accept(rw, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // isOwnHost has checked the origin
 	if err != nil {
 		return // Accept has answered
 	}
@@ -81,4 +89,16 @@ func (w *web) socket(rw http.ResponseWriter, r *http.Request) {
 		out: make(chan frame, outgoing), rooms: map[string]*room{},
 	}
 	s.serve(w.ctx)
+}
+
+// isOwnHost ignores the port, as Phoenix's check_origin does. Programs other than browsers send no origin.
+func isOwnHost(r *http.Request) bool {
+	origin := r.Header.Get("Origin")
+	if origin == "" {
+		return true
+	}
+
+	page, err := url.Parse(origin)
+	own := url.URL{Host: r.Host}
+	return err == nil && page.Host != "" && strings.EqualFold(page.Hostname(), own.Hostname())
 }
