@@ -66,6 +66,8 @@ func runExamples(t *testing.T, programs map[string]string, path string) {
 	expect(`:sys.suspend({Shop.Prices, :go@localhost})`, `\{:error, \{:unknown_system_msg, :suspend\}\}`)
 	expect(`{:synced, :global.sync()}`, `\{:synced, :ok\}`)
 	expect(`{:stopped, GenServer.stop({Shop.Prices, :go@localhost})}`, `\{:stopped, :ok\}`)
+	server.WaitLog(t, 10*time.Second, "(?s)restarting the service.*Shop.Prices is up")
+	expect(`GenServer.call({Shop.Prices, :go@localhost}, {:price, "pear"})`, `\{:ok, 4\}`)
 	server.Signal(t, syscall.SIGINT)
 	if code := server.WaitExit(t, 5*time.Second); code != 0 {
 		t.Errorf("server ended with %d", code)
@@ -83,6 +85,13 @@ func runExamples(t *testing.T, programs map[string]string, path string) {
 		calls := testkit.Doc(t, "examples/beam/README.md", "An Ergo actor", 2)
 		expect(calls[0], `:ok`)
 		expect(calls[1], `5050`)
+
+		// The actor crashes amid casts. Ergo restarts it, and the service keeps its pid.
+		const whereis = `:erpc.call(:go@localhost, :erlang, :whereis, [Shop.Counter])`
+		expect(`Process.put(:service, `+whereis+`)`, `nil`)
+		expect(`Enum.each([-1 | List.duplicate(0, 200)], &GenServer.cast({Shop.Counter, :go@localhost}, {:add, &1}))`, `:ok`)
+		expect(`Enum.find(1..500, fn _ -> Process.sleep(10) && `+calls[1]+` == 0 end) > 0 and Process.get(:service) == `+whereis, `true`)
+
 		ergo.Signal(t, syscall.SIGINT)
 		if code := ergo.WaitExit(t, 5*time.Second); code != 0 {
 			t.Errorf("ergo ended with %d", code)
@@ -114,9 +123,9 @@ func module(t *testing.T, names ...string) (dir string, programs map[string]stri
 			t.Fatal(err)
 		}
 		source := copyFile(t, filepath.Join(name, "main.go"), filepath.Join(dir, name, "main.go"))
-		limit := 40
+		limit := 55
 		if name == "ergo" {
-			limit = 65 // it also defines an actor, and starts Ergo
+			limit = 110 // it also defines an actor and its supervisor, and starts Ergo
 		}
 		if lines := strings.Count(source, "\n"); lines >= limit {
 			t.Errorf("%s has %d lines; it should be short", name, lines)

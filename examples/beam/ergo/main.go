@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 
 	"ergo.services/ergo/act"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/fjord-media/fjord/beam"
 )
+
+const name = gen.Atom("counter")
 
 // Add is the cast {:add, n}.
 type Add struct {
@@ -24,16 +27,45 @@ type counter struct {
 	total int
 }
 
-//nolint:unparam // Ergo's interface has this signature
 func (c *counter) HandleMessage(_ gen.PID, message any) error {
-	if add, ok := message.(Add); ok {
-		c.total += add.N
+	add, _ := message.(Add)
+	if add.N < 0 {
+		return errors.New("negative number") // a crash
 	}
+	c.total += add.N
 	return nil
 }
 
-//nolint:unparam // likewise
+//nolint:unparam // Ergo's interface has this signature
 func (c *counter) HandleCall(gen.PID, gen.Ref, any) (any, error) { return c.total, nil }
+
+// supervisor restarts the counter. It ends if it gives up, and with Ergo, which stops on Ctrl-C.
+type supervisor struct {
+	act.Supervisor
+	ended func(reason error)
+}
+
+//nolint:unparam // likewise
+func (*supervisor) Init(...any) (act.SupervisorSpec, error) {
+	child := act.SupervisorChildSpec{Name: name, Factory: func() gen.ProcessBehavior { return &counter{} }}
+	return act.SupervisorSpec{Children: []act.SupervisorChildSpec{child}}, nil
+}
+
+func (s *supervisor) Terminate(reason error) { s.ended(reason) }
+
+// handlers pass requests to the actor.
+func handlers(actors gen.Node) []beam.Handler {
+	add := func(_ context.Context, add Add) error {
+		if err := actors.Send(name, add); err != nil {
+			log.Print("lost a cast: ", err) // while the actor restarts; an error would crash the service too
+		}
+		return nil
+	}
+	total := func(context.Context) (any, error) { return actors.Call(name, "total") }
+
+	log.Print("Shop.Counter is up")
+	return []beam.Handler{beam.OnCast(add), beam.OnCallAtom("total", total)}
+}
 
 func main() {
 	// Package beam does the networking. Unlike ergo.StartNode, this Start sends no telemetry.
@@ -41,24 +73,21 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	const name = gen.Atom("counter")
-	_, err = actors.SpawnRegister(name, func() gen.ProcessBehavior { return &counter{} }, gen.ProcessOptions{})
+	ctx, cancel := context.WithCancelCause(context.Background())
+	if _, err := actors.Spawn(func() gen.ProcessBehavior { return &supervisor{ended: cancel} }, gen.ProcessOptions{}); err != nil {
+		log.Fatal(err)
+	}
+
+	n, err := beam.Start(ctx, beam.Options{Name: "go@localhost", Cookie: "secret"})
 	if err != nil {
 		log.Fatal(err)
 	}
-	n, err := beam.Start(context.Background(), beam.Options{Name: "go@localhost", Cookie: "secret"})
-	if err != nil {
-		log.Fatal(err)
+
+	err = n.Supervise(ctx, "Shop.Counter", func(*beam.Service) []beam.Handler { return handlers(actors) })
+	if reason := context.Cause(ctx); !errors.Is(reason, gen.TerminateReasonShutdown) {
+		err = errors.Join(err, reason)
 	}
-	_, err = n.Serve("Shop.Counter",
-		beam.OnCast(func(_ context.Context, add Add) error { return actors.Send(name, add) }),
-		beam.OnCallAtom("total", func(context.Context) (any, error) { return actors.Call(name, "total") }))
-	if err != nil {
-		log.Fatal(err)
-	}
-	log.Print("Shop.Counter is up")
-	actors.Wait() // Ergo stops on Ctrl-C
-	if err := n.Stop(context.Background()); err != nil {
+	if err := errors.Join(err, n.Stop(context.Background())); err != nil {
 		log.Fatal(err)
 	}
 }
