@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -86,7 +87,8 @@ type testRoom struct {
 
 // openTestRoom makes a room. Should this program be killed, it ends by itself.
 func openTestRoom(ctx context.Context, base *url.URL, token string) (*testRoom, error) {
-	answer, err := callAt(ctx, http.MethodPost, base, "/room", token, `{"peerlessPurgeTimeout":60}`)
+	options := fmt.Sprintf(`{"roomId":%q,"peerlessPurgeTimeout":60}`, diagnostics.TestCallPrefix+rand.Text())
+	answer, err := callAt(ctx, http.MethodPost, base, "/room", token, options)
 	if err != nil {
 		return nil, err
 	}

@@ -166,3 +166,23 @@ func TestPortsBetweenSpanningNodes(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The server recognizes the room by its id, and so does not take its TLS peers for a sign of blocked UDP.
+func TestRoomOfTheTestCallIsMarked(t *testing.T) {
+	ids := make(chan string, 1)
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var room struct{ RoomID string }
+		_ = json.NewDecoder(r.Body).Decode(&room) // then the id is empty
+		ids <- room.RoomID
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer api.Close()
+
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	l.fjord("check", "--media="+api.URL)
+
+	id := <-ids
+	if !strings.HasPrefix(id, diagnostics.TestCallPrefix) {
+		t.Errorf("the room has the id %q", id)
+	}
+}

@@ -3,6 +3,7 @@ package diagnostics
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 
 // fallbackWindow is how long a peer counts as recent.
 const fallbackWindow = 10 * time.Minute
+
+// TestCallPrefix begins the id of the room of fjord check --media. Its peers use TLS by choice, so they are no sign of blocked UDP.
+const TestCallPrefix = "fjord-check-"
 
 // tlsFallback detects that all recent peers have used TLS. It takes two peers, because one more likely
 // has a firewall of its own.
@@ -32,6 +36,7 @@ func (f *tlsFallback) observe(now time.Time, rooms []sfu.RoomStats) (began bool)
 			case e.Path == "":
 			case e.Path != "tls":
 				f.plainAt = now
+			case strings.HasPrefix(r.ID, TestCallPrefix):
 			case peer == f.latest:
 				f.latestAt = now
 			default:

@@ -36,3 +36,17 @@ func TestTLSFallback(t *testing.T) {
 		}
 	}
 }
+
+func TestTestCallIsNoTLSFallback(t *testing.T) {
+	var f tlsFallback
+	now := time.Unix(1e9, 0)
+	overTLS := []sfu.EndpointStats{{ID: "a", Path: "tls"}, {ID: "b", Path: "tls"}}
+	testCall := sfu.RoomStats{ID: TestCallPrefix + "1", Endpoints: overTLS}
+
+	if f.observe(now, []sfu.RoomStats{testCall}) {
+		t.Error("a test call has caused the warning")
+	}
+	if !f.observe(now, []sfu.RoomStats{testCall, {ID: "standup", Endpoints: overTLS}}) {
+		t.Error("a test call has hidden the warning about other peers")
+	}
+}
