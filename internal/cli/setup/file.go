@@ -92,6 +92,10 @@ func (f File) write(file appender, text string) error {
 	if f.blank {
 		kept, text = nil, Header+text
 	}
+	if bytes.HasSuffix(kept, []byte(`\`)) {
+		text = "\n" + text // the backslash joins the next line to its value
+	}
+
 	err := file.Truncate(int64(len(kept)))
 	if err == nil {
 		_, err = file.WriteString(text)

@@ -186,6 +186,16 @@ func TestFileInUse(t *testing.T) {
 	}
 }
 
+func TestLastValueIsKeptWhateverEndsTheFile(t *testing.T) {
+	for _, end := range []string{"", "\n", "\r", `\`, "\\\n"} {
+		before := "FJ_DOMAIN=call.example.com\nFJ_ACME_EMAIL=ops@example.com" + end
+		_, text, err := initialize(t, fileWith(t, before), Request{}, machine())
+		if got := variablesOf(t, []byte(text))["FJ_ACME_EMAIL"]; err != nil || got != "ops@example.com" {
+			t.Errorf("after %q, the value is %q: %v", end, got, err)
+		}
+	}
+}
+
 func TestRefusalsLeaveTheFile(t *testing.T) {
 	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
 	for _, c := range []struct {
