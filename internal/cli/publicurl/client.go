@@ -134,6 +134,8 @@ func (c *client) identify(ctx context.Context) (unconfirmed bool, f *Failure) {
 	switch {
 	case isFjord && slices.Contains(c.target.Instances, instance):
 		return instance == "", nil
+	case isFjord && c.target.Incomplete:
+		return true, nil
 	case isFjord:
 		return false, failure(DNS, "Check the DNS records and the proxy's target. Stop the other server if it is an earlier installation.",
 			"Another Fjord server responds, which is not connected to this one.")
@@ -157,6 +159,9 @@ func (c *client) explain(err error) *Failure {
 
 	switch step := Step(c.reached.Load()); step {
 	case DNS:
+		if timedOut(err) {
+			return failure(step, "Check the name servers in /etc/resolv.conf, or try from another machine.", "The lookup of %s has timed out.", name)
+		}
 		return failure(step, "Add a DNS record with this server's public address.", "The name %s does not resolve.", name)
 	case Port:
 		if dial, ok := errors.AsType[*net.OpError](err); ok && errors.Is(err, syscall.ECONNREFUSED) {
@@ -165,9 +170,18 @@ func (c *client) explain(err error) *Failure {
 		return failure(step, "Open the port in the firewall. Behind a NAT, a machine may be unable to reach its own public address, so try from another one.",
 			"The port at %s cannot be reached: %v.", name, err)
 	case Certificate:
+		if timedOut(err) {
+			return failure(Port, "Check what listens on that port, and where a load balancer or a port forwarding sends its connections.",
+				"The connection was accepted, but the TLS handshake has timed out.")
+		}
 		return explainHandshake(name, err)
 	}
 	return failure(Proxy, "Check what listens on that port.", "The connection was accepted, but no HTTP response has arrived: %.200q.", err.Error())
+}
+
+func timedOut(err error) bool {
+	cause, ok := errors.AsType[net.Error](err)
+	return ok && cause.Timeout()
 }
 
 func explainHandshake(name string, err error) *Failure {

@@ -49,13 +49,15 @@ type Target struct {
 	// Instances identify the running nodes of the cluster. An empty one stands for a node that does not
 	// report its instance, as up to release 0.7.0.
 	Instances []string
+	// Incomplete says that such a node has listed the others, and so has left out their instances too.
+	Incomplete bool
 }
 
 // Result is the outcome for one URL.
 type Result struct {
 	URL     string
 	Failure *Failure // nil: a node of the cluster has responded, also to a websocket
-	// Unconfirmed says that the responding server has not named its instance, as some node of the cluster would not.
+	// Unconfirmed says that a Fjord server responds, but that an older node keeps it from being identified.
 	Unconfirmed bool
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -101,13 +102,14 @@ func TestFailingStepIsNamed(t *testing.T) {
 		"either scheme, TLS":     {Target{Host: serve(t, node("a"), "localhost"), Schemes: both, AnyIssuer: true}, "works over https."},
 		"either scheme, failing": {Target{Host: serve(t, withoutUpgrade(node("a")), ""), Schemes: both}, "websocket: "},
 		"an older node":          {Target{Host: serve(t, node(""), ""), Schemes: plain, Instances: []string{""}}, "unconfirmed"},
+		"an older node's peer":   {Target{Host: serve(t, node("c"), ""), Schemes: plain, Incomplete: true}, "unconfirmed"},
 		"an older stranger":      {Target{Host: serve(t, node(""), ""), Schemes: plain}, "DNS: Another Fjord server"},
 		"a stranger":             {Target{Host: serve(t, node("c"), ""), Schemes: plain}, "DNS: Another Fjord server"},
 		"a closed port":          {Target{Host: "127.0.0.1:" + testkit.FreePortText(t), Schemes: secure}, "port: Nothing listens at 127.0.0.1:"},
 		"an untrusted issuer":    {Target{Host: serve(t, node("a"), "localhost"), Schemes: secure}, "certificate: This machine does not trust"},
 		"another name":           {Target{Host: serve(t, node("a"), "www.test"), Schemes: secure, AnyIssuer: true}, `certificate: The certificate is not for localhost, but for "www.test"`},
 		"no TLS":                 {Target{Host: serve(t, node("a"), ""), Schemes: secure}, "certificate: The port does not speak TLS"},
-		"a silent handshake":     {Target{Host: silent.Addr().String(), Schemes: secure}, "certificate: The TLS handshake has failed"},
+		"a silent handshake":     {Target{Host: silent.Addr().String(), Schemes: secure}, "port: The connection was accepted, but the TLS handshake has timed out"},
 		"a silent program":       {Target{Host: silent.Addr().String(), Schemes: plain}, "proxy: The connection was accepted"},
 		"another site":           {Target{Host: serve(t, page, ""), Schemes: plain}, "proxy: Another program responds"},
 		"no such path":           {Target{Host: serve(t, status(http.StatusNotFound), ""), Schemes: plain}, "proxy: Another program responds"},
@@ -134,6 +136,23 @@ func TestUnknownNameIsAFailureOfDNS(t *testing.T) {
 
 	got := describe(Try(t.Context(), Target{Host: "call.test", Schemes: []string{"https"}}))
 	if got != "DNS: The name call.test does not resolve." {
+		t.Error(got)
+	}
+}
+
+func TestSilentNameServerIsNoMissingRecord(t *testing.T) {
+	system := net.DefaultResolver
+	t.Cleanup(func() { net.DefaultResolver = system })
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}}
+
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+
+	got := describe(Try(ctx, Target{Host: "call.test", Schemes: []string{"https"}}))
+	if got != "DNS: The lookup of call.test has timed out." {
 		t.Error(got)
 	}
 }
