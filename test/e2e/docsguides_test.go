@@ -83,7 +83,7 @@ func TestDocsInit(t *testing.T) {
 
 	asHere := strings.NewReplacer(
 		"/etc/fjord/fjord.env", "fjord.env",
-		"f607ef1d…", terminal.Setting(t, "FJ_SERVER_API_TOKEN"),
+		"…", terminal.Setting(t, "FJ_SERVER_API_TOKEN"),
 		"systemctl enable fjord && systemctl restart fjord", "fjord --env-file fjord.env",
 	)
 	for line := range strings.Lines(asHere.Replace(testkit.Block(t, "docs/start/install.md", "Write the settings", "text"))) {
