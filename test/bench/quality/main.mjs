@@ -15,7 +15,7 @@ const cpuTicks = () => readFileSync("/proc/stat", "utf8").split("\n")[0].split(/
 
 /** One call: the publisher joins, then the subscriber; two seconds after it has the full resolution, the network turns bad. */
 async function call(hosts, name, server, seed) {
-  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen, others } = scenario;
+  const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen, others, first } = scenario;
   const room = `${name}-${seed}`, camera = { ...CAMERA, ...scenario.camera, ...(screen && { height: 720 }) };
   const meeting = others !== undefined, pool = meeting ? CALL_PAGE_POOL : POOL && { audio: 1, video: 1 };
   const roles = ["publisher", "subscriber", ...(screen || meeting ? ["strong"] : [])];
@@ -34,12 +34,15 @@ async function call(hosts, name, server, seed) {
   }));
   const subscribe = () =>
     hosts.subscriber.call("join", tickets.subscriber, { tileHeight: tile ?? Math.max(CAMERA.height, camera.height), adaptive, talks, pool, meeting, ages: Boolean(screen) });
-  if (meeting) { // the publisher comes last, when the others have taken their slots
-    await hosts.strong.call("attend", await Promise.all(Array.from({ length: others }, (_, i) => servers[server].ticket(room, `other${i}`))));
-    await subscribe();
-    await sleep(2000);
+  const publish = () => hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, screen, meeting, ownLadder: !!scenario.camera });
+  const attend = async () => hosts.strong.call("attend", await Promise.all(Array.from({ length: others }, (_, i) => servers[server].ticket(room, `other${i}`))));
+
+  // In a meeting, the publisher's audio and video get a synchronized pair of slots only if it comes before the others.
+  const order = !meeting ? [publish] : first ? [subscribe, publish, attend] : [attend, subscribe, publish];
+  for (const [i, join] of order.entries()) {
+    if (i === 2) await sleep(2000);
+    await join();
   }
-  await hosts.publisher.call("join", tickets.publisher, { camera, adaptive, codec, svc, screen, meeting, ownLadder: !!scenario.camera });
   await hosts.publisher.call("reach", camera.height - 4, scenario.camera ? 5000 : 20_000);
   if (screen) await hosts.strong.call("join", tickets.strong, { tileHeight: camera.height });
   if (!meeting) await subscribe();
