@@ -3,7 +3,7 @@ import type { WebRTCEndpoint } from "./endpoint.js";
 import { FjordError } from "./errors.js";
 import { LocalTrack } from "./localtrack.js";
 import { isScreen } from "./participants.js";
-import { isIOS } from "./platform.js";
+import { isIOS, isWebKit } from "./platform.js";
 import { Player, type Slot } from "./player.js";
 import type { Shown } from "./pool.js";
 import { playSilence } from "./silence.js";
@@ -134,7 +134,8 @@ export class Playback<P, T> {
 
   async setSpeaker(deviceId: string): Promise<void> {
     const trial = new Audio();
-    if (!trial.setSinkId) throw new FjordError("unsupported", "This browser cannot choose a speaker.");
+    // WebKit routes an element only during a click, so those who join later would play on the default speaker.
+    if (!trial.setSinkId || isWebKit()) throw new FjordError("unsupported", "This browser cannot choose a speaker.");
     const route = (element: HTMLMediaElement) => element.setSinkId(deviceId);
     try {
       await route(trial);

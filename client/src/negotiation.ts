@@ -6,7 +6,7 @@ import type { LocalTrack } from "./localtrack.js";
 import type { OfferData, SdpAnswer, Send, TurnServer } from "./protocol.js";
 import { addReceivers } from "./receivers.js";
 import type { Roster } from "./roster.js";
-import { withLipSync, withoutAddresses, withoutRedundancy, withReceiverRtt } from "./sdp.js";
+import { answerFits, withLipSync, withoutAddresses, withoutRedundancy, withReceiverRtt } from "./sdp.js";
 import type { Track } from "./track.js";
 
 // Tracks have no event for a new size, as after applyConstraints or when a shared window is resized.
@@ -80,7 +80,7 @@ export class Negotiation<P, T> {
 
   /**
    * Turns RED for our audio on or off. setParameters cannot do that, so the browser reads the last
-   * offer and answer again. The server accepts both formats, and needs no new round.
+   * answer again, after a new offer. The server accepts both formats, and needs no new round.
    */
   setRedundancy(enabled: boolean): void {
     this.enqueue(async () => {
@@ -88,8 +88,19 @@ export class Negotiation<P, T> {
       this.redundancy = enabled;
       const { settled } = this;
       if (this.unanswered || !settled || withoutRedundancy(settled.answer) === settled.answer) return;
-      await this.applyOffer(settled.offer);
-      await this.applyAnswer(settled.answer);
+
+      // This only saves or spends bandwidth, so a failure must not end the connection. The next round applies the change.
+      try {
+        const offer = await this.connection.createOffer();
+        if (!answerFits(settled.answer, settled.offer.sdp ?? "", offer.sdp ?? "")) return;
+
+        await this.applyOffer(offer);
+        await this.applyAnswer(settled.answer);
+      } catch (error) {
+        if (this.closed()) return;
+        console.warn(`Fjord: changing redundant audio through a new negotiation: ${error}`);
+        this.hooks.send("renegotiateTracks"); // it replaces a pending offer; after a rollback, Chromium can refuse all later ones
+      }
     });
   }
 

@@ -30,6 +30,19 @@ export function withoutRedundancy(sdp: string): string {
   return sections.join("");
 }
 
+/** Whether the answer to an earlier offer also fits a new one: it has the same m-lines, directions and ICE session. */
+export function answerFits(answer: string, earlierOffer: string, newOffer: string): boolean {
+  const answered = sectionsOf(answer);
+  const isRejected = (index: number) => /^m=\S+ 0 /.test(answered[index] ?? "");
+  const essentials = (section: string) => section.match(/^a=(mid:.*|ice-ufrag:.*|sendrecv|sendonly|recvonly|inactive)/gm)?.join();
+  const outline = (offer: string) =>
+    sectionsOf(offer)
+      .map((section, index) => (isRejected(index) ? "" : essentials(section)))
+      .join("\n");
+
+  return outline(earlierOffer) === outline(newOffer);
+}
+
 /**
  * Browsers synchronize audio and video only within one stream, and the server gives each track its
  * own. This puts a peer's camera and microphone into one, and its screen into another.
@@ -43,11 +56,14 @@ export function withLipSync<P, T>(sdp: string, trackOf: (mid?: string) => Track<
   return sections.join("");
 }
 
-/** Has the browser send next to nothing while its microphone is silent (RFC 7587 §6.1). */
+/**
+ * Has the browser send next to nothing while its microphone is silent (RFC 7587 §6.1). All sections get
+ * the parameter, because a payload type must have one meaning in a BUNDLE (RFC 8843 §9.1.1).
+ */
 export function withDtx(answer: string): string {
   const sections = sectionsOf(answer).map((section) => {
     const opus = /^a=rtpmap:(\d+) opus\/.*\r?\n/im.exec(section);
-    if (!opus || !/^a=recvonly/m.test(section) || /usedtx=/.test(section)) return section;
+    if (!opus || /usedtx=/.test(section)) return section;
     const fmtp = `a=fmtp:${opus[1]} `;
     return section.includes(fmtp) ? section.replace(fmtp, `${fmtp}usedtx=1;`) : section.replace(opus[0], `${opus[0]}${fmtp}usedtx=1\r\n`);
   });

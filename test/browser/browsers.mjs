@@ -1,6 +1,7 @@
 // Starts the browser that $FJORD_BROWSER names, chromium or firefox, with fake
 // devices and no permission prompts, or with "stock " before the name as a user
-// has it. $FJORD_BROWSER_PROGRAM is its program,
+// has it. "strict chromium" enforces checks of SDP that are not yet on by default.
+// $FJORD_BROWSER_PROGRAM is its program,
 // $FJORD_BROWSER_MODULES the folder with node_modules.
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ const plainHost = "plain.test"; // of pages without the rights of HTTPS and loca
 export const launch = () => ({
   chromium: () => chromium(chromiumArguments),
   firefox: () => firefoxWith(firefoxPreferences),
+  "strict chromium": () => chromium([...chromiumArguments, `--force-fieldtrials=${strictSdpTrials.join("")}`]),
   "stock chromium": () => chromium([]),
   "stock firefox": () => firefoxWith({}),
 })[process.env.FJORD_BROWSER]();
@@ -35,6 +37,10 @@ const chromiumArguments = [
   "--ignore-certificate-errors", // of TURN over TLS
   `--host-resolver-rules=MAP ${plainHost} 127.0.0.1`,
 ];
+
+// Chromium ignores a trial that it lacks. The second one refuses an offer that is applied without createOffer.
+// The ban on all munging is of no use here: Chromium 148 then refuses its own offer after a transceiver has stopped.
+const strictSdpTrials = ["WebRTC-SdpBundlePayloadTypeCollisionCheck/Enabled/", "WebRTC-NoSdpMangleReject/Enabled,3/"];
 
 const firefoxPreferences = {
   "media.navigator.streams.fake": true, "media.navigator.permission.disabled": true, "media.autoplay.default": 0,

@@ -142,7 +142,7 @@ func TestOffersDoNotGrow(t *testing.T) {
 			ana.run(fmt.Sprintf(`call.screen.simulcast = %t; await share("#f00")`, round%4 == 0))
 			// A subscriber that falls behind needs an m-line for each track that it has yet to negotiate.
 			ben.until("the screen has arrived", `!!remote("screen", "video") && !!remote("screen", "audio")`)
-			// RED applies the last offer and answer again, which then have rejected m-lines.
+			// RED applies the last answer again, which then has rejected m-lines.
 			ana.run(fmt.Sprintf(`call.screen.stop(); call.endpoint.negotiation?.setRedundancy(%t)`, round%2 == 1))
 			ben.until("the screen is gone", `!remote("screen")`)
 		}

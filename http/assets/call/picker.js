@@ -20,6 +20,10 @@ const inputs = [
 /** @type {unknown} */
 let speakerError;
 let listedFor = "";
+const canChooseSpeaker = call.setSpeaker("").then(
+  () => true,
+  ({ code }) => code !== "unsupported",
+);
 
 /**
  * Before a device is open, browsers give it no name and no id.
@@ -42,9 +46,11 @@ async function list() {
     const current = sendsTest(device) ? TEST : (device.deviceId ?? "");
     fill(select, device === call.camera ? cameras : microphones, [current, chosenId(device)], make("option", { value: TEST }, test));
   }
+  if (!(await canChooseSpeaker)) return;
+
   const saved = browserStorage.get("call speaker id") ?? "";
   fill(speaker, speakers, [saved]);
-  byId("speaker-choice").hidden = speaker.options.length < 2 || !("setSinkId" in HTMLMediaElement.prototype);
+  byId("speaker-choice").hidden = speaker.options.length < 2;
   if (saved) await useSpeaker(speaker.value === saved ? saved : ""); // "" if it is unplugged
 }
 
