@@ -106,10 +106,26 @@ func TestOnlyLeaveFreesThePlace(t *testing.T) {
 	l.refuses(tokenOf("bo", "", ""), 403, "room is full")
 	ana = l.enter(ana.resumption())
 	l.must(ana.ws.Write(l.ctx, websocket.MessageBinary, encode(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_Leave{Leave: &lkpb.LeaveRequest{}}})))
+	ana.isTold("CLIENT_INITIATED DISCONNECT")
 	ana.closes(websocket.StatusNormalClosure)
 	wait.For(t, "the peer is disconnected", func() bool { return l.peers()[0].Status == room.Disconnected })
 	l.dial(ana.resumption()).isTold("STATE_MISMATCH RECONNECT")
 	l.enter(tokenOf("bo", "", ""))
+}
+
+func TestLeaveGetsAResponseWithItsReason(t *testing.T) {
+	l := start(t, true)
+	for reason, want := range map[lkpb.DisconnectReason]string{
+		lkpb.DisconnectReason_USER_REJECTED: "USER_REJECTED DISCONNECT",
+		lkpb.DisconnectReason_ROOM_DELETED:  "CLIENT_INITIATED DISCONNECT",
+	} {
+		p := l.enter(tokenOf(reason.String(), "", "") + "&sdk=flutter")
+		request := &lkpb.SignalRequest{Message: &lkpb.SignalRequest_Leave{Leave: &lkpb.LeaveRequest{Reason: reason}}}
+		l.must(p.ws.Write(l.ctx, websocket.MessageBinary, encode(request)))
+
+		p.isTold(want)
+		p.closes(websocket.StatusNormalClosure)
+	}
 }
 
 func TestDependentParticipantsTakeNoPlace(t *testing.T) {

@@ -171,10 +171,16 @@ func (s *session) receive(message []byte) error {
 		}
 		return nil
 	}
+
+	reason := lkpb.DisconnectReason_CLIENT_INITIATED
 	if livekit.PassesOn(request.GetLeave()) {
+		reason = request.GetLeave().GetReason()
 		s.forward(message)
 		roomtype.AwaitOlderNodes(s.handler.Admission.Rooms.Service)
 	}
+
+	// Flutter's SDK stops its camera only after this response.
+	s.client.Send(leave{reason, lkpb.LeaveRequest_DISCONNECT}.encode())
 	return room.Left
 }
 
