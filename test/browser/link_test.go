@@ -10,11 +10,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // link passes TCP connections on to a node until it is cut.
 type link struct {
 	listener net.Listener
+	// failsAfter, unless it is 0, is how long the next connection waits before it is closed instead of passed on.
+	failsAfter atomic.Int64
 
 	mu    sync.Mutex
 	conns []*passed
@@ -68,6 +71,10 @@ func (l *link) serve(dial func() (net.Conn, error)) {
 		client, err := l.listener.Accept()
 		if err != nil {
 			return
+		}
+		if wait := time.Duration(l.failsAfter.Swap(0)); wait > 0 {
+			time.AfterFunc(wait, func() { _ = client.Close() })
+			continue
 		}
 		server, err := dial()
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -198,12 +197,9 @@ func (c *call) welcome(u dialect.Joined) {
 
 // resume sends the whole state on a new websocket, and restarts ICE.
 func (c *call) resume(request *lkpb.JoinRequest) {
-	if c.features.Replays {
-		c.data.sequence.resumed(time.Now())
-	}
-	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Reconnect{Reconnect: &lkpb.ReconnectResponse{
-		IceServers: iceServers(c.move.destination()), ServerInfo: lk.ServerInfo(), LastMessageSeq: c.data.sequence.save().Last,
-	}}})
+	response := &lkpb.ReconnectResponse{IceServers: iceServers(c.move.destination()), ServerInfo: lk.ServerInfo()}
+	c.data.resume(response)
+	c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_Reconnect{Reconnect: response}})
 	c.publications.resume() // before the client compares its mutes with the roster
 	c.roster.resume()
 	c.self.refreshToken()

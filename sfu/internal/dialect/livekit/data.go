@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
@@ -31,6 +32,7 @@ type data struct {
 	call       *call
 	mu         sync.Mutex // guards complaints
 	complaints logx.Quota
+	waits      int // for a replay; only the timer of the newest counts
 	// The goroutines of the channels read these.
 	sender     atomic.Pointer[lkpb.ParticipantInfo]
 	sequence   sequence
@@ -109,16 +111,45 @@ func (d *data) isNext(number uint32) bool {
 	return v != early && v != repeated
 }
 
-func (d *data) awaitReplay() {
-	if before := d.sequence.save(); before.Awaited > before.Last {
-		d.call.session.After(replayLimit, func() {
-			// A slow receiver may be holding the replay back.
-			if !d.forwarding.Load() && d.sequence.save().Last == before.Last {
-				d.call.socket.reconnect(errUnsent)
-			}
-			d.awaitReplay()
-		})
+// websocketLost begins the wait for a replay, because an attempt to resume can fail without reaching the server.
+func (d *data) websocketLost() { d.sequence.setDetached(d.call.features.Replays) }
+
+// resume tells the client after which packet its replay begins.
+func (d *data) resume(response *lkpb.ReconnectResponse) {
+	if d.call.features.Replays {
+		d.sequence.resumed(time.Now())
+		d.awaitReplay()
 	}
+
+	response.LastMessageSeq = d.sequence.save().Last
+	if response.LastMessageSeq == 0 {
+		// Flutter's SDK sends its queued packets only if the field is present, and an encoder omits a zero.
+		m := response.ProtoReflect()
+		field := m.Descriptor().Fields().ByName("last_message_seq").Number()
+		m.SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), 0))
+	}
+}
+
+func (d *data) awaitReplay() {
+	before := d.sequence.save()
+	if before.Awaited <= before.Last {
+		return
+	}
+
+	d.waits++
+	wait := d.waits
+	d.call.session.After(replayLimit, func() {
+		if d.waits != wait {
+			return
+		}
+
+		// A client replays only after it has resumed, and a slow receiver may be holding the replay back.
+		due := d.call.socket.send != nil && !d.forwarding.Load()
+		if due && d.sequence.save().Last == before.Last {
+			d.call.socket.reconnect(errUnsent)
+		}
+		d.awaitReplay()
+	})
 }
 
 // sign replaces what a packet says about its sender.

@@ -49,7 +49,15 @@ func New(p dialect.Peer) (dialect.Dialect, error) {
 	return &socket{peer: p, id: p.Options().ID, log: p.Options().Log}, nil
 }
 
-func (s *socket) Attach(send func([]byte))          { s.send, s.next = nil, send }
+func (s *socket) Attach(send func([]byte)) {
+	s.send, s.next = nil, send
+
+	c, joined := s.peer.Client().(*call)
+	if joined && send == nil {
+		c.data.websocketLost()
+	}
+}
+
 func (s *socket) Reattach(send func([]byte)) func() { return func() { s.Attach(send) } }
 func (s *socket) Resumable() bool                   { return !s.ended.Load() }
 func (s *socket) Expect(json.RawMessage)            {}
@@ -105,6 +113,7 @@ func (s *socket) hello(h lk.Hello, c *call) {
 		s.handled, c.move.unsettled = 0, h.Draining
 		c.resume(&request)
 	case continues:
+		c.data.sequence.setDetached(false)
 		for _, frame := range unsent {
 			s.send(frame)
 		}

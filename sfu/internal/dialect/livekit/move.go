@@ -226,6 +226,9 @@ func (m *move) Continue(text json.RawMessage, _ bool) error {
 	c.self.Further = cmp.Or(c.self.Further, lk.Further(state.LiveKit.Self.Granted))
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
 	c.data.sequence.restore(state.LiveKit.Sequence)
+	if !c.socket.continues {
+		c.data.websocketLost()
+	}
 	c.data.setSender(c.self.endpoint().Describe(c.self.Profile))
 	c.joined, m.arriving = true, true
 	return nil

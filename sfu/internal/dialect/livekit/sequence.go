@@ -13,8 +13,9 @@ const replayLimit = 12 * time.Second
 // The JavaScript SDK queues its packets during an attempt to resume, but sends new ones between two
 // attempts. After its success, it sends all of them again in order, unless the server has had none yet.
 type sequence struct {
-	mu    sync.Mutex
-	state sequenceState
+	mu       sync.Mutex
+	state    sequenceState
+	detached bool // the SDK replays, and has lost its websocket
 }
 
 type sequenceState struct {
@@ -43,12 +44,12 @@ func (s *sequence) take(number uint32, now time.Time) verdict {
 		return repeated
 	case number == last+1:
 		v = inOrder
-	case last == 0 && !s.state.ResumedAt.IsZero():
+	case last == 0 && (s.detached || !s.state.ResumedAt.IsZero()):
 		v = afterLoss
 	case s.state.Awaited > last:
 		s.state.Awaited = max(s.state.Awaited, number)
 		return repeated
-	case now.Sub(s.state.ResumedAt) < replayLimit:
+	case s.detached, now.Sub(s.state.ResumedAt) < replayLimit:
 		s.state.Awaited = number
 		return early
 	}
@@ -60,6 +61,13 @@ func (s *sequence) resumed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state.ResumedAt = now
+	s.detached = false
+}
+
+func (s *sequence) setDetached(detached bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.detached = detached
 }
 
 // waited takes the time for which a packet has kept the later ones unread. That does not count
