@@ -14,8 +14,11 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// connectTimeout is that of the manual's HAProxy.
-const connectTimeout = 500 * time.Millisecond
+// The limits of a check by the manual's HAProxy: for its connection, and then for the response.
+const (
+	connectTimeout = 500 * time.Millisecond
+	checkTimeout   = 5 * time.Second
+)
 
 // simulateBalancer passes each connection to the first node whose balancer check succeeds at that moment.
 // Unlike HAProxy, it does not close the connections of a silent node.
@@ -54,7 +57,15 @@ func (c *Cluster) StartSlowBalancer(interval time.Duration) (uses func(*Node) bo
 
 func (c *Cluster) passesCheck(address string) bool {
 	check := testkit.ReachFrom(c.Clients, "http://"+address, nil)
-	check.Client().Timeout = connectTimeout
+	check.Client().Transport = &http.Transport{
+		DisableKeepAlives:     true,
+		ResponseHeaderTimeout: checkTimeout,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+			defer cancel()
+			return c.Clients.Dial(ctx, network, address)
+		},
+	}
 	status, _, _ := check.Do(http.MethodGet, "/livez?balancer", "")
 	return status == http.StatusOK
 }
