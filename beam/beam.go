@@ -70,6 +70,11 @@ type Options = node.Options
 // that the node has stopped by itself.
 type Node struct {
 	*node.Node
+	*nodeState
+}
+
+// nodeState is behind a pointer, because Handle has a value receiver.
+type nodeState struct {
 	log      *slog.Logger
 	warnings warnings
 	global   *global.Server // nil: hidden
@@ -95,10 +100,10 @@ func Start(ctx context.Context, opts Options) (*Node, error) {
 	if opts.Logger == nil {
 		opts.Logger = defaultLogger()
 	}
-	n := &Node{
+	n := &Node{nodeState: &nodeState{
 		log: opts.Logger, pubsubs: map[string]*pubsub.PubSub{}, services: map[*Service]uint64{},
 		flushed: make(chan struct{}),
-	}
+	}}
 	peers := opts.KeepConnected
 	opts.KeepConnected = nil // the global name server must run before the first connection
 	if n.Node, err = node.Start(ctx, opts); err != nil {

@@ -7,15 +7,17 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
+// Handle and HandleQuick have value receivers, because releases have promised them for the type Node itself.
+
 // Handle serves a function for :erpc.call, as [node.Node.Handle] does. Unlike those of a service, its
 // calls run concurrently. The result may be any value that etf.FromGo takes. For another one, the
 // node logs the cause, and the caller gets the error :unencodable.
-func (n *Node) Handle(module, function string, arity int, fn func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error)) {
+func (n Node) Handle(module, function string, arity int, fn func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error)) {
 	n.Node.Handle(module, function, arity, n.adapt(module, function, fn))
 }
 
 // HandleQuick is [node.Node.HandleQuick] with the results of Handle.
-func (n *Node) HandleQuick(module, function string, arity int, fn func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error)) {
+func (n Node) HandleQuick(module, function string, arity int, fn func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error)) {
 	n.Node.HandleQuick(module, function, arity, n.adapt(module, function, fn))
 }
 
