@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/emiago/sipgo/sip"
+	"github.com/icholy/digest"
 )
 
 const sampleHead = "INVITE sip:a@b SIP/2.0\r\nv: SIP/2.0/TCP h;rport;branch=z9hG4bK1\r\nf: <sip:c@d>;tag=1\r\nt: <sip:a@b>\r\ni: x\r\nCSeq: 1 INVITE\r\n"
@@ -45,6 +47,44 @@ func FuzzMessage(f *testing.F) {
 			if response := encodeResponse(m, statusOutsideCall(m), nil); !bytes.HasSuffix(response, []byte("Content-Length: 0\r\n\r\n")) {
 				t.Errorf("%q", response)
 			}
+		}
+	})
+}
+
+// FuzzRegistrarResponse: no response causes a wait outside the limits, or a flood of renewals.
+func FuzzRegistrarResponse(f *testing.F) {
+	const head = "v: SIP/2.0/UDP h;rport=4000;received=192.0.2.1;branch=z9hG4bK1\r\nf: <sip:a@b>;tag=1\r\nt: <sip:a@b>\r\ni: x\r\nCSeq: 1 REGISTER\r\n"
+	f.Add([]byte("SIP/2.0 200 OK\r\n" + head + "Expires: 60\r\nContact: <sip:a@10.0.0.1>;expires=30, <sip:a@c>;expires=99999999999999999999\r\n\r\n"))
+	f.Add([]byte("SIP/2.0 401 Unauthorized\r\n" + head + "WWW-Authenticate: Digest realm=\"r\", nonce=\"n\", qop=\"auth-int, auth\", stale=true\r\n\r\n"))
+	f.Add([]byte("SIP/2.0 423 Interval Too Brief\r\n" + head + "Min-Expires: 3600\r\n\r\n"))
+	f.Add([]byte("SIP/2.0 503 Unavailable\r\n" + head + "Retry-After: 300 (maintenance);duration=60\r\n\r\n"))
+
+	f.Fuzz(func(t *testing.T, data []byte) {
+		response, ok := parseMessage(data).(*sip.Response)
+		if !ok {
+			return
+		}
+
+		r := registration{contact: "<sip:a@10.0.0.1>", expiry: registerExpiry}
+		if granted := r.granted(response); granted < 2*time.Second {
+			t.Errorf("an expiry of %v", granted)
+		}
+		if wait := retryAfter(response); wait < 0 || wait > maxRetryAfter {
+			t.Errorf("a wait of %v", wait)
+		}
+		if least, _ := secondsIn(response, "Min-Expires"); least < 0 {
+			t.Errorf("a least expiry of %v", least)
+		}
+		_, _ = observedAddress(response.Via())
+		statusLine(response)
+
+		request := transaction{challenges: map[string]*digest.Challenge{}}
+		request.learnChallenges(response)
+		if len(request.challenges) > maxChallenges {
+			t.Errorf("%d challenges", len(request.challenges))
+		}
+		for _, challenge := range request.challenges {
+			_, _ = digest.Digest(challenge, digest.Options{Method: "REGISTER", URI: "sip:b", Username: "a", Password: "p", Count: 1})
 		}
 	})
 }
