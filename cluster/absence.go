@@ -233,7 +233,7 @@ func (a *absence) record(entry tombstoneEntry) {
 		return
 	}
 	a.set(entry)
-	a.group.Go("tombstone", func(ctx context.Context) error {
+	a.group.GoOwned("tombstone", nil, func(ctx context.Context) error {
 		a.spread(ctx, entry)
 		return nil
 	})

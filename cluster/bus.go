@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -120,7 +121,7 @@ func (b *Bus) Subscribe(fn func(Notification)) (cancel func()) {
 // hand gives a notification to all subscribers. Call with mu held.
 func (b *Bus) hand(n Notification) {
 	for _, l := range b.subs {
-		l.fn(n)
+		_ = run.Item("notification", "", func() { l.fn(n) })
 	}
 }
 

@@ -121,7 +121,7 @@ func (c *Cluster) measureResources(opts Options) func() placement.Resources {
 	busy := func() bool { return placement.Resources{CPUPercent: cpu.Percent()}.Busy() }
 	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), BusyCPU: busy, Log: c.log, Standalone: c.node == nil}
 	if watcher.Media != nil {
-		c.group.GoRestarting("saturation", watcher.Run)
+		c.group.GoObserving("saturation", watcher.Run)
 	}
 	return func() placement.Resources {
 		r := placement.Resources{MaxTracks: opts.Limits.ForwardedTracks, MilliCPUs: cpu.MilliCPUs(), CPUPercent: cpu.Percent()}

@@ -32,7 +32,7 @@ func (c *Cluster) IsRemoved(name string) bool { return c.cordons.Set()[name].Rem
 // noteReturn ends the removal of a node that runs again.
 func (c *Cluster) noteReturn(name string) {
 	if c.IsRemoved(name) {
-		c.group.Go("note a node's return", func(context.Context) error {
+		c.group.GoOwned("note a node's return", nil, func(context.Context) error {
 			c.cordons.SetRemoved(name, false)
 			return nil
 		})

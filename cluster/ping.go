@@ -24,8 +24,9 @@ func (r *Router) pingMembers(turn int) {
 			continue
 		}
 		r.pings.Add(1)
-		r.group.Go("ping", func(ctx context.Context) error {
-			wasSuspect := r.ping(ctx, name, c)
+		r.group.GoOwned("ping", nil, func(ctx context.Context) error {
+			var wasSuspect bool
+			_ = run.Item("ping of", name, func() { wasSuspect = r.ping(ctx, name, c) })
 			c.pinging.Store(false)
 			r.pings.Add(-1)
 			if wasSuspect && r.absence != nil {

@@ -14,7 +14,7 @@ import (
 // startProbe finds out in the background what a member is, unless that is known.
 func (r *Router) startProbe(name string) {
 	if x := r.members.get(name); x.Connected && x.Due(time.Now()) {
-		r.group.Go("probe", func(ctx context.Context) error {
+		r.group.GoOwned("probe", nil, func(ctx context.Context) error {
 			r.find(ctx, name)
 			return nil
 		})
@@ -59,9 +59,9 @@ func (r *Router) awaitProbesFor(ctx context.Context, limit time.Duration, chosen
 	done := make(chan struct{}, len(pending))
 	for _, c := range pending {
 		// Not with the caller's context: a probe that ends halfway leaves the rooms unread.
-		if !r.group.Go("probe", func(ctx context.Context) error {
+		if !r.group.GoOwned("probe", nil, func(ctx context.Context) error {
+			defer func() { done <- struct{}{} }()
 			r.probe(ctx, c.Node)
-			done <- struct{}{}
 			return nil
 		}) {
 			return

@@ -53,7 +53,7 @@ type outcome struct {
 func (o *remoteCreation) run(ctx context.Context, limit time.Duration) (room.Created, error) {
 	o.began = time.Now()
 	answer := make(chan outcome, 1) // one value at most; nobody may be waiting
-	started := o.router.group.Go("create", func(ctx context.Context) error {
+	started := o.router.group.GoOwned("create", nil, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, lateAnswerLimit)
 		defer cancel()
 		var out outcome
@@ -62,8 +62,8 @@ func (o *remoteCreation) run(ctx context.Context, limit time.Duration) (room.Cre
 			return err
 		})
 		if o.decided.CompareAndSwap(false, true) {
+			defer func() { answer <- out }()
 			o.finish(outcomeOf(out.err))
-			answer <- out
 			return nil
 		}
 		o.handleLateAnswer(out)

@@ -170,7 +170,7 @@ func (r *resending) catchUp(ctx context.Context, name string) error {
 }
 
 func (r *resending) startCatchUp(name string) {
-	r.c.group.Go("resend", func(ctx context.Context) error {
+	r.c.group.GoOwned("resend", nil, func(ctx context.Context) error {
 		_ = r.catchUp(ctx, name) // the receiver stays behind, so tick retries
 		return nil
 	})

@@ -63,7 +63,7 @@ func (r *Router) deleteStaleRooms(name string) {
 	if len(ids) == 0 {
 		return
 	}
-	r.group.Go("delete late rooms", func(ctx context.Context) error {
+	r.group.GoOwned("delete late rooms", nil, func(ctx context.Context) error {
 		for i, id := range ids {
 			limited, cancel := context.WithTimeout(ctx, deleteLimit+r.margin(name))
 			err := r.discardRemote(limited, to, id)

@@ -135,7 +135,7 @@ func (r *Router) usageTimeout(asked []member) time.Duration {
 // measure asks a member that has missed the deadline again, and notes how long it takes.
 // A node of the original asks each of its rooms: with thousands it is slow, but well.
 func (r *Router) measure(of fishjam.Remote) {
-	r.group.Go("measure", func(ctx context.Context) error {
+	r.group.GoOwned("measure", nil, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, r.limits.slow+r.margin(of.Node))
 		defer cancel()
 		began := time.Now()

@@ -66,7 +66,7 @@ func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
 	if ev.PeerHidden { // a tool, or a Fjord node that dials only after it has started
 		delays = delays[:1]
 	}
-	c.group.Go("probe", func(ctx context.Context) error {
+	c.group.GoOwned("probe", nil, func(ctx context.Context) error {
 		for _, delay := range delays {
 			select {
 			case <-ctx.Done():

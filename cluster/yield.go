@@ -89,7 +89,7 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 	}
 	c.applyOnce.Do(func() {
 		c.applied = make(chan struct{})
-		a.group.Go("tombstones", func(ctx context.Context) error {
+		a.group.GoOwned("tombstones", nil, func(ctx context.Context) error {
 			defer close(c.applied)
 			a.applyAll(ctx, name)
 			return nil
@@ -181,7 +181,7 @@ func (a *absence) announced(name string, id room.ID) {
 		return
 	}
 	if _, held := a.rooms.Holding(id); held {
-		a.group.Go("compare rooms", func(ctx context.Context) error {
+		a.group.GoOwned("compare rooms", nil, func(ctx context.Context) error {
 			a.retry(ctx, name, "cannot merge a room with that of a member, retrying", func() error { return a.compareTwins(ctx, name, id) })
 			return nil
 		})

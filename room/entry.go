@@ -21,6 +21,7 @@ type entry struct {
 	wholeLife atomic.Int64 // see Local.SetPartLife
 	isPart    bool         // see Local.CreatePart
 	restored  bool
+	restoring atomic.Bool                       // a crash leaves the room stored
 	replaced  atomic.Bool                       // see Local.Yield
 	stored    atomic.Bool                       // the room is in the state file; after its start, only its actor changes that
 	header    atomic.Pointer[roomrecord.Header] // as it was last stored
@@ -133,7 +134,8 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 	}()
 	defer l.rooms.remove(e) // after the announcement, so that a next room of this id is announced later
 	// A room that could not start has not replaced what is stored.
-	if h := e.header.Load(); e.stored.Load() && created && !e.suspends(reason) {
+	failedRestore := e.restoring.Load() && actor.Crashed(reason)
+	if h := e.header.Load(); e.stored.Load() && created && !failedRestore && !e.suspends(reason) {
 		l.dropStored(*h, e.replaced.Load())
 	}
 	for m := range members { // of a killed room; others have let them go

@@ -315,6 +315,10 @@ func (l *Local) List(context.Context) ([]Room, error) {
 // dispatched and the id is free when it returns. ErrNotFound, also for all
 // but one of several deletions at once; ErrSuspended.
 func (l *Local) Delete(ctx context.Context, id ID) error {
+	if l.suspended.takeFailed(id) {
+		l.disk().Replace(id, nil)
+		return l.store.Sync(ctx)
+	}
 	return l.acknowledge(ctx, id, l.delete(ctx, id))
 }
 

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -34,18 +35,23 @@ func (l *Local) Restore(ctx context.Context) ([]ID, error) {
 // restoreAll is called with l.stopping held. After a failure the rooms stay suspended.
 func (l *Local) restoreAll(ctx context.Context, wanted func(ID) bool) ([]ID, error) {
 	_ = l.store.Flush(ctx) // the store logs the cause, and no change that it lacks was acknowledged
-	rooms, err := l.disk().LocalAmong(wanted)
+	disk := l.disk()
+	disk.Failed = l.suspended.fail
+	rooms, err := disk.LocalAmong(wanted)
 	if err != nil {
 		return nil, err
 	}
-	rooms = slices.DeleteFunc(rooms, func(r *roomrecord.Stored) bool { return l.endIfExpired(ctx, r) || l.suspended.hasYielded(r) })
+	rooms = slices.DeleteFunc(rooms, func(r *roomrecord.Stored) (over bool) {
+		_ = run.Item("stored room", string(r.ID), func() { over = l.endIfExpired(ctx, r) || l.suspended.hasYielded(r) })
+		return over
+	})
 	var all run.Parallel
 	var done atomic.Int64
 	all.SetLimit(2 * runtime.GOMAXPROCS(0))
 	for batch := range slices.Chunk(rooms, restoreBatch) {
 		all.Go(func() error {
 			for _, r := range batch {
-				err := errors.Join(ctx.Err(), l.restore(ctx, r))
+				err := errors.Join(ctx.Err(), l.restoreOwned(ctx, r))
 				if err != nil {
 					return err
 				}
@@ -56,14 +62,33 @@ func (l *Local) restoreAll(ctx context.Context, wanted func(ID) bool) ([]ID, err
 			return nil
 		})
 	}
-	ids := make([]ID, len(rooms))
-	for i, r := range rooms {
-		ids[i] = r.ID
-	}
 	if err = all.Wait(); err == nil {
 		l.suspended.clear()
 	}
+	ids := make([]ID, 0, len(rooms))
+	for _, r := range rooms {
+		if !l.suspended.hasFailed(r.ID) {
+			ids = append(ids, r.ID)
+		}
+	}
 	return ids, err
+}
+
+// restoreOwned is restore, but a panic fails only this room. The room stays stored, and suspended
+// until it is deleted or the node restarts.
+func (l *Local) restoreOwned(ctx context.Context, r *roomrecord.Stored) (err error) {
+	panicked := run.Item("stored room", string(r.ID), func() { err = l.restore(ctx, r) })
+	_, actorPanicked := errors.AsType[*actor.PanicError](err)
+	if panicked == nil && !actorPanicked {
+		return err
+	}
+
+	l.suspended.fail(r.ID)
+	if e, ok := l.rooms.get(r.ID); ok && e.restored {
+		_ = run.Item("stored room", string(r.ID), func() { e.end(cmp.Or(panicked, err)) })
+	}
+
+	return nil
 }
 
 func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
@@ -92,6 +117,9 @@ func (l *Local) restore(ctx context.Context, r *roomrecord.Stored) error {
 		request = append(request, checkedComponent{add, err})
 	}
 	_, err = l.callWithoutLimit(ctx, e.actor(), request, nil) // its time grows with the room
+	if err == nil && e.restoring.Load() {                     // the actor has crashed
+		l.suspended.fail(r.ID)
+	}
 	return err
 }
 
@@ -149,6 +177,14 @@ type checkedComponent struct {
 }
 
 func (r *roomActor) restore(self *actor.Self, components restoreMembers) error {
+	r.entry.restoring.Store(true)
+	err := r.restoreStored(self, components)
+	r.entry.restoring.Store(false) // not deferred: a panic leaves it set
+
+	return err
+}
+
+func (r *roomActor) restoreStored(self *actor.Self, components restoreMembers) error {
 	e, stored, l := r.begin(), *r.stored, r.entry.local
 	r.stored, stored.Components = nil, roomrecord.Register[roomrecord.Components]{} // they are recorded when they run
 	e.Restore(&stored)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
@@ -25,6 +26,8 @@ type suspensions struct {
 	rooms map[ID]Holding
 	// yielded rooms must not be restored, even if the state file has failed to drop them.
 	yielded map[ID]int64
+	// failed has the stored rooms whose restoration has panicked.
+	failed map[ID]bool
 	// reserved is true from Hold until Restore. The ids of a drained node may be used again.
 	reserved bool
 	held     bool // Hold was called, so the state file may also have rooms that were created since
@@ -47,10 +50,34 @@ func (s *suspensions) get(id ID) (Holding, bool) {
 	return h, ok
 }
 
+func (s *suspensions) fail(id ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed == nil {
+		s.failed = map[ID]bool{}
+	}
+	s.failed[id] = true
+}
+
+func (s *suspensions) hasFailed(id ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed[id]
+}
+
+// takeFailed is hasFailed for the room's deletion.
+func (s *suspensions) takeFailed(id ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	failed := s.failed[id]
+	delete(s.failed, id)
+	return failed
+}
+
 func (s *suspensions) reserves(id ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.reserved && s.rooms[id].Suspended
+	return (s.reserved && s.rooms[id].Suspended) || s.failed[id]
 }
 
 func (s *suspensions) reserve(on bool) {
@@ -94,7 +121,7 @@ func (l *Local) running(id ID) (*entry, *snapshot, error) {
 			return e, r, nil
 		}
 	}
-	if wasSuspended {
+	if wasSuspended || l.suspended.hasFailed(id) {
 		return nil, nil, ErrSuspended
 	}
 	return nil, nil, l.unlessSuspended(id, ErrNotFound)
@@ -124,12 +151,16 @@ func (l *Local) isRunning(id ID) bool {
 // that the node can first learn what has happened to them during its absence.
 func (l *Local) Hold() error {
 	l.suspended.reserve(true)
-	rooms, err := l.disk().Local()
+	disk := l.disk()
+	disk.Failed = l.suspended.fail
+	rooms, err := disk.Local()
 	if err != nil {
 		return err
 	}
 	for _, r := range rooms {
-		l.suspended.add(Holding{ID: r.ID, Life: r.Life.At.Time, Members: r.Members()})
+		h := Holding{ID: r.ID, Life: r.Life.At.Time}
+		_ = run.Item("stored room", string(r.ID), func() { h.Members = r.Members() })
+		l.suspended.add(h)
 	}
 	return nil
 }

@@ -163,12 +163,18 @@ func (s *session) close() {
 		return
 	}
 	s.closed = true
-	s.moves.abort(errNotMovable)
-	s.packets.Close()
-	s.checkpoints.outdate()
-	s.client.Room(dialect.Ended{})
-	s.subscriptions.Close()
-	s.connection.Close()
+
+	// The bug that has crashed the peer may be in one of these steps, and the others must still release their part.
+	for _, step := range []func(){
+		func() { s.moves.abort(errNotMovable) },
+		func() { s.packets.Close() },
+		func() { s.checkpoints.outdate() },
+		func() { s.client.Room(dialect.Ended{}) },
+		func() { s.subscriptions.Close() },
+		func() { s.connection.Close() },
+	} {
+		_ = run.Item("end of peer", s.peer.id, step)
+	}
 }
 
 // fail crashes the peer, unless the session is not its current one.

@@ -50,7 +50,7 @@ func (f *frontend) openIngress() (err error) {
 
 func (f *frontend) serveEncoders() {
 	if probe := f.encoders.probe; probe != nil {
-		f.group.Go("ffmpeg probe", func(ctx context.Context) error { probe.Run(ctx, f.main); return nil })
+		f.group.GoOwned("ffmpeg probe", nil, func(ctx context.Context) error { probe.Run(ctx, f.main); return nil })
 	}
 	if f.encoders.ingress != nil {
 		f.encoders.ingress.Start(f.group, f.cluster().Anywhere())

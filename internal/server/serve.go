@@ -252,7 +252,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	if err := s.serveOperations(api); err != nil {
 		return err
 	}
-	s.group.GoRestarting("measurements", s.reporter.Run)
+	s.group.GoObserving("measurements", s.reporter.Run)
 	s.frontend.startEgress()
 	if err := s.frontend.startTelephony(); err != nil {
 		return err
@@ -260,7 +260,7 @@ func (s *server) start(ctx context.Context) (err error) {
 	s.recordings.StartLedger()
 	s.group.GoCritical("clock corrections", s.revocations.Run)
 	s.frontend.serveEncoders()
-	s.group.GoRestarting("huge pages", func(ctx context.Context) error {
+	s.group.GoObserving("huge pages", func(ctx context.Context) error {
 		return hugepage.Run(ctx, func() bool { return s.rooms.Usage().ForwardedTracks > 0 })
 	})
 	s.delivery.StartReports()

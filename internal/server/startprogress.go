@@ -22,7 +22,7 @@ type startProgress struct {
 func logStartProgress(ctx context.Context, log *slog.Logger, first string) *startProgress {
 	p, began := &startProgress{group: run.NewGroup(ctx, "start", log)}, time.Now()
 	p.begin(first)
-	p.group.Go("progress", func(ctx context.Context) error {
+	p.group.GoOwned("progress", nil, func(ctx context.Context) error {
 		tick := time.NewTicker(progressPeriod)
 		defer tick.Stop()
 		for {

@@ -35,7 +35,7 @@ func (m *Meter) Start(group *run.Group) {
 		return s
 	}
 	last := read()
-	group.GoRestarting("CPU load", func(ctx context.Context) error {
+	group.GoObserving("CPU load", func(ctx context.Context) error {
 		ticker := time.NewTicker(period)
 		defer ticker.Stop()
 		for {

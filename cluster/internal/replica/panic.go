@@ -39,3 +39,10 @@ func (r *Replica) tryToEnd(s *state, failed *roomrecord.Edit) (ended bool) {
 	r.publish(s, e, origin{node: r.self, before: before})
 	return true
 }
+
+// Discard removes what a Restore that has panicked has left in memory, so that it never replaces the stored room.
+func (r *Replica) Discard(id room.ID) {
+	if s := r.rooms[id]; s != nil {
+		r.remove(s)
+	}
+}

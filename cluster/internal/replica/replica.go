@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -116,14 +117,14 @@ func write[T any](r *Replica, value T) roomrecord.Register[T] {
 func (r *Replica) Receive(from Node, m Message) {
 	r.clock.Witness(m.Clock)
 	if m.Report != nil {
-		r.receiveReport(m)
+		_ = run.Item("report of", from.Name(), func() { r.receiveReport(m) })
 	}
 	if m.Update != nil {
-		r.apply(from, *m.Update)
+		_ = run.Item("room", string(m.Update.ID), func() { r.apply(from, *m.Update) })
 	}
 	if m.Batch != nil {
 		for _, u := range m.Batch.Rooms {
-			r.apply(from, u)
+			_ = run.Item("room", string(u.ID), func() { r.apply(from, u) })
 		}
 	}
 	if st := r.Streams.byNode[from]; st != nil {

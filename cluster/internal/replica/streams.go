@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -153,7 +154,7 @@ func (ss *Streams) take(st *stream, records int) (rooms []Update) {
 		case s.position < 0:
 			out.ended = append(out.ended, s.ID) // it may have been packed meanwhile
 		case !out.ownedOnly || !ownerSends || s.Home.Value == st.node || s.restored && out.partial: // the owner may lack what this disk has
-			rooms, records = append(rooms, s.Copy(ss.world.Now())), records-1-s.Size()
+			_ = run.Item("room", string(s.ID), func() { rooms, records = append(rooms, s.Copy(ss.world.Now())), records-1-s.Size() })
 		case !slices.Contains(out.skipped, s.Home.Value):
 			out.skipped = append(out.skipped, s.Home.Value)
 		}
@@ -162,7 +163,7 @@ func (ss *Streams) take(st *stream, records int) (rooms []Update) {
 		if h, _, found := ss.tombstones.ended.get(out.ended[0]); found {
 			rooms = append(rooms, Update{Header: h})
 		} else if s := ss.rooms[out.ended[0]]; s != nil {
-			rooms = append(rooms, s.Copy(ss.world.Now()))
+			_ = run.Item("room", string(s.ID), func() { rooms = append(rooms, s.Copy(ss.world.Now())) })
 		}
 	}
 	if len(out.rooms)+len(out.ended) == 0 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -49,7 +50,7 @@ func (r *Replica) Tick(c Conditions) (more bool) {
 		if s == nil {
 			return false
 		}
-		r.visit(s, now, sinceClaim)
+		_ = run.Item("room", string(s.ID), func() { r.visit(s, now, sinceClaim) }) // the next scan retries
 	}
 	return true
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -41,21 +42,28 @@ func (s *mediaNode) schedule(id room.ID) {
 		return
 	}
 	p := s.partOf(id)
-	if p.scheduled {
+	if p.scheduled || p.paused {
 		return
 	}
 	p.scheduled = true
-	s.opts.Group.Go("room part", func(ctx context.Context) error {
-		if !s.Draining() { // each move waits for a reconciliation
-			p.gatherChanges(ctx)
-		}
-		p.work.Lock()
-		defer p.work.Unlock()
-		if err := s.reconcile(ctx, p); err != nil && !errors.Is(err, errPartEnded) && !s.Draining() && ctx.Err() == nil {
-			s.opts.Logger.Warn("cannot run this node's part of a room", "room_id", id, "error", err)
+	s.opts.Group.GoOwned("room part", nil, func(ctx context.Context) error {
+		err := run.Item("room", string(id), func() { s.reconcileScheduled(ctx, p) })
+		if err != nil {
+			s.failPart(ctx, p)
 		}
 		return nil
 	})
+}
+
+func (s *mediaNode) reconcileScheduled(ctx context.Context, p *part) {
+	if !s.Draining() { // each move waits for a reconciliation
+		p.gatherChanges(ctx)
+	}
+
+	err := s.lockAndReconcile(ctx, p)
+	if err != nil && !errors.Is(err, errPartEnded) && !s.Draining() && ctx.Err() == nil {
+		s.opts.Logger.Warn("cannot run this node's part of a room", "room_id", p.id, "error", err)
+	}
 }
 
 // errPartEnded is no failure of a scheduled reconciliation, which may follow the one that ended its part.
@@ -293,6 +301,7 @@ func (s *mediaNode) Event(e room.Event) bool {
 			s.connected(id, e.Peer, newest)
 		}
 	case room.RoomCrashed:
+		s.noteCrash(p)
 		for peer := range p.connections {
 			s.replica.Observe(peer, room.PeerDisconnected{ID: id, Peer: peer, Reason: room.EndReason(e.Reason)}, "")
 		}

@@ -26,7 +26,7 @@ func (s *mediaNode) connected(id room.ID, peer string, c *connection) {
 	if len(kept) == 0 {
 		return
 	}
-	s.opts.Group.Go("former tracks", func(ctx context.Context) error {
+	s.opts.Group.GoOwned("former tracks", nil, func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-time.After(republishWait):

@@ -68,7 +68,11 @@ func (s *mediaNode) joinMedia(ctx context.Context, j joining, sink room.PeerSink
 	if err != nil {
 		return nil, err
 	}
-	session, err := s.connect(ctx, p, record, c)
+	var session room.PeerSession
+	err = s.opts.Group.Try("join", func() (err error) { // the reservation must end
+		session, err = s.connect(ctx, p, record, c)
+		return err
+	})
 	s.settle(p, j.Peer, c, session)
 	if errors.Is(err, room.ErrNotFound) && s.Has(j.Room) { // only the part has ended
 		err = room.ErrUnreachable

@@ -246,17 +246,18 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 		s.wakeWaiters()
 		s.slow++
 	})
-	err := s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, func() error {
+	pause := func() error {
 		if !r.Switches {
 			return nil
 		}
 		return c.switchable.pause(ctx, target.Name())
-	})
+	}
+	err := s.opts.Group.Try("move", func() error { return s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, pause) })
 	if err != nil && r.Switches {
 		c.switchable.send(toSignalingNode{Switch: new(false)})
 	}
 	if err == nil {
-		s.awaitArrival(ctx, p, r.Peer, c, target)
+		_ = run.Item("move of peer", r.Peer, func() { s.awaitArrival(ctx, p, r.Peer, c, target) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -359,7 +360,7 @@ func (s *moves) takeMoveRequest(from string, r moveRequest) {
 	if r.SignalingNode == "" {
 		client := r.client()
 		client.ResumeGrace = max(client.ResumeGrace, stallLimit)
-		s.opts.Group.Go("admit", func(ctx context.Context) error {
+		s.opts.Group.GoOwned("admit", nil, func(ctx context.Context) error {
 			if session, err := admit(ctx, absentSocket{client}); err == nil {
 				session.Gone(room.NodeLost) // until the client resumes
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/room"
 )
@@ -54,12 +55,14 @@ func (w *Sender) AwaitBacklog() {
 func (w *Sender) await(which func(eventlog.Record) bool) {
 	d, until := w.dispatcher, time.Now().Add(awaitTime)
 	for r := range w.Log.Read(eventlog.Query{Pending: true}) {
-		if r.Subject != "" || !which(r) { // a later update supersedes one with a subject
-			continue
-		}
-		ordered := eventlog.IsVerbatim(r.Message)
-		url, _ := w.resolve(r.URL, ordered)
-		d.addAwaited(url, queueKey{room.ID(r.Room), ordered}, awaited{Stamp: r.Stamp, id: r.ID, until: until})
+		_ = run.Item("event", r.ID, func() {
+			if r.Subject != "" || !which(r) { // a later update supersedes one with a subject
+				return
+			}
+			ordered := eventlog.IsVerbatim(r.Message)
+			url, _ := w.resolve(r.URL, ordered)
+			d.addAwaited(url, queueKey{room.ID(r.Room), ordered}, awaited{Stamp: r.Stamp, id: r.ID, until: until})
+		})
 	}
 }
 

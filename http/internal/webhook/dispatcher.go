@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -89,13 +90,7 @@ func (d *dispatcher) work(ctx context.Context, host *hostQueue) error {
 		if a == nil {
 			break
 		}
-		hook, err := d.load(a.Stamp, t)
-		if hook.URL = a.queue.to.url; err == nil {
-			err = d.obsolete(a, hook)
-		}
-		if err == nil {
-			err = d.group.Try("webhook", func() error { return d.post(ctx, hook) }) // a receiver's response must not end the node
-		}
+		hook, err := d.send(ctx, a, t)
 		if err != nil && ctx.Err() != nil { // it was cut off, and stays pending
 			break
 		}
@@ -103,6 +98,22 @@ func (d *dispatcher) work(ctx context.Context, host *hostQueue) error {
 		d.callReports()
 	}
 	return nil
+}
+
+// send makes the request of an attempt. A panic over the event or its response is the attempt's error.
+func (d *dispatcher) send(ctx context.Context, a *attempt, t *tracked) (hook room.Webhook, err error) {
+	panicked := run.Item("webhook of room", string(a.queue.room), func() {
+		hook, err = d.load(a.Stamp, t)
+		hook.URL = a.queue.to.url
+		if err == nil {
+			err = d.obsolete(a, hook)
+		}
+		if err == nil {
+			err = d.post(ctx, hook)
+		}
+	})
+
+	return hook, cmp.Or(panicked, err)
 }
 
 func (d *dispatcher) next(host *hostQueue) (*attempt, *tracked) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 var (
@@ -59,7 +61,10 @@ func judge(err error) (v verdict, status statusError) {
 		status = *response
 	}
 	_, unconnected := errors.AsType[connectError](err)
+	_, panicked := errors.AsType[*run.PanicError](err)
 	switch code := status.code; {
+	case panicked: // the fault of this event, so later ones may pass it
+		return refusal, status
 	case code == http.StatusGone, errors.Is(err, errPermanent):
 		return final, status
 	case unconnected, status.wait > 0, code == http.StatusTooManyRequests:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -87,7 +88,7 @@ func (d *dispatcher) callReports() {
 	d.reports = nil
 	d.mu.Unlock()
 	for _, report := range reports {
-		report()
+		_ = run.Item("webhook report", "", report)
 	}
 }
 

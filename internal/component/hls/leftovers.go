@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -72,9 +73,11 @@ func (l *Leftovers) remove(id string) {
 
 func (l *Leftovers) of(room, component string) (ids []string) {
 	for id, o := range l.all() {
-		if o.room == room && o.component == component && !o.taken.Load() {
-			ids = append(ids, id)
-		}
+		_ = run.Item("stream of room", o.room, func() {
+			if o.room == room && o.component == component && !o.taken.Load() {
+				ids = append(ids, id)
+			}
+		})
 	}
 	return ids
 }

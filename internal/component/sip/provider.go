@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 var errAgentClosed = errors.New("the node is stopping")
@@ -49,16 +51,21 @@ func (a *Agent) acquire(account account) (*provider, error) {
 	}
 	p.lifetime, p.terminate = context.WithCancel(a.tasks.Context())
 	p.used, p.endUse = context.WithCancel(p.lifetime)
-	started := a.tasks.Go("registration", func(context.Context) error {
+	started := a.tasks.GoOwned("registration", nil, func(context.Context) error {
 		defer p.remove()
 		if previous != nil { // its unregistration must not follow this registration
 			previous.terminate()
 			<-previous.done
 		}
-		if account.register {
-			p.keepRegistered()
-		} else {
-			p.keepTrunk()
+		err := run.Item("SIP account at", account.host, func() {
+			if account.register {
+				p.keepRegistered()
+			} else {
+				p.keepTrunk()
+			}
+		})
+		if err != nil {
+			p.fail(err)
 		}
 		return nil
 	})
@@ -67,6 +74,16 @@ func (a *Agent) acquire(account account) (*provider, error) {
 	}
 	a.providers[account] = p
 	return p, nil
+}
+
+// fail releases the components that wait for the first registration.
+func (p *provider) fail(err error) {
+	select {
+	case <-p.ready:
+	default:
+		p.err = err
+		close(p.ready)
+	}
 }
 
 // keepTrunk waits until the provider has no users. A trunk may check the node with OPTIONS before

@@ -86,23 +86,38 @@ func (a *Agent) Register(ctx context.Context, o Outgoing) (*Registration, error)
 	}
 	r, done := newRegistration(p), make(chan struct{})
 	end := func() {
-		r.close()
+		defer close(done)
+		defer p.release()
 		p.working.Store(nil)
-		p.release()
-		close(done)
+		r.close()
 	}
-	if !a.tasks.Go("registration", func(context.Context) error {
+	if !a.tasks.GoOwned("registration", nil, func(context.Context) error {
 		defer end()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer run.OnDone(p.lifetime, run.EndNode, cancel)()
-		r.maintain(ctx, 0)
+		err := run.Item("registration at", account.host, func() { r.maintain(ctx, 0) })
+		if err != nil {
+			r.stayFailed(ctx, err)
+		}
 		return nil
 	}) {
 		end()
 		return nil, errAgentClosed
 	}
 	return &Registration{Done: done, binding: r}, nil
+}
+
+// stayFailed follows a panic. The caller of Register replaces a registration that has ended, which must
+// not send the registrar a request every few seconds.
+func (r *registration) stayFailed(ctx context.Context, cause error) {
+	r.provider.working.Store(nil)
+	r.noteFailure(cause)
+
+	select {
+	case <-ctx.Done():
+	case <-time.After(registerPeriod):
+	}
 }
 
 // Registered reports whether the latest renewal has succeeded.

@@ -35,7 +35,8 @@ func (s *Service) RunStoring(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(run.UntilAligned(time.Second)):
-			onDisk.save(s.Store, s.live(), time.Now())
+			// A restart of the loop would forget which connections the file has.
+			_ = run.Item("open connections", "", func() { onDisk.save(s.Store, s.live(), time.Now()) })
 		}
 	}
 	return nil
@@ -109,8 +110,8 @@ func (s *Service) ReportInterrupted(i Interrupted, flush func()) {
 	if i.Alive.IsZero() {
 		return
 	}
-	for _, r := range i.Reports {
-		s.finish(lostWithNode(r, i.Alive))
+	for id, r := range i.Reports {
+		_ = run.Item("connection", id, func() { s.finish(lostWithNode(r, i.Alive)) })
 	}
 	flush()
 	s.Store.Drop(statestore.Connections, openGroup)

@@ -109,7 +109,7 @@ func (s *Service) Run(ctx context.Context) error {
 		now := time.Now()
 		s.store.expire(s.Store.ExpiryTime(), min(keepFor, cmp.Or(s.Erase, keepFor)))
 		for _, r := range s.standby.orphans(s.Cluster, now) {
-			s.finish(r)
+			_ = run.Item("connection", r.Connection.ID, func() { s.finish(r) })
 		}
 		sender.send(ctx, s, now)
 		if n := s.Usage().Evicted; n > warned && s.Limit > 0 && now.Sub(warnedAt) >= time.Hour {

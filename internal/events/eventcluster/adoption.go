@@ -68,7 +68,7 @@ func (a Adoption) adopt(streams []eventlog.StreamID, taken map[string]bool) {
 	count := 0
 	a.Log.Claim(streams, func(r eventlog.Record) {
 		if !taken[r.ID] {
-			a.Send(r)
+			_ = run.Item("event", r.ID, func() { a.Send(r) }) // after a panic, it stays pending for the next run
 			count++
 		}
 	})

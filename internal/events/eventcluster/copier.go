@@ -228,7 +228,7 @@ func (c *Copier) round(g *run.Group) (behind int) {
 		behind++
 		if !t.busy && !time.Now().Before(t.retryAt) {
 			t.busy = g.Go("copy", func(ctx context.Context) error {
-				c.finish(to, t, c.transfer(ctx, to, t, streams))
+				c.finish(to, t, g.Try("copy", func() error { return c.transfer(ctx, to, t, streams) }))
 				return nil
 			})
 		}

@@ -7,13 +7,18 @@ import (
 	"maps"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
 // Rooms are those of a state file. It is the roomrecord.Disk of a node. With a nil Store it keeps nothing.
-type Rooms struct{ Store *statestore.Store }
+type Rooms struct {
+	Store *statestore.Store
+	// Failed gets the rooms that Each has skipped. It may be nil, and must not use the store.
+	Failed func(room.ID)
+}
 
 // Update implements roomrecord.Disk.
 func (r Rooms) Update(id room.ID, records map[string][]byte) {
@@ -26,14 +31,20 @@ func (r Rooms) Replace(id room.ID, records map[string][]byte) {
 }
 
 // Each calls visit with the records of each room that is on disk. They are valid only during the call,
-// which must not wait for a write.
+// which must not wait for a write. A room over which it panics is skipped, and stays on disk.
 func (r Rooms) Each(visit func(id room.ID, records map[string][]byte) error) error {
 	return r.Store.Groups(statestore.Records, func(id string, records []statestore.Record) error {
 		byName := make(map[string][]byte, len(records))
 		for _, record := range records {
 			byName[record.Name] = record.Value
 		}
-		if err := visit(room.ID(id), byName); err != nil {
+
+		var err error
+		panicked := run.Item("stored room", id, func() { err = visit(room.ID(id), byName) })
+		if panicked != nil && r.Failed != nil {
+			r.Failed(room.ID(id))
+		}
+		if err != nil {
 			return fmt.Errorf("room %s: %w", id, err)
 		}
 		return nil

@@ -48,7 +48,7 @@ func (l *lostRooms) translateLostRoom(e room.Event) {
 	if !ok || l.hooks.Translator == nil {
 		return
 	}
-	l.group.Go("lost room", func(ctx context.Context) error {
+	l.group.GoOwned("lost room", nil, func(ctx context.Context) error {
 		l.lostRoomMu.Lock()
 		defer l.lostRoomMu.Unlock()
 		appendAll(l.hooks, l.events.unfinishedTranslations(ctx, string(crash.ID)).Close(string(crash.ID), lost.At, false, nil))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
@@ -72,18 +73,20 @@ func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *ca
 	open, inspects := notification.Unfinished{}, p.mayHaveLeftRooms()
 	crashed := notification.Crashed{}
 	for r := range log.Read(eventlog.Query{Essential: true}) {
-		if p.opts.Spans || !p.opts.Config.Dist.Enabled {
-			crashed.Add(r, p.local[r.Stream])
-		}
-		if report, ok := notification.ReportOf(r); ok {
-			p.calls.Restore(report, p.local[r.Stream])
-			delete(connections.Reports, report.Connection.ID)
-		} else if inspects {
-			open.Add(r)
-		}
-		if at := time.UnixMilli(r.At); p.local[r.Stream] && at.After(p.end) {
-			p.end = at
-		}
+		_ = run.Item("event", r.ID, func() {
+			if p.opts.Spans || !p.opts.Config.Dist.Enabled {
+				crashed.Add(r, p.local[r.Stream])
+			}
+			if report, ok := notification.ReportOf(r); ok {
+				p.calls.Restore(report, p.local[r.Stream])
+				delete(connections.Reports, report.Connection.ID)
+			} else if inspects {
+				open.Add(r)
+			}
+			if at := time.UnixMilli(r.At); p.local[r.Stream] && at.After(p.end) {
+				p.end = at
+			}
+		})
 	}
 	for id := range open {
 		p.suspended[id] = true
@@ -109,16 +112,18 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 	}
 	rooms, err := roomstore.Rooms{Store: p.opts.Store}.LocalAmong(func(id room.ID) bool { _, found := crashed[string(id)]; return found })
 	for _, r := range rooms {
-		var peers []room.PeerAdded
-		for _, peer := range r.Peers {
-			if peer.Visible() {
-				shown := peer.Snapshot()
-				peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: shown.Identity, Metadata: shown.Metadata})
+		_ = run.Item("room", string(r.ID), func() {
+			var peers []room.PeerAdded
+			for _, peer := range r.Peers {
+				if peer.Visible() {
+					shown := peer.Snapshot()
+					peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: shown.Identity, Metadata: shown.Metadata})
+				}
 			}
-		}
-		if r.Persistent(p.opts.Store.ExpiryTime()) {
-			p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
-		}
+			if r.Persistent(p.opts.Store.ExpiryTime()) {
+				p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
+			}
+		})
 	}
 	return err
 }
@@ -150,13 +155,15 @@ func (p *previousRun) load(ids map[string]bool) {
 	rooms, translated := notification.Unfinished{}, httpapi.LiveKitUnfinished{}
 	for r := range log.Read(eventlog.Query{}) {
 		if ids[r.Room] {
-			rooms.Add(r)
-			translated.Add(r)
+			_ = run.Item("event", r.ID, func() {
+				rooms.Add(r)
+				translated.Add(r)
+			})
 		}
 	}
 	if !p.interrupted() && log.StopNote() != "" {
 		for _, open := range rooms {
-			open.KeepJoins(noJoin)
+			_ = run.Item("room", open.Last.Room, func() { open.KeepJoins(noJoin) })
 		}
 	}
 	p.mu.Lock()
@@ -172,7 +179,7 @@ func (p *previousRun) close() {
 	p.events.log.SetStopNote("")
 	p.calls.ReportInterrupted(p.connections, p.events.log.Flush)
 	for _, r := range p.returned {
-		p.hooks.Append(r)
+		_ = run.Item("event", r.ID, func() { p.hooks.Append(r) })
 	}
 	p.returned = nil
 	maps.DeleteFunc(p.suspended, func(id string, _ bool) bool { return p.opts.Rooms().Has(room.ID(id)) })
@@ -181,14 +188,16 @@ func (p *previousRun) close() {
 	defer p.mu.Unlock()
 	undecided := map[string]bool{}
 	for id, open := range p.rooms {
-		restored := !p.opts.Spans && p.opts.Rooms().Has(room.ID(id))
-		if p.opts.distributed() && !restored {
-			undecided[id] = true
-			continue
-		}
-		open.KeepJoins(func(r eventlog.Record, _ string) bool { return !p.opts.distributed() || p.local[r.Stream] })
-		p.report(open, p.translated, restored)
-		delete(p.rooms, id)
+		_ = run.Item("room", id, func() {
+			restored := !p.opts.Spans && p.opts.Rooms().Has(room.ID(id))
+			if p.opts.distributed() && !restored {
+				undecided[id] = true
+				return
+			}
+			open.KeepJoins(func(r eventlog.Record, _ string) bool { return !p.opts.distributed() || p.local[r.Stream] })
+			p.report(open, p.translated, restored)
+			delete(p.rooms, id)
+		})
 	}
 	if len(undecided) == 0 {
 		p.finish()

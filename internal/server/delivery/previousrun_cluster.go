@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/room"
 )
@@ -37,7 +38,10 @@ func (p *previousRun) closeInCluster(ctx context.Context, ids map[string]bool) {
 			continue
 		}
 		turn = view.turn()
-		maps.DeleteFunc(ids, func(id string, _ bool) bool { return ctx.Err() == nil && p.closeRoom(ctx, id, round >= turn) })
+		maps.DeleteFunc(ids, func(id string, _ bool) (closed bool) {
+			_ = run.Item("room", id, func() { closed = ctx.Err() == nil && p.closeRoom(ctx, id, round >= turn) })
+			return closed
+		})
 		round++
 	}
 	if ctx.Err() != nil {

@@ -18,8 +18,8 @@ func (s *Service) newCallReports() *callreport.Service {
 
 // StartReports begins the periodic work of the call reports.
 func (s *Service) StartReports() {
-	s.opts.Group.GoRestarting("call reports", s.Calls.Run)
-	s.opts.Group.GoCritical("open connections", s.Calls.RunStoring)
+	s.opts.Group.GoObserving("call reports", s.Calls.Run)
+	s.opts.Group.GoObserving("open connections", s.Calls.RunStoring)
 }
 
 func reportMetrics(r *callreport.Service) []prometheus.Collector {

@@ -171,7 +171,7 @@ func (m *Media) probe(ctx context.Context) {
 	probes := run.NewGroup(ctx, "probes", m.log)
 	defer probes.Stop()
 	for i, record := range records {
-		probes.Go("probe", func(context.Context) error {
+		probes.GoOwned("probe", nil, func(context.Context) error {
 			own[i], mapped[i] = m.socket.Probe(record)
 			return nil
 		})

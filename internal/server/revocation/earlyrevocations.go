@@ -122,7 +122,7 @@ func (r *earlyRevocations) run(ctx context.Context, d *admit.Deletions) error {
 		case <-poll:
 		}
 		for _, send := range r.settle(d) {
-			send(ctx)
+			_ = run.Item("revocation", "", func() { send(ctx) })
 		}
 	}
 	return nil

@@ -135,7 +135,7 @@ func (s *Service) KeepDecision(ctx context.Context, d admit.Decided) {
 		send(ctx)
 		_ = s.opts.Store.Flush(ctx) // the store logs the cause
 	default:
-		s.opts.Group.Go("send a decision", func(ctx context.Context) error {
+		s.opts.Group.GoOwned("send a decision", nil, func(ctx context.Context) error {
 			send(ctx)
 			return nil
 		})

@@ -101,7 +101,7 @@ func (d *Disk) jobFor(o order) (*job, error) {
 	}
 	j = &job{from: o.From, item: *o.Item, done: make(chan struct{}), err: errors.New("the copy has crashed")}
 	j.polled.Store(time.Now().UnixNano())
-	started := d.Group.Go("receive a copy", func(ctx context.Context) error {
+	started := d.Group.GoOwned("receive a copy", nil, func(ctx context.Context) error {
 		defer close(j.done)
 		if j.room, j.err = d.receive(ctx, j); j.err != nil {
 			d.Logger.Warn("cannot copy from another node", "item", j.item.String(), "node", j.from, "error", j.err)

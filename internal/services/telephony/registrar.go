@@ -106,9 +106,11 @@ func (t Trunk) registersLike(o Trunk) bool {
 func (r *registrar) written() map[string]int64 {
 	times := map[string]int64{}
 	for _, row := range r.service.trunks.Local(sharedrecord.Selection{}) {
-		if account := row.Value.account(); !row.Deleted && row.Value.Register {
-			times[account] = max(times[account], row.At)
-		}
+		_ = run.Item("trunk", row.Value.ID, func() {
+			if account := row.Value.account(); !row.Deleted && row.Value.Register {
+				times[account] = max(times[account], row.At)
+			}
+		})
 	}
 	return times
 }
@@ -128,14 +130,16 @@ func (r *registrar) claims() (claims, map[string]Trunk) {
 	defer r.mu.Unlock()
 	own := claims{Run: o.Records.Nodes.Self(), Accounts: map[string]claim{}}
 	for _, t := range all {
-		inbound := t.Direction == Inbound
-		if inbound && r.started && !r.dialIn {
-			r.service.refusals.Log(slog.LevelWarn, "dial-in", "this node cannot register an inbound trunk without FJ_SIP_DIAL_IN", "trunk_id", t.ID)
-		}
-		if _, known := trunks[t.account()]; r.started && (inbound && r.dialIn || !inbound && !known) {
-			trunks[t.account()] = t
-			own.Accounts[t.account()] = claim{Node: own.Run.Node, Inbound: inbound, Draining: o.Draining() || o.Group.Context().Err() != nil}
-		}
+		_ = run.Item("trunk", t.ID, func() {
+			inbound := t.Direction == Inbound
+			if inbound && r.started && !r.dialIn {
+				r.service.refusals.Log(slog.LevelWarn, "dial-in", "this node cannot register an inbound trunk without FJ_SIP_DIAL_IN", "trunk_id", t.ID)
+			}
+			if _, known := trunks[t.account()]; r.started && (inbound && r.dialIn || !inbound && !known) {
+				trunks[t.account()] = t
+				own.Accounts[t.account()] = claim{Node: own.Run.Node, Inbound: inbound, Draining: o.Draining() || o.Group.Context().Err() != nil}
+			}
+		})
 	}
 	for account, b := range r.bindings {
 		if c, wanted := own.Accounts[account]; wanted && !b.ended() {
@@ -218,35 +222,41 @@ func (r *registrar) apply(ctx context.Context, own claims, trunks map[string]Tru
 	defer r.mu.Unlock()
 	r.unstarted = map[string]error{}
 	maps.DeleteFunc(r.bindings, func(account string, b *binding) bool {
-		if t, wanted := trunks[account]; !wanted || !t.registersLike(b.trunk) {
+		t, wanted := trunks[account]
+		if wanted {
+			_ = run.Item("trunk", t.ID, func() { wanted = t.registersLike(b.trunk) })
+		}
+		if !wanted {
 			b.stop()
 		}
 		return b.ended()
 	})
 	for account, mine := range own.Accounts {
-		best, heldElsewhere := mine, false
-		for _, other := range r.others {
-			if c, ok := other.Accounts[account]; ok {
-				best, heldElsewhere = slices.MinFunc([]claim{best, c}, claim.compare), heldElsewhere || c.Held
+		_ = run.Item("trunk", trunks[account].ID, func() {
+			best, heldElsewhere := mine, false
+			for _, other := range r.others {
+				if c, ok := other.Accounts[account]; ok {
+					best, heldElsewhere = slices.MinFunc([]claim{best, c}, claim.compare), heldElsewhere || c.Held
+				}
 			}
-		}
-		switch b := r.bindings[account]; {
-		case b != nil && best != mine:
-			b.stop()
-		case b != nil:
-			if b.contested && !heldElsewhere { // the other node may have replaced or removed this one's binding
-				b.Renew()
+			switch b := r.bindings[account]; {
+			case b != nil && best != mine:
+				b.stop()
+			case b != nil:
+				if b.contested && !heldElsewhere { // the other node may have replaced or removed this one's binding
+					b.Renew()
+				}
+				if written[account] > b.written && b.Failure() != nil { // it may be waiting for minutes
+					b.Renew()
+				}
+				b.contested, b.written = heldElsewhere, written[account]
+			case heldElsewhere:
+			case best == mine:
+				r.start(ctx, trunks[account], written[account])
+			case !slices.Contains(due, best.Node):
+				due = append(due, best.Node)
 			}
-			if written[account] > b.written && b.Failure() != nil { // it may be waiting for minutes
-				b.Renew()
-			}
-			b.contested, b.written = heldElsewhere, written[account]
-		case heldElsewhere:
-		case best == mine:
-			r.start(ctx, trunks[account], written[account])
-		case !slices.Contains(due, best.Node):
-			due = append(due, best.Node)
-		}
+		})
 	}
 	return due
 }

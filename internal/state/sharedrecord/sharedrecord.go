@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
@@ -89,13 +90,15 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 	}
 	var stored []T
 	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
-		var value T
-		if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
-			o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
-			s.unreadable[r.Name] = true
-		} else {
-			stored = append(stored, value)
-		}
+		_ = run.Item(kind, r.Name, func() {
+			var value T
+			if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
+				o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
+				s.unreadable[r.Name] = true
+			} else {
+				stored = append(stored, value)
+			}
+		})
 		return nil
 	})
 	s.receive(stored)
@@ -220,9 +223,11 @@ func (s *Set[T]) receive(values []T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, value := range values {
-		if value.ID() != "" {
-			s.merge(value)
-		}
+		_ = run.Item(s.kind, "", func() {
+			if value.ID() != "" {
+				s.merge(value)
+			}
+		})
 	}
 }
 
@@ -231,12 +236,14 @@ func (s *Set[T]) Expire(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, e := range s.records {
-		if e.value.Expired(now) {
-			delete(s.records, id)
-			s.index.remove(id, e.terms)
-			delete(s.unsent, id)
-			s.options.Store.Delete(statestore.Shared, s.kind, id)
-		}
+		_ = run.Item(s.kind, id, func() {
+			if e.value.Expired(now) {
+				delete(s.records, id)
+				s.index.remove(id, e.terms)
+				delete(s.unsent, id)
+				s.options.Store.Delete(statestore.Shared, s.kind, id)
+			}
+		})
 	}
 }
 

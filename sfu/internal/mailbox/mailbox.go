@@ -141,7 +141,8 @@ func (m *Mailbox[N]) run() {
 func (m *Mailbox[N]) call(t task[N]) {
 	defer func() {
 		if v := recover(); v != nil {
-			m.Failed(run.Caught(m.Name, v))
+			cause := run.Caught(m.Name, v)
+			_ = run.Item("end of", m.Name, func() { m.Failed(cause) }) // the same bug may be on that path
 		}
 	}()
 	if t.fn != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
@@ -57,18 +58,18 @@ func (r *Relay) Changed(s MemberState) {
 //
 // Invariant: a packet follows the changes that its sender made before it, and precedes its sender's leave.
 func (r *Relay) sendChanges() {
-	packets := r.engine.Packets.Outgoing()
+	packets := r.duePackets()
 	states, merged := r.changes.take()
 	if merged > 0 {
 		r.engine.Log.Warn("the node is overloaded, so other nodes get only the newest state of some peers", "skipped_changes", merged)
 	}
 	for _, s := range states {
 		if s.Remote.Gone {
-			r.sendPackets(append(packets, r.engine.Packets.Outgoing()...))
+			r.sendPackets(append(packets, r.duePackets()...))
 			packets = nil
 		}
 		if shared := r.rooms[s.Room.ID()]; shared != nil && shared.room == s.Room {
-			shared.memberChanged(s)
+			_ = run.Item("shared room", s.Room.ID(), func() { shared.memberChanged(s) })
 		}
 	}
 	r.sendPackets(packets)

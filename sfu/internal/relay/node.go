@@ -26,6 +26,8 @@ const (
 // relayNode is another node, and the trunk to it. The one with the lesser name dials. All but
 // imports is guarded by Relay.mu.
 type relayNode struct {
+	retryAt int64 // see tickOwned
+
 	relay    *Relay
 	name     string
 	counters trunk.Counters
@@ -99,6 +101,20 @@ func (r *Relay) Disconnect(name string) {
 		delete(r.nodes, name)
 		r.engine.Packets.SetNode(name, false)
 		r.tickMessages()
+	}
+}
+
+const tickRetry = int64(time.Second)
+
+// tickOwned is tick for the relay's loop. After a panic, this node gets no tick for tickRetry.
+func (n *relayNode) tickOwned(now int64) {
+	if now < n.retryAt {
+		return
+	}
+
+	err := run.Item("trunk to", n.name, func() { n.tick(now) })
+	if err != nil {
+		n.retryAt = now + tickRetry
 	}
 }
 

@@ -168,7 +168,7 @@ func (r *Relay) tick() time.Duration {
 	defer r.mu.Unlock()
 	now := r.engine.Socket.Now()
 	for _, n := range r.nodes {
-		if n.tick(now); n.up {
+		if n.tickOwned(now); n.up {
 			n.setIdle(idle)
 		}
 		allUp = allUp && n.up
@@ -202,7 +202,7 @@ func (r *Relay) workOff() {
 	defer r.mu.Unlock()
 	r.sendChanges()
 	for _, fn := range pending {
-		fn()
+		_ = run.Item("relay task", "", fn)
 	}
 	r.exchange(nil)
 }
@@ -218,7 +218,8 @@ func (r *Relay) Receive(node string, text []byte) {
 		return
 	}
 	if err == nil {
-		err = n.receive(m)
+		// A panic costs only this message, because a new trunk would interrupt all rooms and repeat it.
+		_ = run.Item("relay message of room", m.Room, func() { err = n.receive(m) })
 	}
 	if err != nil {
 		n.drop("its message is not understood: " + err.Error())
@@ -266,6 +267,12 @@ func (r *Relay) Synced(id string) bool {
 	defer r.mu.Unlock()
 	s := r.rooms[id]
 	return s == nil || !slices.ContainsFunc(s.nodes, func(name string) bool { return s.links[name] == nil || !s.links[name].synced })
+}
+
+// duePackets is empty after a panic: media continue without data packets.
+func (r *Relay) duePackets() (list []packetbus.Message) {
+	_ = run.Item("data packets", "", func() { list = r.engine.Packets.Outgoing() })
+	return list
 }
 
 // sendPackets needs no trunk. r.mu is held.

@@ -42,7 +42,7 @@ func (s *Service) beginOffer(owner string, o dispatch.Offer) error {
 	if w == nil {
 		return errWorkerGone
 	}
-	s.group.Go("agent offer", func(ctx context.Context) error {
+	s.group.GoOwned("agent offer", nil, func(ctx context.Context) error {
 		if err := s.group.Try("agent offer", func() error { return s.offer(ctx, w, o) }); err != nil {
 			s.offerFailed(o, err)
 		}

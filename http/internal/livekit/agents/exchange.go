@@ -82,7 +82,7 @@ func (s *Service) allNodes() []nodes.Run {
 
 func (s *Service) broadcast(m message) {
 	for _, to := range s.allNodes() {
-		s.group.Go("agent message", func(ctx context.Context) error { return s.send(ctx, to.Node, m) })
+		s.group.GoOwned("agent message", nil, func(ctx context.Context) error { return s.send(ctx, to.Node, m) })
 	}
 }
 
@@ -128,7 +128,8 @@ func (s *Service) sendRosters(ctx context.Context, node string, due signal) erro
 				return nil
 			}
 		}
-		if err := s.send(ctx, node, message{Roster: new(s.workers.roster())}); errors.Is(err, nodes.ErrUnsupported) {
+		err := s.group.Try("agent roster", func() error { return s.send(ctx, node, message{Roster: new(s.workers.roster())}) })
+		if errors.Is(err, nodes.ErrUnsupported) {
 			s.log.Warn("the rooms of a node get no agents, because it runs an older release or lacks FJ_LIVEKIT_KEYS", "node", node)
 			return err
 		}

@@ -103,7 +103,7 @@ func (o *owner) run(ctx context.Context) error {
 		o.inbox = nil
 		o.mu.Unlock()
 		for _, f := range inbox {
-			f()
+			_ = run.Item("agent event", "", f)
 		}
 		if o.sweepDue {
 			timer.Reset(run.Coarse(max(sweepPeriod, time.Duration(o.sweep(ctx))*sweepPerRoom)))
@@ -118,10 +118,11 @@ func (o *owner) owns(id room.ID) bool { return !run.JustWoke(2*sweepPeriod) && o
 func (o *owner) sweep(ctx context.Context) (rooms int) {
 	o.sweepDue = false
 	o.dispatcher.Prune(time.Now(), o.owns)
-	all, _ := o.s.cluster.Hosted.List(ctx) // it reads memory
+	var all []room.Room
+	_ = run.Item("list of rooms", "", func() { all, _ = o.s.cluster.Hosted.List(ctx) }) // it reads memory
 	for _, r := range all {
 		if len(r.Attributes) > 0 && o.owns(r.ID) {
-			o.visit(r)
+			_ = run.Item("agents of room", string(r.ID), func() { o.visit(r) })
 		}
 	}
 	o.waiting.Store(int64(o.dispatcher.Waiting()))
@@ -139,9 +140,11 @@ func (o *owner) visitDue(ctx context.Context) {
 		if delete(o.due, id); !o.owns(id) {
 			continue
 		}
-		if r, err := o.s.cluster.Hosted.Get(ctx, id); err == nil {
-			o.visit(r)
-		}
+		_ = run.Item("agents of room", string(id), func() {
+			if r, err := o.s.cluster.Hosted.Get(ctx, id); err == nil {
+				o.visit(r)
+			}
+		})
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -168,21 +169,23 @@ func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
 		return
 	}
 	for _, known := range t.records.Local(sharedrecord.Selection{}) {
-		if known.Told == component.Ended && known.reportedItsEnd() {
-			continue
-		}
-		found, err := rooms.Get(roomtype.WithAttendingPeers(ctx), known.Room)
-		if err != nil && !errors.Is(err, room.ErrNotFound) {
-			continue
-		}
-		current, _ := t.records.Fetch(ctx, sharedrecord.Selection{ID: known.Egress})
-		for _, r := range current {
-			if r.outlives(found.Components) {
-				t.removeReturned(ctx, rooms, r)
-			} else {
-				t.checkOutputs(r, found.Components, time.Now())
+		_ = run.Item("egress", known.Egress, func() {
+			if known.Told == component.Ended && known.reportedItsEnd() {
+				return
 			}
-		}
+			found, err := rooms.Get(roomtype.WithAttendingPeers(ctx), known.Room)
+			if err != nil && !errors.Is(err, room.ErrNotFound) {
+				return
+			}
+			current, _ := t.records.Fetch(ctx, sharedrecord.Selection{ID: known.Egress})
+			for _, r := range current {
+				if r.outlives(found.Components) {
+					t.removeReturned(ctx, rooms, r)
+				} else {
+					t.checkOutputs(r, found.Components, time.Now())
+				}
+			}
+		})
 	}
 }
 

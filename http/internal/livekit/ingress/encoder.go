@@ -128,7 +128,7 @@ func (e *Encoder) Owns(p room.Peer) bool {
 // Follow reports a stream over WHIP, from now until over is closed.
 func (e *Encoder) Follow(peer string, over <-chan struct{}) {
 	_, end := e.service.begin(e, peer)
-	if !e.service.tasks.Go("ingress", func(ctx context.Context) error {
+	if !e.service.tasks.GoOwned("ingress", nil, func(ctx context.Context) error {
 		select {
 		case <-over:
 		case <-ctx.Done():

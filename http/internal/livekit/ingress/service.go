@@ -171,21 +171,23 @@ func (s *Service) sweep(ctx context.Context) {
 	self := cluster.Self().Node
 	first := !slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < self })
 	for _, known := range s.streams.Local(sharedrecord.Selection{}) {
-		if !known.runs() {
-			continue
-		}
-		d, exists := s.definitions.Get(known.Ingress)
-		d.ID = known.Ingress
-		s.mu.Lock()
-		own := s.own[d.ID] == known.Started
-		s.mu.Unlock()
-		switch {
-		case own && !exists:
-			s.disconnect(ctx, known)
-		case !own && (known.Node.Node == self || first && cluster.Lost(known.Node)):
-			s.streams.Fetch(ctx, sharedrecord.Selection{ID: d.ID}) // another node may have ended it
-			s.finishLost(d, known.Started)
-		}
+		_ = run.Item("ingress", known.Ingress, func() {
+			if !known.runs() {
+				return
+			}
+			d, exists := s.definitions.Get(known.Ingress)
+			d.ID = known.Ingress
+			s.mu.Lock()
+			own := s.own[d.ID] == known.Started
+			s.mu.Unlock()
+			switch {
+			case own && !exists:
+				s.disconnect(ctx, known)
+			case !own && (known.Node.Node == self || first && cluster.Lost(known.Node)):
+				s.streams.Fetch(ctx, sharedrecord.Selection{ID: d.ID}) // another node may have ended it
+				s.finishLost(d, known.Started)
+			}
+		})
 	}
 }
 

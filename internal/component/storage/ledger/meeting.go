@@ -111,7 +111,17 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 	overdue, warns := idle >= missingWait, idle >= continueWait && !e.Warned
 	job := Job{Manifest: e.Manifest, Order: m.order, Part: cmp.Or(e.Last, e.Newest()), Partial: overdue || warns}
 	m.retryAt = now
-	m.joining = l.joins.Go("join", func(ctx context.Context) error {
+	m.joining = l.joins.GoOwned("join", nil, func(ctx context.Context) error {
+		finished := false
+		defer func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			m.joining = false
+			if !finished {
+				m.retryAt = time.Now().Add(joinRetry)
+			}
+		}()
+
 		var result Result
 		err := l.joins.Try("meeting file", func() (err error) { // the parts stay on disk, so they would end every later run too
 			result, err = l.options.Joiner.Join(ctx, job)
@@ -122,9 +132,7 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 			job.Lacking = result.Lacking
 			l.options.Joiner.Deliver(job)
 		}
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		m.joining = false
+		finished = true
 		return nil
 	})
 }

@@ -88,7 +88,7 @@ func (u *Uploads) CheckEnvironment(prefix string) {
 	if u.options.Environment == nil {
 		return
 	}
-	u.group.GoRestarting("probe", func(ctx context.Context) error {
+	u.group.GoObserving("probe", func(ctx context.Context) error {
 		for first := true; ; first = false {
 			err := probe(ctx, *u.options.Environment, prefix)
 			if ctx.Err() != nil {

@@ -227,7 +227,7 @@ func (up *Upload) queue() {
 	}
 	up.writing, up.destination, up.failure, up.refused = false, destination, up.invalid, up.invalid != nil
 	u.mu.Unlock()
-	u.group.Go("upload", func(ctx context.Context) error {
+	u.group.GoOwned("upload", nil, func(ctx context.Context) error {
 		up.run(ctx, second)
 		return nil
 	})
@@ -276,27 +276,29 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 	}
 	var found []*Upload
 	for _, journal := range journals {
-		found = append(found, u.load(journal))
+		_ = run.Item("upload", journal, func() { found = append(found, u.load(journal)) })
 	}
 	slices.SortFunc(found, func(a, b *Upload) int { return a.entry.Began.Compare(b.entry.Began) })
 	for _, up := range found {
-		up.release = Hold(up.Folder())
-		up.log().Info("Continuing with a recording of an earlier run")
-		if up.invalid == nil && !up.entry.Closed {
-			up.Continue()
-			if err := repair(up.Folder(), up.entry); err != nil {
-				up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+		_ = run.Item("upload", up.journal, func() {
+			up.release = Hold(up.Folder())
+			up.log().Info("Continuing with a recording of an earlier run")
+			if up.invalid == nil && !up.entry.Closed {
+				up.Continue()
+				if err := repair(up.Folder(), up.entry); err != nil {
+					up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+				}
+				if up.entry.Kind == kindHLS && up.entry.Component != "" && u.options.Paused != nil {
+					u.options.Paused(up, up.entry)
+					return
+				}
+				up.entry.Problem = component.JoinProblems(up.entry.Problem, interrupted)
 			}
-			if up.entry.Kind == kindHLS && up.entry.Component != "" && u.options.Paused != nil {
-				u.options.Paused(up, up.entry)
-				continue
-			}
-			up.entry.Problem = component.JoinProblems(up.entry.Problem, interrupted)
-		}
-		u.mu.Lock()
-		u.open[up.journal] = up
-		u.mu.Unlock()
-		up.queue()
+			u.mu.Lock()
+			u.open[up.journal] = up
+			u.mu.Unlock()
+			up.queue()
+		})
 	}
 }
 
