@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -28,8 +29,10 @@ type lab struct {
 	t        *testing.T
 	controls map[*spanlab.Node]*panics.Control
 	spanning bool
-	standing *call // lasts across panics, so that periodic work has something to do
-	rooms    int   // that have been named
+	standing *call       // lasts across panics, so that periodic work has something to do
+	backend  string      // its URL
+	refuses  atomic.Bool // it responds with 503 at the path /down
+	rooms    int         // that have been named
 
 	mu       sync.Mutex
 	webhooks map[string]bool // by room and type
@@ -39,6 +42,7 @@ func startLab(t *testing.T, program *panics.Program, nodes int, routing string) 
 	t.Helper()
 	l := &lab{Cluster: spanlab.New(t), t: t, controls: map[*spanlab.Node]*panics.Control{}, spanning: routing == "spanning", webhooks: map[string]bool{}}
 	backend := l.startBackend()
+	l.backend = backend
 	var names []string
 	for range nodes {
 		control := program.NewControl(t)
@@ -66,7 +70,11 @@ func (l *lab) startBackend() (url string) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/down" && l.refuses.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		var e struct {
 			Type string
 			Data struct{ RoomID string }

@@ -33,6 +33,7 @@ func TestPanics(t *testing.T) {
 	program := panics.Build(t)
 	t.Run("known", func(t *testing.T) { knownFunctions(t, program) })
 	t.Run("recurring", func(t *testing.T) { recurringPanics(t, program) })
+	t.Run("items", func(t *testing.T) { itemFunctions(t, program) })
 	t.Run("spanning", func(t *testing.T) { randomFunctions(t, startLab(t, program, 3, "spanning"), howMany(t, 5, 150)) })
 	t.Run("transparent", func(t *testing.T) { randomFunctions(t, startLab(t, program, 2, "transparent"), howMany(t, 2, 50)) })
 }
@@ -90,12 +91,7 @@ func randomFunctions(t *testing.T, l *lab, count int) {
 			cancel()
 		}
 	})
-	// A hash of the name keeps a seed's order the same although runs see slightly different functions.
-	salt := seed.Rand(t).Uint64()
-	rank := func(name string) string {
-		return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, salt, t.Name(), name)))
-	}
-	slices.SortFunc(functions, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	shuffle(t, functions)
 	if named := strings.Fields(os.Getenv("FJORD_FUNCTIONS")); len(named) > 0 {
 		functions, count = named, len(named)
 	}
@@ -121,6 +117,15 @@ func randomFunctions(t *testing.T, l *lab, count int) {
 		t.Errorf("only %d of %d functions have run", fired, count)
 	}
 	l.stop()
+}
+
+// shuffle sorts by a hash of the name, which keeps a seed's order the same although runs see slightly different functions.
+func shuffle(t *testing.T, functions []string) {
+	salt := seed.Rand(t).Uint64()
+	rank := func(name string) string {
+		return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, salt, t.Name(), name)))
+	}
+	slices.SortFunc(functions, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
 type outcome struct {
