@@ -33,7 +33,7 @@ func open(t *testing.T, sample string) Rooms {
 	store, err := statestore.Open(statestore.Options{Base: base, Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	t.Cleanup(func() { _ = store.Close(t.Context()) })
-	return Rooms{store}
+	return Rooms{Store: store}
 }
 
 func table(t *testing.T, r Rooms, name statestore.Table) map[string]map[string][]byte {
