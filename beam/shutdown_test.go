@@ -180,3 +180,22 @@ func TestReplyBeforeErrLaterLeavesNothingToAwait(t *testing.T) {
 	must(t, n.ServerAt(s.Pid()).Call(t.Context(), etf.Atom("now"), nil))
 	must(t, wait.Receive(t, "the result", shutDown(t.Context(), t, n)))
 }
+
+func TestRepeatedReplyCountsOnce(t *testing.T) {
+	var calls deferredCalls
+	first, second := &Request{}, &Request{}
+	calls.add(first)
+	calls.add(second)
+	calls.remove(first)
+	calls.remove(first)
+
+	none := calls.whenNone()
+	select {
+	case <-none:
+		t.Error("the second call is not awaited")
+	default:
+	}
+
+	calls.remove(second)
+	wait.Receive(t, "the end of both calls", none)
+}

@@ -146,3 +146,20 @@ func TestSuperviseReturns(t *testing.T) {
 		})
 	}
 }
+
+func TestStopIsNoCrash(t *testing.T) {
+	book := captureDefaultLog(t)
+	n := start(t, "a")[0]
+	result, services := supervise(t.Context(), n, "Shop", noHandlers)
+	wait.Receive(t, "the service", services)
+
+	// Stop ends this service last, so the node still runs when Supervise returns.
+	_, err := n.Serve("", OnTerminate(func(etf.Term) { must(t, wait.Receive(t, "the result", result)) }))
+	must(t, err)
+	must(t, n.Stop(t.Context()))
+
+	must(t, n.Supervise(t.Context(), "Late", nil))
+	if lines := book.All(); len(lines) > 0 {
+		t.Errorf("the log has %q", lines)
+	}
+}
