@@ -25,7 +25,7 @@ func startNode() *beam.Node {
 func Example() {
 	ctx := context.Background()
 	n := startNode()
-	defer n.Stop(ctx)
+	defer func() { _ = n.Stop(ctx) }()
 
 	// In Elixir: GenServer.call({Shop.Prices, :go@localhost}, {:price, "apple"})
 	type Price struct {
@@ -47,7 +47,7 @@ func Example() {
 func ExampleNode_Supervise() {
 	ctx := context.Background()
 	n := startNode()
-	defer n.Stop(ctx)
+	defer func() { _ = n.Stop(ctx) }()
 
 	started := make(chan struct{})
 	initCounter := func(*beam.Service) []beam.Handler {
@@ -111,7 +111,7 @@ func ExampleNode_Shutdown() {
 func ExampleNode_Handle() {
 	ctx := context.Background()
 	n := startNode()
-	defer n.Stop(ctx)
+	defer func() { _ = n.Stop(ctx) }()
 
 	// In Elixir: :erpc.call(:go@localhost, Shop.Calc, :totals, [])
 	n.Handle("Shop.Calc", "totals", 0, func(context.Context, node.Caller, []etf.Term) (etf.Term, error) {
