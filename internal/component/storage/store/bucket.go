@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/s3config"
@@ -32,9 +31,9 @@ const (
 
 var errStalled = errors.New("the store stopped responding")
 
-// bucket makes the requests of one upload. It does not retry.
+// bucket makes the requests of one upload. It repeats one only on another route.
 type bucket struct {
-	core  *minio.Core
+	connection
 	name  string
 	stall time.Duration
 	// unconditional is set once the store has said that it does not implement If-None-Match.
@@ -52,19 +51,11 @@ func openBucket(t Target) (*bucket, error) {
 			return nil, fmt.Errorf("the endpoint %w", err)
 		}
 	}
-	creds := t.Role
-	if creds == nil {
-		creds = credentials.NewStaticV4(t.AccessKeyID, t.SecretAccessKey, t.SessionToken)
-	}
-	options := &minio.Options{Creds: creds, Secure: address.Secure, Region: t.Region, MaxRetries: 1, Transport: http.DefaultTransport}
-	if address.Path != "" {
-		options.Transport, options.BucketLookup = basePathTransport{address.Path, creds}, minio.BucketLookupPath
-	}
-	core, err := minio.NewCore(address.Host, options)
+	c, err := connect(t, address)
 	if err != nil {
-		return nil, fmt.Errorf("bucket %s: %w", t.Bucket, err)
+		return nil, err
 	}
-	return &bucket{core: core, name: t.Bucket, stall: stallTimeout, unsignedBody: address.Path != ""}, nil
+	return &bucket{connection: *c, name: t.Bucket, stall: stallTimeout, unsignedBody: address.Path != ""}, nil
 }
 
 // responseOf is the store's error response within err. Its status is 0 if there was none.
@@ -92,6 +83,10 @@ func exists(err error) bool { return responseOf(err).StatusCode == http.StatusPr
 
 // request runs do, and cancels it when no reader that watch has wrapped moves for b.stall.
 func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
+	return b.routed(ctx, func() error { return b.requestOnce(ctx, do) })
+}
+
+func (b *bucket) requestOnce(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := b.stall

@@ -117,6 +117,11 @@ func (s *fakeStore) apply(r *http.Request, body string) (status int, text string
 	switch reads := r.Method == http.MethodGet || r.Method == http.MethodHead; {
 	case s.writeOnly && (reads || r.Method == http.MethodDelete):
 		return 403, "AccessDenied"
+	case query.Has("list-type"):
+		for key, object := range s.objects {
+			text += fmt.Sprintf("<Contents><Key>%s</Key><Size>%d</Size></Contents>", key, len(object))
+		}
+		return 200, "<ListBucketResult>" + text + "</ListBucketResult>"
 	case reads && there:
 		return 200, object
 	case reads:

@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/fjord-media/fjord/internal/component"
 )
 
 // probeTimeout stays below the 5 s for which another node waits for a response.
 const probeTimeout = 2 * time.Second
+
+const probeKey = "fjord-probe"
 
 // CheckTarget refuses the bucket of a request option if it cannot work. A store that does not
 // respond may be back when the recording ends, so it only causes a warning.
@@ -49,9 +52,18 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 	if err != nil {
 		return &settingError{"endpoint", err}
 	}
-	body, _, _, err := b.core.GetObject(ctx, b.name, path.Join(prefix, "fjord-probe"), minio.GetObjectOptions{})
+	err = b.routed(ctx, func() error {
+		body, _, _, err := b.core.GetObject(ctx, b.name, path.Join(prefix, probeKey), minio.GetObjectOptions{})
+		if err == nil {
+			return body.Close()
+		}
+		if responseOf(err).Code == "AccessDenied" { // a write-only policy is no reason to try other routes
+			return nil
+		}
+		return err
+	})
 	if err == nil {
-		return body.Close()
+		return nil
 	}
 	if certificate := (*tls.CertificateVerificationError)(nil); errors.As(err, &certificate) {
 		return &settingError{"endpoint", fmt.Errorf("has a certificate that this node does not accept: %w", certificate.Err)}
@@ -60,25 +72,51 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 		return &settingError{"endpoint", errors.New("must begin with http://: the store does not use HTTPS")}
 	}
 	response := responseOf(err)
-	rejected := func(field string) error {
+	field := rejectedField(response)
+	if field != "" {
 		return &settingError{field, fmt.Errorf("was rejected by the store (%s)", response.Code)}
-	}
-	switch response.Code {
-	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is the Versity gateway's
-		return rejected("accessKeyId")
-	case "SignatureDoesNotMatch":
-		return rejected("secretAccessKey")
-	case "ExpiredToken", "InvalidToken", "InvalidTokenId":
-		return rejected("sessionToken")
-	case "NoSuchBucket", "InvalidBucketName":
-		return rejected("bucket")
-	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
-		return rejected("region")
 	}
 	if response.StatusCode == 0 || response.StatusCode >= 500 {
 		return err
 	}
 	return nil
+}
+
+// rejectedField is the field of a Target that a response blames, if any.
+func rejectedField(response minio.ErrorResponse) string {
+	switch response.Code {
+	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is the Versity gateway's
+		return "accessKeyId"
+	case "SignatureDoesNotMatch":
+		return "secretAccessKey"
+	case "ExpiredToken", "InvalidToken", "InvalidTokenId":
+		return "sessionToken"
+	case "NoSuchBucket", "InvalidBucketName":
+		return "bucket"
+	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
+		return "region"
+	}
+	return ""
+}
+
+// probeEnvironment names the variable or the service that keeps the node's own bucket from working.
+func probeEnvironment(ctx context.Context, t Target, prefix string) error {
+	if t.Role != nil { // first, because a silent metadata service outlasts probeTimeout
+		_, err := t.Role.GetWithContext(&credentials.CredContext{Context: ctx})
+		if err != nil {
+			return err
+		}
+	}
+
+	err := probe(ctx, t, prefix)
+	if err == nil {
+		return nil
+	}
+	wrong, ok := errors.AsType[*settingError](err)
+	if ok {
+		return fmt.Errorf("%s %w", variableOf(wrong.field), wrong.cause)
+	}
+	return fmt.Errorf("the store of FJ_S3_BUCKET is unreachable: %w", err)
 }
 
 // CheckEnvironment asks the store about the node's own bucket, until it responds. A fault is
@@ -90,14 +128,9 @@ func (u *Uploads) CheckEnvironment(prefix string) {
 	}
 	u.group.GoObserving("probe", func(ctx context.Context) error {
 		for first := true; ; first = false {
-			err := probe(ctx, *u.options.Environment, prefix)
+			err := probeEnvironment(ctx, *u.options.Environment, prefix)
 			if ctx.Err() != nil {
 				return nil
-			}
-			if wrong := (*settingError)(nil); errors.As(err, &wrong) {
-				err = fmt.Errorf("%s %w", variableOf(wrong.field), wrong.cause)
-			} else if err != nil {
-				err = fmt.Errorf("the store of FJ_S3_BUCKET is unreachable: %w", err)
 			}
 			u.mu.Lock()
 			u.environmentFault = err

@@ -36,13 +36,19 @@ func (u *Uploads) ListUploaded(ctx context.Context, location string) (map[string
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	sizes := map[string]int64{}
-	for object := range b.core.Client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
-		if object.Err != nil {
-			return nil, object.Err
+	err = b.routed(ctx, func() error {
+		for object := range b.core.Client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+			if object.Err != nil {
+				return object.Err
+			}
+			sizes[path.Base(object.Key)] = object.Size
 		}
-		sizes[path.Base(object.Key)] = object.Size
+		return ctx.Err()
+	})
+	if err != nil {
+		return nil, err
 	}
-	return sizes, ctx.Err()
+	return sizes, nil
 }
 
 // OpenUploaded opens a file that ListUploaded has named. Reads end with ctx.
@@ -53,14 +59,22 @@ func (u *Uploads) OpenUploaded(ctx context.Context, location, name string) (_ io
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	file := &uploadedFile{cancel: cancel}
-	if file.Object, err = b.core.Client.GetObject(ctx, b.name, prefix+name, minio.GetObjectOptions{}); err != nil {
-		cancel()
-		return nil, modified, err
-	}
 	defer file.deadline()()
-	info, err := file.Stat()
+
+	var info minio.ObjectInfo
+	err = b.routed(ctx, func() (err error) {
+		file.Object, err = b.core.Client.GetObject(ctx, b.name, prefix+name, minio.GetObjectOptions{})
+		if err != nil {
+			return err
+		}
+		info, err = file.Stat()
+		if err != nil {
+			_ = file.Object.Close()
+		}
+		return err
+	})
 	if err != nil {
-		_ = file.Close()
+		cancel()
 		return nil, modified, err
 	}
 	return file, info.LastModified, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -22,6 +23,8 @@ type Target struct {
 	SessionToken    string `json:"-"`
 	// Role replaces the keys, see Role. Only the node's own target has one.
 	Role *credentials.Credentials `json:"-"`
+
+	transport http.RoundTripper // nil, except in tests
 }
 
 // TargetOf reads the bucket that a request names; nil: none. It drops the white space that
