@@ -172,7 +172,7 @@ func (r *testRoom) meet(ctx context.Context, port *httpapi.Port, out io.Writer) 
 		return 0, err
 	}
 	defer sender.Leave()
-	picture := &mediaclient.Source{ID: "picture", Kind: "video", Codec: "VP8"}
+	picture := &mediaclient.Source{ID: "picture", Kind: "video", Codec: "VP8", Packets: 1, Size: cameraPacketSize} // checkFrames adds packets
 	if err := sender.Publish(picture); err != nil {
 		return 0, err
 	}
@@ -185,7 +185,7 @@ func (r *testRoom) meet(ctx context.Context, port *httpapi.Port, out io.Writer) 
 		return 0, err
 	}
 	defer viewer.Leave()
-	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	starting, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	received := func() (got mediaclient.Received) {
 		for track, owner := range viewer.Tracks() {
@@ -195,16 +195,16 @@ func (r *testRoom) meet(ctx context.Context, port *httpapi.Port, out io.Writer) 
 		}
 		return got
 	}
-	if viewer.Await(ctx, func() bool { return received().Packets >= callPackets }) != nil {
+	if viewer.Await(starting, func() bool { return received().Packets >= callPackets }) != nil {
 		return 0, r.stuck(p, sender, viewer)
 	}
-	if viewer.AwaitKeyFrame(ctx, received().TrackID) != nil {
+	if viewer.AwaitKeyFrame(starting, received().TrackID) != nil {
 		return 0, errors.New("packets arrive, but no keyframe")
 	}
 	if len(addresses) > 1 {
 		port.Reached = firstResponding(ctx, p, addresses, out)
 	}
-	return received().First.Sub(began), nil
+	return received().First.Sub(began), checkFrames(ctx, picture, viewer.Client, received().TrackID, p.Protocol == "udp")
 }
 
 // enter adds a peer and connects it.
@@ -218,6 +218,8 @@ func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Sock
 		return nil, fmt.Errorf("the answer to POST /room/%s/peer: %w", r.id, err)
 	}
 	o := mediaclient.Options{Relay: true, TCP: p.Protocol == "tcp", Extensions: p.TLS} // by default, only such clients get TLS
+	// Reports of loss would make the server pace its packets and double its retransmissions, which blurs losesSegments.
+	o.Silent = true
 	if p.TLS {
 		o.TLS = &tls.Config{ServerName: diagnostics.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
 	}

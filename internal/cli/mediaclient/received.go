@@ -36,6 +36,9 @@ type Received struct {
 	SSRC     uint32
 	Ended    error // why nothing more will be read
 
+	Duplicates   int // packets that had arrived before
+	LaterPackets int // packets that are not the first of their frame, without duplicates
+
 	begun    bool
 	unwrap   fjordrtp.Unwrapper
 	seen     map[uint64]struct{} // extended sequence numbers
@@ -103,6 +106,12 @@ func (r *Received) take(p *rtp.Packet, now time.Time) {
 		return
 	}
 	extended, _ := r.unwrap.Unwrap(p.SequenceNumber)
+	_, duplicate := r.seen[extended]
+	if duplicate {
+		r.Duplicates++
+	} else if payload[7] > 0 {
+		r.LaterPackets++
+	}
 	r.seen[extended] = struct{}{}
 	layer, frame := int(payload[2]), binary.BigEndian.Uint32(payload[3:])
 	r.Packets++

@@ -1,6 +1,7 @@
 package mediaclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -59,6 +60,7 @@ type Source struct {
 	refused     atomic.Int64
 	sent        atomic.Int64
 	frames      atomic.Int64
+	packets     atomic.Int64 // see SetPackets
 }
 
 // layer is one encoding.
@@ -96,6 +98,9 @@ func LayerOf(codec string, payload []byte) int {
 
 // Disable stops or resumes an encoding by its index.
 func (s *Source) Disable(index int, off bool) { s.disabled[index].Store(off) }
+
+// SetPackets replaces Packets from the next frame on.
+func (s *Source) SetPackets(n int) { s.packets.Store(int64(n)) }
 
 // Renew has an encoding go on under another SSRC, with other sequence numbers
 // and timestamps, without a word to the server. Pion repeats nothing of what is
@@ -256,6 +261,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 		if s.Gapless {
 			timestamp = uint32(position.Milliseconds()*int64(clock)/1000) + offset
 		}
+		packets = cmp.Or(int(s.packets.Load()), packets)
 		payload := func(i int) []byte { return s.payload(l, frame, i, key) }
 		if s.Video != nil {
 			payloads := s.Video(l.index, key)
