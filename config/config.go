@@ -163,6 +163,13 @@ type WebRTC struct {
 	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is, unless ACME provides it
 	TurnTLSKeyPath   string // PEM private key; set when TurnTLSPort is
 
+	TurnTCPOnHTTPS    bool // the HTTPS port is to serve TURN over plain TCP too
+	TurnSharedTCPPort int  // that port, if it does; 0: it does not
+	HidePrivateIP     bool // from clients on the Internet
+
+	// With neither of these, the kernel's release decides about UDP segmentation.
+	SegmentationOn, SegmentationOff bool
+
 	MaxPlayoutDelay time.Duration // that subscribers are asked for; 0: they are not asked
 }
 

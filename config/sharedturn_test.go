@@ -48,3 +48,28 @@ func TestSharedTURN(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainTURNOnTheHTTPSPort(t *testing.T) {
+	const variable = "FJ_WEBRTC_TURN_TCP_ON_HTTPS"
+	for _, c := range []struct {
+		env  env
+		port int
+		says string
+	}{
+		{env{}, 443, ""},
+		{env{"FJ_PORT": "8443"}, 8443, ""},
+		{env{"FJ_IP": "192.0.2.1"}, 443, ""},
+		{env{variable: "false"}, 0, ""},
+		{env{"FJ_WEBRTC_TURN_TCP_PORT": "3478"}, 0, ""},
+		{env{"FJ_HTTPS": "proxy"}, 0, "does not serve HTTPS itself"},
+		{env{"FJ_IP": "127.0.0.1"}, 0, "FJ_IP is not the address of media"},
+		{env{"FJ_PORT": "8443", "FJ_HOST": "call.example.com"}, 0, "FJ_HOST has another port"},
+	} {
+		e := env{"FJ_DOMAIN": "call.example.com", "FJ_SERVER_API_TOKEN": "token", variable: "true"}
+		maps.Copy(e, c.env)
+		cfg, notes, err := Load(testSystem(e), nil)
+		if err != nil || cfg.WebRTC.TurnSharedTCPPort != c.port || !strings.Contains(fmt.Sprint(notes), c.says) {
+			t.Errorf("%v: port %d, %v %v", c.env, cfg.WebRTC.TurnSharedTCPPort, notes, err)
+		}
+	}
+}

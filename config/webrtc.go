@@ -41,6 +41,12 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return cmp.Or(c.WebRTC.TurnHosts, showAddr(c.WebRTC.TurnIP)) },
 		},
 		{
+			Name: "FJ_WEBRTC_HIDE_PRIVATE_IP", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Behind NAT, give clients on the Internet [only the public address](ports.md#media-addresses-and-nat). We recommend `true`.",
+			read: whenUsed(boolean("FJ_WEBRTC_HIDE_PRIVATE_IP", func(c *Config) *bool { return &c.WebRTC.HidePrivateIP })),
+			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.HidePrivateIP) },
+		},
+		{
 			Name: "FJ_WEBRTC_TURN_LISTEN_IP", Type: "IP address or host name", Default: "127.0.0.1",
 			Doc:  "Address to listen on for media; `0.0.0.0` is all. A host name is resolved once, at start, to an IPv4 address.",
 			read: whenUsed(readTurnListen),
@@ -57,6 +63,12 @@ func webrtcVariables() []Variable {
 			Doc:  "TCP port for media.",
 			read: whenUsed(port("FJ_WEBRTC_TURN_TCP_PORT", func(c *Config) *int { return &c.WebRTC.TurnTCPPort })),
 			show: func(c Config) string { return showNumber(c.WebRTC.TurnTCPPort) },
+		},
+		{
+			Name: "FJ_WEBRTC_TURN_TCP_ON_HTTPS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc:  "Without `FJ_WEBRTC_TURN_TCP_PORT`, the HTTPS port also carries [media over plain TCP](ports.md#turn-over-tcp-and-tls). We recommend `true`.",
+			read: whenUsed(boolean("FJ_WEBRTC_TURN_TCP_ON_HTTPS", func(c *Config) *bool { return &c.WebRTC.TurnTCPOnHTTPS })),
+			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.TurnTCPOnHTTPS) },
 		},
 		{
 			Name: "FJ_WEBRTC_TURN_TLS_PORT", Ancestor: noAncestor, Type: "port", Default: "unset: the HTTPS port, if any",
@@ -85,6 +97,17 @@ func webrtcVariables() []Variable {
 					return ""
 				}
 				return strconv.FormatBool(c.WebRTC.TurnTLSAdvertise)
+			},
+		},
+		{
+			Name: "FJ_WEBRTC_UDP_SEGMENTATION", Ancestor: noAncestor, Type: "boolean", Default: "unset: on, except on Linux 7.0.0 to 7.1.4", Boolean: true,
+			Doc:  "Let the kernel split video frames into packets (UDP GSO), which saves CPU time. Set `false` if calls have [audio without video](../operate/troubleshooting.md#a-peer-has-audio-but-no-video).",
+			read: whenUsed(boolean("FJ_WEBRTC_UDP_SEGMENTATION", func(c *Config) *bool { return &c.WebRTC.SegmentationOn })),
+			show: func(c Config) string {
+				if !c.WebRTC.SegmentationOn && !c.WebRTC.SegmentationOff {
+					return ""
+				}
+				return strconv.FormatBool(c.WebRTC.SegmentationOn)
 			},
 		},
 		{
@@ -182,6 +205,8 @@ func finishWebRTC(r *reader) {
 		return
 	}
 	w.TurnTLSHidden = r.set("FJ_WEBRTC_TURN_TLS_ADVERTISE") && !w.TurnTLSAdvertise
+	w.SegmentationOff = r.set("FJ_WEBRTC_UDP_SEGMENTATION") && !w.SegmentationOn
+	finishSharedTCP(r)
 	if w.TurnTLSPort == 0 || sharesHTTPSPort(r) {
 		w.TurnTLSPort = 0
 		finishSharedTURN(r)

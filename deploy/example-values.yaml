@@ -37,3 +37,5 @@ env:
   FJ_RESTART_IN_PLACE: all
   # Under packet loss, video waits up to 350 ms for retransmissions instead of freezing.
   FJ_MAX_PLAYOUT_DELAY: 350
+  # Behind NAT, clients on the Internet get only the public address.
+  FJ_WEBRTC_HIDE_PRIVATE_IP: true

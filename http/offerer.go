@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ const (
 // offerer is a WHIP or WHEP client as its room sees it: a room.PeerSink and a room.OneOffer.
 type offerer struct {
 	peer   room.PeerSession
+	addr   netip.Addr // see room.Client
 	forget func()
 	once   sync.Once
 	over   chan struct{}
@@ -90,7 +92,9 @@ func (o *offerer) stop() {
 }
 
 // Client implements room.ClientSink.
-func (o *offerer) Client() room.Client { return room.Client{Dialect: whipframe.Dialect, OneOffer: o} }
+func (o *offerer) Client() room.Client {
+	return room.Client{Dialect: whipframe.Dialect, OneOffer: o, Addr: o.addr}
+}
 
 // Takes implements room.OneOffer.
 func (o *offerer) Takes(owner string) bool {

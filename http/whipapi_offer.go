@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/http/token"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -210,6 +211,7 @@ func (a *whipAPI) joinOfferer(ctx context.Context, w http.ResponseWriter, r *htt
 		return nil
 	}
 	o := newOfferer()
+	o.addr = access.ClientAddr(r)
 	o.forget = func() { a.Offers.forget(request.claims, o) }
 	var err error
 	if !known && fault == nil {

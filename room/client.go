@@ -1,6 +1,7 @@
 package room
 
 import (
+	"net/netip"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/endpoint"
@@ -24,6 +25,9 @@ type Client struct {
 	// ResumeGrace is how long the client can resume after its last packet, and after the end of its
 	// websocket. It only extends the default limits, such as ResumeWait and ResumeSilence.
 	ResumeGrace time.Duration
+	// Addr is where the client's signaling comes from; zero: unknown. The client can forge it, so it only
+	// chooses the media addresses that the client gets.
+	Addr netip.Addr
 }
 
 // NeededDialect is the one that a node must advertise in order to take the client. It is empty for

@@ -1,6 +1,10 @@
 package room
 
-import "github.com/fjord-media/fjord/internal/component/endpoint"
+import (
+	"net/netip"
+
+	"github.com/fjord-media/fjord/internal/component/endpoint"
+)
 
 // Media is the media plane as rooms need it: AdaptSFU makes one of a node's
 // sfu.Engine. Media events are opaque bytes here.
@@ -35,6 +39,8 @@ type MediaPeerOptions struct {
 	OneOffer  OneOffer // nil: the client answers whenever it is asked
 	// Dialect is Client.Dialect. Empty means Fishjam's.
 	Dialect string
+	// ClientAddr is Client.Addr.
+	ClientAddr netip.Addr
 	// AgentRate is the sample rate of an agent, and 0 for other peers.
 	AgentRate int
 	// Former are the tracks that the peer had on its previous media node.

@@ -121,7 +121,7 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	client := ClientOf(m.sink)
 	options := MediaPeerOptions{
 		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, AgentRate: p.member.agentRate,
-		Dialect: client.Dialect, OneOffer: client.OneOffer, local: client.Local,
+		Dialect: client.Dialect, OneOffer: client.OneOffer, local: client.Local, ClientAddr: client.Addr,
 	}
 	options.addMigration(m.sink)
 	peer, err := media.AddPeer(options)

@@ -72,7 +72,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		slowTarget := m.Event == handover.Timeout && source.AwaitsTarget()
 		switch source.Step(m.Event) {
 		case handover.RequestOffer:
-			s.post(func() { d.request(m.Turns) })
+			s.post(func() { d.request(s.connection.Offered(m.Turns)) })
 			limit.Reset(offerLimit)
 		case handover.SendSnapshot:
 			if err := pause(); err != nil {

@@ -56,6 +56,14 @@ type EngineOptions struct {
 	// SharedTLSPort is the port at TLSName where clients reach the listener that calls
 	// ServeTURN. It is advertised unless there is a TLSPort; 0: none.
 	SharedTLSPort int
+	// SharedTCPPort is the port at the advertised addresses where that listener takes TURN without TLS.
+	// It is advertised unless there is a TCPPort; 0: none.
+	SharedTCPPort int
+	// HidePrivateIP keeps private addresses from a peer with a public PeerOptions.ClientAddr, if a
+	// public address of the same family is advertised too (FJ_WEBRTC_HIDE_PRIVATE_IP).
+	HidePrivateIP bool
+	// Segmentation says whether the kernel splits messages into packets (FJ_WEBRTC_UDP_SEGMENTATION).
+	Segmentation transport.Segmentation
 	// MaxPlayoutDelay is for how long at most subscribers are asked to delay a video, so that
 	// retransmissions arrive in time (FJ_MAX_PLAYOUT_DELAY). With 0, they are not asked. More than a second counts as one.
 	MaxPlayoutDelay time.Duration
@@ -105,7 +113,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	socket, err := transport.Listen(transport.Options{
 		AdvertiseIP: o.AdvertiseIP, ListenIP: o.ListenIP,
 		PortMin: o.PortMin, PortMax: o.PortMax, TCPPort: o.TCPPort, TLSPort: o.TLSPort, TLS: o.TLS, Logger: o.Logger, Tally: counts,
-		Machine: o.Machine,
+		Machine: o.Machine, Segmentation: o.Segmentation,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("media socket: %w", err)
@@ -124,6 +132,7 @@ func NewEngine(o EngineOptions) (*Engine, error) {
 	e.connections = &connection.Node{
 		Socket: socket, Media: e.media, AfterFunc: run.AfterFunc, Tasks: e.tasks,
 		TLSName: o.TLSName, TLSAdvertise: o.TLSAdvertise, TLSFallback: o.TLSFallback, SharedTLSPort: uint16(o.SharedTLSPort),
+		SharedTCPPort: uint16(o.SharedTCPPort), HidesPrivate: o.HidePrivateIP,
 	}
 	return e, nil
 }
@@ -150,7 +159,7 @@ func (e *Engine) ForwardTURN(secret string, direct netip.AddrPort) error {
 // MediaAddr is the UDP address that the media socket is bound to.
 func (e *Engine) MediaAddr() netip.AddrPort { return e.socket.LocalAddr() }
 
-// ServeTURN serves TURN on a TLS connection from another listener, such as that of HTTPS, and
+// ServeTURN serves TURN on a TLS or TCP connection from another listener, such as that of HTTPS, and
 // closes it in the end. It does not block. conn's NetConn methods must lead to a *net.TCPConn.
 func (e *Engine) ServeTURN(conn net.Conn) { e.socket.Adopt(conn) }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,8 @@ type PeerOptions struct {
 	OneOffer *OneOffer
 	// Dialect is the signaling protocol of the client. Empty is that of Fishjam's media events.
 	Dialect string
+	// ClientAddr is where the client's signaling comes from; zero: unknown. See EngineOptions.HidePrivateIP.
+	ClientAddr netip.Addr
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo
 	// Standbys are results of Relay.TurnServers. A client that keeps its first TURN servers gets these

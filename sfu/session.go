@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -52,6 +53,7 @@ func newSession(p *Peer, j dialect.Join, credentials turn.Credentials) *session 
 	j.Profile.Simulcast = p.options.Simulcast
 	s.connection = p.room.engine.connections.New(connection.Config{
 		Profile: j.Profile, Peer: p.id, VideoCodec: *p.room.codec.Load(), Log: p.log, Meter: &p.meter, Owner: connectionOwner{s}, Credentials: credentials,
+		ClientAddr: func() netip.Addr { return p.options.ClientAddr },
 	})
 	s.client = j.Client(sessionCommands{s})
 	s.subscriptions = subscription.New(j.Policy, s.subscriptionConfig())

@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu/transport"
 )
 
 func lookupRecords(ctx context.Context, name string) ([]netip.Addr, error) {
@@ -25,6 +27,16 @@ func (s *server) resolveMedia(ctx context.Context) {
 			s.cfg.SIPIP = advertised[max(0, slices.IndexFunc(advertised, netip.Addr.Is4))].String()
 		}
 	}
+}
+
+func segmentationOf(w config.WebRTC) transport.Segmentation {
+	switch {
+	case w.SegmentationOn:
+		return transport.SegmentationOn
+	case w.SegmentationOff:
+		return transport.SegmentationOff
+	}
+	return transport.SegmentationAuto
 }
 
 // forwardTURN serves clients whose turns: URL leads to another node than their media node. own are

@@ -62,3 +62,42 @@ func TestUnauthenticatedRequestsExtendNothing(t *testing.T) {
 		}
 	}
 }
+
+// layer stands for what the HTTPS port wraps a connection in.
+type layer struct{ net.Conn }
+
+func (l layer) NetConn() net.Conn { return l.Conn }
+
+// A plain connection must not be forwarded like one over TLS, and must let UDP win like one.
+func TestAdoptedWithoutTLS(t *testing.T) {
+	s := listen(t, Options{})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = client.Close() }()
+	server, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	s.Adopt(layer{server})
+	err = Ask(client, time.Now().Add(limit))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for c := range s.streams {
+		route := &Route{stream: c}
+		if route.Protocol() != "tcp" || !route.isLastResort() {
+			t.Errorf("it counts as %s; last resort: %v", route.Protocol(), route.isLastResort())
+		}
+	}
+}

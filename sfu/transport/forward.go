@@ -98,7 +98,7 @@ func (f *forwarder) route(username string) []string {
 // If the message is for another node, intercept forwards the rest of the stream too, and then closes it.
 func (f *forwarder) intercept(ctx context.Context, c *stream, message []byte, rest io.Reader) bool {
 	m := &stun.Message{Raw: message}
-	if c.incoming.Load() || c.conn == c.under || m.Decode() != nil {
+	if c.incoming.Load() || c.isPlain() || m.Decode() != nil {
 		return false
 	}
 	if m.Type == stun.BindingRequest && f.preface.Check(m) == nil {

@@ -204,15 +204,15 @@ func (g *generation) success(request bindingRequest, r *Route) []byte {
 // udpHeadStart covers two retransmissions of a TURN request, which Chromium sends after 250 and 750 ms.
 const udpHeadStart = 800 * time.Millisecond
 
-// yieldToUDP delays a check on a new TLS connection, whose own goroutine calls it. Chromium
+// yieldToUDP delays a check on a new connection of last resort, whose own goroutine calls it. Chromium
 // abandons its pending TURN allocations once a check succeeds, so one lost UDP packet would
-// otherwise put the whole call on TLS. A client that is on TLS already does not wait again.
+// otherwise put the whole call on TCP. A client that is on such a route already does not wait again.
 func (c *Session) yieldToUDP(r *Route) {
-	if r.Protocol() != "tls" {
+	if !r.isLastResort() {
 		return
 	}
 	wait := udpHeadStart - time.Duration(c.socket.Now()-r.stream.since)
-	if current := c.current(); wait <= 0 || current != nil && current.Protocol() == "tls" {
+	if current := c.current(); wait <= 0 || current != nil && current.isLastResort() {
 		return
 	}
 	select {

@@ -83,11 +83,14 @@ func (r *Route) Protocol() string {
 	switch {
 	case r.stream == nil:
 		return "udp"
-	case r.stream.conn == r.stream.under:
+	case r.stream.isPlain():
 		return "tcp"
 	}
 	return "tls"
 }
+
+// isLastResort reports whether the route is over TLS or on the HTTPS port, which is for clients without UDP.
+func (r *Route) isLastResort() bool { return r.stream != nil && r.stream.conn != r.stream.under }
 
 // headroom is how many bytes come before each packet.
 func (r *Route) headroom() int {

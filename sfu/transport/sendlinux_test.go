@@ -19,7 +19,7 @@ import (
 // receiver is a UDP socket of this test, and the route of a media socket to it.
 func receiver(t *testing.T) (*Socket, *Route, *net.UDPConn) {
 	t.Helper()
-	s := listen(t, Options{})
+	s := listen(t, Options{Segmentation: SegmentationOn})
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)

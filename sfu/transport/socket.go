@@ -31,6 +31,7 @@ type Options struct {
 	TLS              *tls.Config
 	Logger           *slog.Logger
 	Tally            *tally.Set // counts; nil: nobody wants to know
+	Segmentation     Segmentation
 	// Machine is for Fjord's own simulations. Leave it nil.
 	Machine machine.Machine
 
@@ -40,6 +41,7 @@ type Options struct {
 	routeSilence  time.Duration // 0: routeSilence
 	consentLimit  time.Duration // 0: consentLimit
 	maxStreams    int           // 0: maxStreams
+	kernelRelease func() string // nil: kernelRelease
 }
 
 const (
@@ -103,6 +105,9 @@ func Listen(o Options) (*Socket, error) {
 	if o.Machine == nil {
 		o.Machine = machine.System{}
 	}
+	if o.kernelRelease == nil {
+		o.kernelRelease = kernelRelease
+	}
 	o.AdvertiseIP = o.AdvertiseIP.Unmap()
 	o.greetings, o.greetingLimit = cmp.Or(o.greetings, maxGreetings), cmp.Or(o.greetingLimit, greetingLimit)
 	o.routeSilence, o.maxStreams = cmp.Or(o.routeSilence, routeSilence), cmp.Or(o.maxStreams, maxStreams)
@@ -125,6 +130,7 @@ func Listen(o Options) (*Socket, error) {
 	if err := s.open(conn); err != nil {
 		return nil, err
 	}
+	s.chooseSegmentation(o.kernelRelease())
 	if err := s.listenStreams(); err != nil {
 		return nil, errors.Join(err, s.closeSockets())
 	}

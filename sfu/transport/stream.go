@@ -41,6 +41,8 @@ type stream struct {
 	flow   turn.Flow
 	since  int64 // when it was accepted
 	wake   chan struct{}
+	// sharedTCP says that another listener has accepted it, and that conn has no TLS.
+	sharedTCP bool
 
 	incoming atomic.Bool // another node forwards it to this one
 	outgoing atomic.Bool // this node forwards it
@@ -95,6 +97,7 @@ func (s *Socket) serve(under, conn net.Conn, secure bool) bool {
 		return false
 	}
 	c := &stream{socket: s, under: under, conn: conn, since: s.Now(), wake: make(chan struct{}, 1)}
+	c.sharedTCP = conn != under && !hasTLS(conn)
 	begin := c.read
 	if secure {
 		select {
@@ -113,6 +116,19 @@ func (s *Socket) serve(under, conn net.Conn, secure bool) bool {
 	delete(s.streams, c)
 	return false
 }
+
+// hasTLS reports whether one of a connection's layers is TLS.
+func hasTLS(conn net.Conn) bool {
+	switch layer := conn.(type) {
+	case interface{ ConnectionState() tls.ConnectionState }:
+		return true
+	case interface{ NetConn() net.Conn }:
+		return hasTLS(layer.NetConn())
+	}
+	return false
+}
+
+func (c *stream) isPlain() bool { return c.conn == c.under || c.sharedTCP }
 
 // Rules by which a connection gives way when there are too many. Browsers keep
 // one for a minute after each round of negotiation.

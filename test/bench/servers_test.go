@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"os/exec"
@@ -74,6 +75,8 @@ type contender struct {
 func contenders() []contender {
 	return []contender{
 		{name: "Fjord", start: startOurs, meetings: true},
+		{name: "GSO off", start: startOursWithoutSegmentation, meetings: true},
+		{name: "last release", start: startLastRelease, meetings: true},
 		{name: "fjord-livekit", start: startOursAsLiveKit},
 		{name: "LiveKit", start: func(t *testing.T) loadtest.Server { return startLiveKit(t, "") }, meetings: true},
 		{name: "LiveKit, batch_io", start: startBatchingLiveKit, meetings: true},
@@ -86,6 +89,18 @@ const liveKitKey, liveKitSecret = "devkey", "devsecretdevsecretdevsecretdevsecre
 
 func startOurs(t *testing.T) loadtest.Server { return startWithKeys(t, "") }
 
+func startOursWithoutSegmentation(t *testing.T) loadtest.Server {
+	return startBinary(t, "", map[string]string{"FJ_WEBRTC_UDP_SEGMENTATION": "false"})
+}
+
+func startLastRelease(t *testing.T) loadtest.Server {
+	binary, ok := testkit.ReleaseBinary(t, testkit.Releases()[0])
+	if !ok {
+		return nil
+	}
+	return startBinary(t, binary, map[string]string{})
+}
+
 // startOursAsLiveKit gives Fjord the client that LiveKit has.
 func startOursAsLiveKit(t *testing.T) loadtest.Server {
 	o := startWithKeys(t, liveKitKey+": "+liveKitSecret)
@@ -95,11 +110,17 @@ func startOursAsLiveKit(t *testing.T) loadtest.Server {
 }
 
 func startWithKeys(t *testing.T, liveKitKeys string) ours {
+	return startBinary(t, "", map[string]string{"FJ_LIVEKIT_KEYS": liveKitKeys})
+}
+
+// startBinary adds the benchmark's addresses to env. An empty binary is the one under test.
+func startBinary(t *testing.T, binary string, env map[string]string) ours {
 	port := fmt.Sprint(testkit.FreePorts(t, 1)[0])
-	f := testkit.StartFjord(t, testkit.FjordOptions{IP: benchIP, Env: map[string]string{
+	maps.Copy(env, map[string]string{
 		"FJ_LOG_LEVEL": "warning", "FJ_IP": benchIP, "FJ_PORT": port, "FJ_HOST": benchIP + ":" + port,
-		"FJ_WEBRTC_TURN_IP": benchIP, "FJ_WEBRTC_TURN_LISTEN_IP": benchIP, "FJ_LIVEKIT_KEYS": liveKitKeys,
-	}, Under: []string{"taskset", "-c", "0"}}).WaitUp(t)
+		"FJ_WEBRTC_TURN_IP": benchIP, "FJ_WEBRTC_TURN_LISTEN_IP": benchIP,
+	})
+	f := testkit.StartFjord(t, testkit.FjordOptions{IP: benchIP, Binary: binary, Env: env, Under: []string{"taskset", "-c", "0"}}).WaitUp(t)
 	api, err := url.Parse(f.API)
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +196,7 @@ const benchNetwork = "FJORD_BENCH_NETWORK"
 // run: medians of three rounds, each server on the first processor, the people on the
 // last. These variables change the run:
 //
-//	SERVERS  a regular expression for the servers; by default all but LiveKit without batch_io
+//	SERVERS  a regular expression for the servers; by default all but "LiveKit" without batch_io, "GSO off" and "last release"
 //	LOADS    one for the loads; by default all but "10 rooms of 3"
 //	ROUNDS   the number of rounds
 //	PLAIN    if set, there is no congestion feedback, simulcast or loss

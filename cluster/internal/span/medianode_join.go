@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -30,6 +31,7 @@ type joining struct {
 	Continues  bool   `json:",omitzero"` // its client can only resume, and its signaling node expects the session here
 
 	ResumeGrace time.Duration `json:",omitzero"`
+	ClientAddr  netip.Addr    `json:",omitzero"`
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
 	Standbys   []string      `json:",omitzero"`
@@ -40,11 +42,11 @@ type joining struct {
 // newJoining and joining.client convert a room.Client to and from the flat fields that earlier
 // releases read. Client.OneOffer is left out, because such a client never joins another node.
 func newJoining(id room.ID, peer string, client room.Client) joining {
-	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace}
+	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace, ClientAddr: client.Addr}
 }
 
 func (j joining) client() room.Client {
-	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace}
+	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace, Addr: j.ClientAddr}
 }
 
 // joinMedia joins a websocket, of this node or another, to the media of this one.

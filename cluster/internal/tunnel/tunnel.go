@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -59,6 +60,7 @@ type opening struct {
 	ClientID    string
 	Dialect     string        `json:",omitzero"`
 	ResumeGrace time.Duration `json:",omitzero"`
+	ClientAddr  netip.Addr    `json:",omitzero"`
 	Agent       bool          `json:",omitzero"`
 	Ticket      admit.Ticket  `json:",omitzero"`
 }

@@ -1,7 +1,10 @@
 package access
 
 import (
+	"cmp"
+	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/publicurl"
@@ -21,6 +24,18 @@ func Forwarded(r *http.Request, what string) string {
 	}
 	first, _, _ = strings.Cut(r.Header.Get("X-Forwarded-"+what), ",")
 	return strings.TrimSpace(first)
+}
+
+// ClientAddr is the address of a request's client, which the client can forge. It is that of the proxy if
+// that names none, and zero if the proxy's word is no address.
+func ClientAddr(r *http.Request) netip.Addr {
+	text := cmp.Or(Forwarded(r, "for"), r.Header.Get("X-Real-Ip"), r.RemoteAddr)
+	host, _, err := net.SplitHostPort(text)
+	if err != nil {
+		host = strings.Trim(text, "[]")
+	}
+	addr, _ := netip.ParseAddr(host)
+	return addr.Unmap().WithZone("")
 }
 
 // PublicScheme is what a client has spoken, to us or to the proxy before us: http or

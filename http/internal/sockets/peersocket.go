@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -37,7 +39,7 @@ func (s *Sockets) serveSession(w http.ResponseWriter, r *http.Request, name stri
 		return
 	}
 	socket.setBudget(Budget(s, "", r.RemoteAddr), false) // until it has a peer
-	peer := peerSession{sockets: s, socket: socket, log: s.Logger}
+	peer := peerSession{sockets: s, socket: socket, log: s.Logger, addr: access.ClientAddr(r)}
 	defer peer.end()
 	ctx := context.WithoutCancel(r.Context())
 	for {
@@ -58,6 +60,7 @@ type peerSession struct {
 	sockets *Sockets
 	socket  *socket
 	log     *slog.Logger
+	addr    netip.Addr       // see room.Client
 	room    room.PeerSession // nil: not authenticated
 	reason  error            // why the socket ended
 
@@ -123,7 +126,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 	}
 	p.lastPeer = request.GetLastPeerId()
 	authenticated := encodePeer(&pb.PeerMessage{Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}}})
-	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId()}}, authenticated)
+	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId(), Addr: p.addr}}, authenticated)
 }
 
 // open responds to the token of a peer or an agent, and reports whether the socket stays open.

@@ -71,7 +71,7 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 	if err := errors.Join(p.setApps(r.Apps), p.setServers(unquote(r.Servers))); err != nil {
 		return Plan{}, err
 	}
-	for _, s := range recommended() {
+	for _, s := range append(recommended(), p.recommendedForHTTPS()...) {
 		if p.Fresh {
 			p.add(s.name, s.value, s.comment)
 		} else if !p.has(s.name) {
@@ -109,7 +109,18 @@ func recommended() []setting {
 		{"FJ_WEBHOOK_SECRET", "whsec_" + base64.StdEncoding.EncodeToString(randomBytes()), "Your backend verifies webhooks with this secret."},
 		{"FJ_RESTART_IN_PLACE", "all", "A single server restarts at once, and its calls continue."},
 		{"FJ_MAX_PLAYOUT_DELAY", "350", "Under packet loss, video waits up to 350 ms for retransmissions instead of freezing."},
+		{"FJ_WEBRTC_HIDE_PRIVATE_IP", "true", "Behind NAT, clients on the Internet get only the public address."},
 	}
+}
+
+// recommendedForHTTPS has those for a server that provides HTTPS itself. LiveKit's native SDKs need plain TCP,
+// because for TURN they trust only their own list of CAs, which lacks Let's Encrypt.
+func (p *planner) recommendedForHTTPS() []setting {
+	stored, _ := p.read("FJ_HTTPS", cmp.Or(p.env["FJ_HTTPS"], config.HTTPSACME))
+	if p.has("FJ_WEBRTC_TURN_TCP_PORT") || stored.HTTPS == config.HTTPSProxy {
+		return nil
+	}
+	return []setting{{"FJ_WEBRTC_TURN_TCP_ON_HTTPS", "true", "The HTTPS port also carries the media of mobile apps and agents whose network blocks UDP."}}
 }
 
 func randomBytes() []byte {

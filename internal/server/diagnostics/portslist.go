@@ -22,6 +22,15 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		Listens: cfg.IP.String(), Variables: httpapi.PortVariables{Port: "FJ_PORT", Listens: "FJ_IP", Reached: "FJ_HOST"},
 	}}
 	list = append(list, mediaPorts(cfg.WebRTC, cfg.Domain)...)
+	if cfg.WebRTC.TurnSharedTCPPort != 0 {
+		shared := list[0]
+		udp := list[1]
+		shared.Name = "media_tcp"
+		shared.TLS = false
+		shared.Reached = joined(HostOf(udp.Reached), shared.Port)
+		shared.Variables.Reached = udp.Variables.Reached
+		list = append(list, shared)
+	}
 	if w := cfg.WebRTC; w.TurnSharedPort != 0 {
 		shared := list[0]
 		shared.Name, shared.Reached = "media_tls", joined(w.TurnSharedHost, w.TurnSharedPort)

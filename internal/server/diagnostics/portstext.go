@@ -105,14 +105,14 @@ func NeederOf(p httpapi.Port) string {
 		who += " and other nodes"
 	}
 	if sharesAPIPort(p) {
-		who += " (TURN over TLS)"
+		who += " (TURN over " + strings.ToUpper(strings.TrimPrefix(p.Name, "media_")) + ")"
 	}
 	return who
 }
 
 // sharesAPIPort reports whether p is TURN on the HTTPS port, which needs no firewall rule of its own.
 func sharesAPIPort(p httpapi.Port) bool {
-	return p.Name == "media_tls" && p.Variables.Port == "FJ_PORT"
+	return strings.HasPrefix(p.Name, "media_") && p.Variables.Port == "FJ_PORT"
 }
 
 // FixPorts tells how to know beforehand which port to open.

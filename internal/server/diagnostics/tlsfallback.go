@@ -25,7 +25,8 @@ type tlsFallback struct {
 	secondAt time.Time // when another peer was
 	plainAt  time.Time // when any peer was last seen without TLS
 
-	active atomic.Bool
+	withTCP bool // plain TCP counts like TLS, because it is on the HTTPS port
+	active  atomic.Bool
 }
 
 // observe takes a sample, and reports whether the fallback has just begun.
@@ -34,7 +35,7 @@ func (f *tlsFallback) observe(now time.Time, rooms []sfu.RoomStats) (began bool)
 		for _, e := range r.Endpoints {
 			switch peer := [2]string{r.ID, e.ID}; {
 			case e.Path == "":
-			case e.Path != "tls":
+			case e.Path == "udp", e.Path == "tcp" && !f.withTCP:
 				f.plainAt = now
 			case strings.HasPrefix(r.ID, TestCallPrefix):
 			case peer == f.latest:
@@ -49,6 +50,7 @@ func (f *tlsFallback) observe(now time.Time, rooms []sfu.RoomStats) (began bool)
 }
 
 func (s *Reporter) watchTransports(now time.Time, rooms []sfu.RoomStats) {
+	s.tlsFallback.withTCP = s.in.Config.WebRTC.TurnSharedTCPPort != 0
 	if s.tlsFallback.observe(now, rooms) {
 		for _, p := range tlsFallbackProblems(context.Background(), s) {
 			s.in.Logger.Warn(p.Text + " " + p.Fix)
@@ -60,9 +62,14 @@ func tlsFallbackProblems(_ context.Context, s *Reporter) []overview.Problem {
 	if !s.tlsFallback.active.Load() {
 		return nil
 	}
+
+	text := "All recent peers have sent their media over TLS, so UDP is probably blocked. Calls have more delay, and Fishjam's SDKs may have no media."
+	if s.in.Config.WebRTC.TurnSharedTCPPort != 0 {
+		text = "All recent peers have sent their media over TLS or TCP, so UDP is probably blocked. Calls have more delay."
+	}
 	return []overview.Problem{{
 		Severity: overview.SeverityWarning, Kind: overview.KindConfiguration,
-		Text: "All recent peers have sent their media over TLS, so UDP is probably blocked. Calls have more delay, and Fishjam's SDKs may have no media.",
+		Text: text,
 		Fix: fmt.Sprintf("Open UDP port %d in every firewall. If clients cannot reach %s, set FJ_WEBRTC_TURN_IP to this server's public address.",
 			s.in.Media.MediaAddr().Port(), s.in.Addresses.Advertised()[0]),
 	}}

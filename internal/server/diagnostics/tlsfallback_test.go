@@ -50,3 +50,13 @@ func TestTestCallIsNoTLSFallback(t *testing.T) {
 		t.Error("a test call has hidden the warning about other peers")
 	}
 }
+
+func TestFallbackCountsTCPOnTheHTTPSPort(t *testing.T) {
+	room := sfu.RoomStats{Endpoints: []sfu.EndpointStats{{ID: "a", Path: "tcp"}, {ID: "b", Path: "tls"}}}
+	for _, shared := range []bool{false, true} {
+		f := tlsFallback{withTCP: shared}
+		if f.observe(time.Now(), []sfu.RoomStats{room}) != shared {
+			t.Errorf("with TCP on the HTTPS port: %v", shared)
+		}
+	}
+}

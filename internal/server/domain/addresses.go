@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
@@ -44,10 +45,7 @@ func (v view) elsewhere() []netip.Addr {
 	})
 }
 
-func isPublic(a netip.Addr) bool {
-	carrierNAT := netip.PrefixFrom(netip.AddrFrom4([4]byte{100, 64}), 10)
-	return a.IsGlobalUnicast() && !a.IsPrivate() && !carrierNAT.Contains(a)
-}
+func isPublic(a netip.Addr) bool { return ipscope.IsPublic(a) }
 
 // Addresses follows what a domain resolves to.
 type Addresses struct {

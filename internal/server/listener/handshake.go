@@ -39,6 +39,10 @@ func (f *Listeners) handshaking(l net.Listener, config *tls.Config, open *openCo
 				open.note(conn, http.StateClosed)
 			}
 			started := f.group.GoOwned("handshake", failed, func(context.Context) error {
+				if f.passPlainTURN(h.closed, conn) {
+					open.note(conn, http.StateHijacked)
+					return nil
+				}
 				if !h.deliver(acceptance{conn: f.handshake(h.closed, tls.Server(conn, config))}) {
 					_ = conn.Close()
 				}

@@ -1,6 +1,7 @@
 package listener
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // alpnTURN is the ALPN name of TURN (RFC 7443). Browsers do not send it, and some HTTP clients
@@ -36,6 +39,29 @@ func (f *Listeners) serveShared(s *http.Server, l net.Listener, open *openConns)
 		}
 	}
 	return s.Serve(f.handshaking(l, config, open))
+}
+
+// passPlainTURN passes on a connection of the HTTPS port that begins with a STUN request instead of TLS.
+func (f *Listeners) passPlainTURN(ctx context.Context, conn net.Conn) (passed bool) {
+	taking, ok := conn.(*takingConn)
+	if !ok || f.turn == nil || f.cfg.WebRTC.TurnSharedTCPPort == 0 {
+		return false
+	}
+
+	defer run.OnDone(ctx, run.EndNode, func() { _ = conn.Close() })()
+	_ = conn.SetDeadline(time.Now().Add(f.limits.header))
+	head, stun, err := sniff(conn)
+	if err != nil {
+		_ = conn.Close() // so the handshake does not wait again
+		return false
+	}
+
+	taking.unread = head
+	if stun {
+		_ = conn.SetDeadline(time.Time{})
+		f.turn(conn)
+	}
+	return stun
 }
 
 // sniffing wraps a connection that may turn out to be TURN. Those of other protocols stay as

@@ -259,3 +259,32 @@ func FuzzSniff(f *testing.F) {
 		}
 	})
 }
+
+func TestSharedPortServesPlainTURN(t *testing.T) {
+	withSharedPort(t, 2, func(t *testing.T, p sharedPort) {
+		p.cfg.WebRTC.TurnSharedTCPPort = 443
+		turn := p.dial()
+		echoes(t, turn, allocate)
+
+		for range 3 { // TURN is outside the limit of HTTP connections
+			echoes(t, p.dialTLS(), allocate)
+		}
+		for conn, want := range map[net.Conn]int{p.dialTLS(): http.StatusOK, p.dial(): http.StatusBadRequest} {
+			go func() { _, _ = io.WriteString(conn, getRoot) }()
+			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil || response.StatusCode != want {
+				t.Fatalf("HTTP gets %v %v, want %d", response, err, want)
+			}
+			_ = response.Body.Close()
+		}
+
+		silent, began := p.dial(), time.Now()
+		_, _ = silent.Read(make([]byte, 1))
+		if time.Since(began) != p.limits.header {
+			t.Errorf("a silent client has stayed for %s", time.Since(began))
+		}
+
+		time.Sleep(time.Hour)
+		echoes(t, turn, "more")
+	})
+}

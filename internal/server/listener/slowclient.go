@@ -42,6 +42,18 @@ type takingConn struct {
 	mu     sync.Mutex
 	own    bool      // the writer has set a deadline
 	waited time.Time // when a write last had to wait for the client, or the network
+
+	unread []byte // what passPlainTURN has looked at
+}
+
+// Read implements net.Conn.
+func (c *takingConn) Read(b []byte) (int, error) {
+	if len(c.unread) == 0 {
+		return c.Conn.Read(b)
+	}
+	n := copy(b, c.unread)
+	c.unread = c.unread[n:]
+	return n, nil
 }
 
 // looks is how often within the limit a blocked write looks for room.

@@ -169,7 +169,7 @@ func (c *Connection) Rematch(match func(jsep.Offer) map[string]OfferedTrack) {
 
 func (c *Connection) describe(n *Negotiation, local transport.Local) Answer {
 	c.version++
-	description := localOf(local)
+	description := c.describeLocal(local)
 	description.Session, description.Version, description.Compact = c.number, c.version, c.config.CompactAnswers
 	description.Data = c.config.Data != nil
 	return Answer{SDP: jsep.Answer(n.offer, description, n.replies), Candidate: local.Candidate, Sent: sentNames(n.offer, n.replies)}
@@ -185,8 +185,9 @@ func sentNames(o jsep.Offer, replies []jsep.Reply) map[string]string {
 	return names
 }
 
-func localOf(l transport.Local) jsep.Local {
-	return jsep.Local{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint, Candidate: strings.TrimSpace(l.Candidate + "\n" + l.Alternatives)}
+func (c *Connection) describeLocal(l transport.Local) jsep.Local {
+	candidates := c.offeredCandidates(strings.TrimSpace(l.Candidate + "\n" + l.Alternatives))
+	return jsep.Local{Fragment: l.Fragment, Password: l.Password, Fingerprint: l.Fingerprint, Candidate: candidates}
 }
 
 // localFor gives an answer its ICE credentials.
@@ -215,7 +216,7 @@ func (c *Connection) RestartICE(sdp string) (answer string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return jsep.Answer(o, localOf(local), nil), nil
+	return jsep.Answer(o, c.describeLocal(local), nil), nil
 }
 
 // isLibWebRTC reports whether an offer is of Chromium, Safari or a mobile SDK. Firefox and Pion stay

@@ -2,6 +2,7 @@ package connection
 
 import (
 	"log/slog"
+	"net/netip"
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -59,6 +60,8 @@ type Config struct {
 	Owner      Owner
 	// Credentials are those that the client has already; zero: Open makes new ones.
 	Credentials turn.Credentials
+	// ClientAddr returns sfu.PeerOptions.ClientAddr, which a move supplies late. It may be nil.
+	ClientAddr func() netip.Addr
 }
 
 // Owner is the session of a connection.

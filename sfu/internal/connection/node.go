@@ -26,6 +26,11 @@ type Node struct {
 	TLSAdvertise, TLSFallback bool
 	// SharedTLSPort serves TURN over TLS if the socket has no such port of its own; 0: none.
 	SharedTLSPort uint16
+	// SharedTCPPort does the same for TURN over TCP.
+	SharedTCPPort uint16
+	// HidesPrivate keeps private addresses from clients on the Internet. Browsers may ask for a permission
+	// when they see one, and Fjord's client uses TURN if it has to choose among addresses.
+	HidesPrivate bool
 	// Tasks, DataBudget and DataSenders serve the data channels.
 	Tasks       *run.Group
 	DataBudget  datachannel.Budget
@@ -63,12 +68,21 @@ func (n *Node) PlainServers(c turn.Credentials) (list []Server) {
 	for _, host := range hosts {
 		list = append(list, server(host, n.Socket.Candidate(), "udp", c))
 	}
-	if tcp, ok := n.Socket.TCP(); ok {
+	if tcp, ok := n.tcp(); ok {
 		for _, host := range hosts {
 			list = append(list, server(host, tcp, "tcp", c))
 		}
 	}
 	return list
+}
+
+// tcp is the preferred address of TURN over TCP.
+func (n *Node) tcp() (addr netip.AddrPort, ok bool) {
+	addr, ok = n.Socket.TCP()
+	if ok {
+		return addr, true
+	}
+	return netip.AddrPortFrom(n.Socket.Candidate().Addr(), n.SharedTCPPort), n.SharedTCPPort != 0
 }
 
 // Servers are this node's TURN servers for a client. tls is Profile.TLS.
@@ -94,7 +108,9 @@ func server(name string, at netip.AddrPort, transport string, c turn.Credentials
 }
 
 // Servers are the TURN servers for the client. Open comes first.
-func (c *Connection) Servers() []Server { return c.node.Servers(c.config.Credentials, c.config.TLS) }
+func (c *Connection) Servers() []Server {
+	return c.Offered(c.node.Servers(c.config.Credentials, c.config.TLS))
+}
 
 // standbyPriority is that of the first candidate for a client with standbys. It is below those of
 // relay candidates and rises with each ICE restart, so the newest path ranks highest. Otherwise
@@ -110,6 +126,7 @@ func (c *Connection) AddStandbys(encoded []string) (list []Server) {
 	for _, text := range encoded {
 		var servers []Server
 		_ = json.Unmarshal([]byte(text), &servers) // another node has written it
+		servers = c.Offered(servers)
 		share := max(0, maxServers-len(c.Servers())) / len(encoded)
 		for _, s := range servers[:min(len(servers), share)] {
 			s.Username, s.Password = c.config.Credentials.Username, c.config.Credentials.Password

@@ -77,7 +77,7 @@ func (o *Offerer) Redirect(to transport.Local) Answer {
 
 func (o *Offerer) describe(template jsep.Offer, replies []jsep.Reply, local transport.Local) Answer {
 	o.state.Version++
-	description := localOf(local)
+	description := o.connection.describeLocal(local)
 	description.Session, description.Version, description.Offers, description.Data = o.connection.number+1, o.state.Version, true, true
 	return Answer{SDP: jsep.Answer(template, description, replies), Sent: sentNames(template, replies)}
 }

@@ -17,7 +17,7 @@ func (c *Connection) watchFirst() {
 			}
 			socket := c.node.Socket
 			fields := []any{"udp", socket.Candidate().String()}
-			if tcp, ok := socket.TCP(); ok {
+			if tcp, ok := c.node.tcp(); ok {
 				fields = append(fields, "tcp", tcp.String())
 			}
 			if secure, ok := socket.TLS(); ok {

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -27,6 +29,7 @@ type join struct {
 	claims        auth.Claims
 	request       *lkpb.JoinRequest
 	oneConnection bool
+	addr          netip.Addr // see room.Client
 
 	room    room.ID
 	create  *lkpb.CreateRoomRequest
@@ -36,7 +39,7 @@ type join struct {
 
 // readJoin also returns a join with an error, for the log.
 func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
-	j = &join{}
+	j = &join{addr: access.ClientAddr(r)}
 	if j.claims, err = keys.FromRequest(r); err != nil {
 		return j, refusal{http.StatusUnauthorized, err}
 	}
