@@ -57,7 +57,7 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 		if err == nil {
 			return body.Close()
 		}
-		if responseOf(err).Code == "AccessDenied" { // a write-only policy is no reason to try other routes
+		if responseOf(err).Code == "AccessDenied" { // normal under a write-only policy, so no other route is tried
 			return nil
 		}
 		return err
