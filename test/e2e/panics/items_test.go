@@ -224,6 +224,9 @@ func (l *itemLab) costsNoCall(function string) {
 	defer cancel()
 
 	l.set(function, point.Always)
+	joined, err := l.startCall(ctx, l.Nodes) // some functions run only when a room changes
+	defer joined.leave()
+	l.must(err)
 	l.awaitPanic()
 	for _, c := range l.calls {
 		l.must(c.flows(ctx))
@@ -246,6 +249,7 @@ func (l *itemLab) costsNoCall(function string) {
 
 	l.set(function, point.Seen)
 	l.refuses.Store(false)
+	l.restart() // ends the backoff, and shows that the event is still on a disk
 	l.must(l.awaitWebhook(ctx, waitingRoom, "room_created"))
 }
 
