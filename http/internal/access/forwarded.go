@@ -27,7 +27,7 @@ func Forwarded(r *http.Request, what string) string {
 }
 
 // ClientAddr is the address of a request's client, which the client can forge. It is that of the proxy if
-// that names none, and zero if the proxy's word is no address.
+// that names none, and zero if the proxy's header has an invalid one.
 func ClientAddr(r *http.Request) netip.Addr {
 	text := cmp.Or(Forwarded(r, "for"), r.Header.Get("X-Real-Ip"), r.RemoteAddr)
 	host, _, err := net.SplitHostPort(text)
