@@ -23,7 +23,7 @@ import (
 
 const (
 	// labsAtOnce is above the number of cores, because a lab mostly waits.
-	labsAtOnce = 5
+	labsAtOnce = 7
 	// beforeRestart lets the work of each second run, and a restarting loop fail five times.
 	beforeRestart = 2500 * time.Millisecond
 	// afterRestart also covers the 4 s after which a node begins to register trunks.
@@ -227,17 +227,18 @@ func (l *itemLab) costsNoCall(function string) {
 	joined, err := l.startCall(ctx, l.Nodes) // some functions run only when a room changes
 	defer joined.leave()
 	l.must(err)
-	l.awaitPanic()
+	time.Sleep(beforeRestart) // no panic is awaited here, because a registration may be 45 s from its renewal
+	l.requireNodes()
 	for _, c := range l.calls {
 		l.must(c.flows(ctx))
 	}
 
 	l.restart()
 	restarted := time.Now()
+	l.awaitPanic()
 	for _, c := range l.calls {
 		l.must(c.flows(ctx))
 	}
-	l.awaitPanic()
 	time.Sleep(afterRestart - time.Since(restarted))
 	l.requireNodes()
 	if counted := l.counted(); counted > maxPanics {
