@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/idna"
+
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 const (
@@ -31,6 +33,7 @@ type ACME struct {
 	Email       string // contact address; may be empty
 	CACertPath  string // PEM roots that verify Directory; empty: the system's
 	StoragePath string // absolute path of the account and the certificates
+	Addresses   bool   // the node also obtains a certificate for its public address
 }
 
 // Used reports whether Fjord obtains its certificate.
@@ -78,6 +81,13 @@ func domainVariables() []Variable {
 			show: func(c Config) string { return c.ACME.StoragePath },
 		},
 		{
+			Name: "FJ_ACME_ADDRESSES", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Doc: "Each node also obtains a [certificate for its public address](../operate/https.md#a-certificate-for-each-nodes-address), at which clients can reach it without DNS. " +
+				"A client that sends no SNI then gets that certificate instead of the one for `FJ_DOMAIN`.",
+			read: boolean("FJ_ACME_ADDRESSES", func(c *Config) *bool { return &c.ACME.Addresses }),
+			show: func(c Config) string { return strconv.FormatBool(c.ACME.Addresses) },
+		},
+		{
 			Name: "FJ_REDIRECT_PORT", Ancestor: noAncestor, Type: "port, or 0", Default: "with `FJ_DOMAIN` 80 if it is free, else 0: none",
 			Doc:  "Port that redirects HTTP to HTTPS.",
 			read: readRedirectPort,
@@ -111,10 +121,12 @@ func readDomain(r *reader, v value) {
 	switch {
 	case strings.TrimSpace(v.text) == "":
 		r.problem(v.name, "The value is empty.", example+", or unset it", v.name)
-	case isIP && !r.c.withoutCA():
-		refuse("is an IP address, not a domain name", example+"; without a name, add FJ_HTTPS=self-signed, or set FJ_HOST and FJ_WEBRTC_TURN_IP instead", v.name)
+	case isIP && r.c.HTTPS == "":
+		refuse("is an IP address, not a domain name", example+"; without a name, add FJ_HTTPS=self-signed, or FJ_HTTPS=acme for a public address, or set FJ_HOST and FJ_WEBRTC_TURN_IP instead", v.name)
 	case isIP && (!addr.IsGlobalUnicast() || addr.Zone() != ""):
 		refuse("is not an address at which clients reach this server", "set %s to its address on the network", v.name)
+	case isIP && r.c.HTTPS == HTTPSACME && !ipscope.IsPublic(addr.Unmap()):
+		refuse("is a private address, and CAs certify only public ones", "set %s to the server's public address, or set FJ_HTTPS=self-signed", v.name)
 	case strings.Contains(name, "*"):
 		refuse("is a wildcard", example, v.name)
 	case len(list(v.text)) > 1:
@@ -225,6 +237,9 @@ func noteOtherHost(r *reader) {
 		return
 	}
 	host, _ := asciiDomain(u.Hostname()) // an invalid name differs from the domain
+	if addr, isIP := parseIP(u.Hostname()); isIP {
+		host = addr.String()
+	}
 	var but string
 	switch port := cmp.Or(u.Port(), strconv.Itoa(httpsPort)); {
 	case c.ACME.Used() && host != c.Domain:
@@ -249,6 +264,13 @@ func finishACME(r *reader) {
 	if a.Directory == "" {
 		a.Directory = letsEncrypt
 	}
+
+	_, isIP := parseIP(r.c.Domain)
+	if a.Addresses && (isIP || !r.c.WebRTC.Used) {
+		r.note(slog.LevelWarn, "FJ_ACME_ADDRESSES", "FJ_ACME_ADDRESSES is ignored: it needs a DNS name in FJ_DOMAIN, and the media address of WebRTC")
+		a.Addresses = false
+	}
+
 	if a.StoragePath == "" {
 		a.StoragePath = filepath.Join(r.c.ResourcesBasePath, "certificates")
 	}

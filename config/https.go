@@ -14,12 +14,12 @@ const (
 	HTTPSSelfSigned = "self-signed"
 )
 
-// httpsVariable must be read before FJ_DOMAIN, which may be an IP address only without a CA.
+// httpsVariable must be read before FJ_DOMAIN, which may be an IP address only if this variable is set.
 func httpsVariable() Variable {
 	return Variable{
 		Name: "FJ_HTTPS", Ancestor: noAncestor, Type: "acme, proxy or self-signed", Default: "acme",
 		Doc: "Who [provides HTTPS](../operate/https.md) for `FJ_DOMAIN`: a CA such as Let's Encrypt, a reverse proxy in front of Fjord, " +
-			"or a certificate that Fjord signs itself. With the last two, `FJ_DOMAIN` may be an IP address.",
+			"or a certificate that Fjord signs itself. If you set it, `FJ_DOMAIN` may be an IP address, which must be public for `acme`.",
 		read: readHTTPS,
 		show: func(c Config) string { return c.HTTPS },
 	}

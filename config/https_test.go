@@ -22,6 +22,7 @@ func TestWhoProvidesHTTPS(t *testing.T) {
 		"DOMAIN=a.example HTTPS=LetsEncrypt":                        "a.example at 0.0.0.0:443, redirect 80, CA true, TLS true, public false, media invalid IP",
 		"DOMAIN=a.example HTTPS=proxy":                              "a.example at 127.0.0.1:8080, redirect 0, CA false, TLS false, public true, media invalid IP",
 		"DOMAIN=a.example HTTPS=proxy PORT=4000":                    "a.example at 127.0.0.1:4000, redirect 0, CA false, TLS false, public true, media invalid IP",
+		"DOMAIN=192.0.2.1 HTTPS=acme":                               "192.0.2.1 at 0.0.0.0:443, redirect 80, CA true, TLS true, public false, media 192.0.2.1",
 		"DOMAIN=192.0.2.1 HTTPS=self_signed":                        "192.0.2.1 at 0.0.0.0:443, redirect 80, CA false, TLS true, public false, media 192.0.2.1",
 		"DOMAIN=https://[2001:DB8::1]/ HTTPS=self-signed PORT=8443": "[2001:db8::1]:8443 at 0.0.0.0:8443, redirect 80, CA false, TLS true, public false, media 2001:db8::1",
 		"DOMAIN=2001:db8::1 HTTPS=proxy":                            "[2001:db8::1] at 127.0.0.1:8080, redirect 0, CA false, TLS false, public true, media 2001:db8::1",
@@ -40,6 +41,8 @@ func TestHTTPSRefusals(t *testing.T) {
 	for words, want := range map[string]string{
 		"HTTPS=proxy":                             "FJ_DOMAIN is not set",
 		"DOMAIN=a.example HTTPS=true":             "Expected acme, proxy or self-signed",
+		"DOMAIN=10.0.0.1 HTTPS=acme":              "is a private address",
+		"DOMAIN=100.64.0.1 HTTPS=acme":            "is a private address",
 		"DOMAIN=192.0.2.1":                        "FJ_HTTPS=self-signed",
 		"DOMAIN=0.0.0.0 HTTPS=proxy":              "is not an address at which clients reach",
 		"DOMAIN=192.0.2.1:8443 HTTPS=self-signed": "has a port",

@@ -156,6 +156,10 @@ func (e *Engine) ForwardTURN(secret string, direct netip.AddrPort) error {
 	return e.socket.Forward(secret, e.connections.TLSName, direct, port)
 }
 
+// AdvertiseTLSAt names TURN over TLS also at an address, before EngineOptions.TLSName, whenever certified
+// returns a valid one. Call it before the first peer joins.
+func (e *Engine) AdvertiseTLSAt(certified func() netip.Addr) { e.connections.TLSAddress = certified }
+
 // MediaAddr is the UDP address that the media socket is bound to.
 func (e *Engine) MediaAddr() netip.AddrPort { return e.socket.LocalAddr() }
 

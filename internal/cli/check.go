@@ -78,7 +78,8 @@ func causedByRooms(p overview.Problem) bool {
 // and neither does an incomplete ffmpeg, which an installation may not need, or a recovered panic, which a client may have caused.
 // Nor do the warnings about folders, which installations that pass may have had since earlier releases.
 func (a checkArgs) fails(p overview.Problem) bool {
-	advisory := p.Kind == overview.KindSocketBuffers || p.Kind == overview.KindFFmpeg || p.Kind == overview.KindPanic || p.Kind == overview.KindFolder
+	advisory := p.Kind == overview.KindSocketBuffers || p.Kind == overview.KindFFmpeg || p.Kind == overview.KindPanic || p.Kind == overview.KindFolder ||
+		p.Kind == overview.KindAddressCertificate // calls work without that certificate
 	return (a.strict && !advisory || p.Severity == overview.SeverityError) && !slices.Contains(a.changing, p.Setting)
 }
 

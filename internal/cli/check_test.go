@@ -48,6 +48,7 @@ func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {
 		{setting, "--strict --changing=FJ_JOIN_KEY", http.StatusOK, exitOK, "warning on a: S."},
 		{setting, "--json", http.StatusOK, exitOK, `"S."`},
 		{`{"severity":"warning","kind":"panic","text":"B."}`, "--strict", http.StatusOK, exitOK, "warning on a: B."},
+		{`{"severity":"warning","kind":"address_certificate","text":"B."}`, "--strict", http.StatusOK, exitOK, "warning on a: B."},
 		{`{"severity":"warning","kind":"socket_buffers","text":"B."}`, "--strict", http.StatusOK, exitOK, "warning on a: B."},
 		{`{"severity":"warning","kind":"ffmpeg","text":"B."}`, "--strict", http.StatusOK, exitOK, "warning on a: B."},
 		{warning, "--json --strict", http.StatusOK, exitFailure, `"W."`},

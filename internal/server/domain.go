@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"net/http"
 	"time"
 
@@ -16,6 +17,15 @@ import (
 type publicName struct {
 	addresses   *domain.Addresses
 	certificate *domain.Manager
+	nodeAddress *domain.NodeAddress // nil without FJ_ACME_ADDRESSES
+}
+
+// tlsConfig is for the ports that clients also reach at this node's address.
+func (n publicName) tlsConfig() *tls.Config {
+	if n.nodeAddress == nil {
+		return n.certificate.Config()
+	}
+	return n.nodeAddress.Extend(n.certificate.Config())
 }
 
 func (n publicName) ready() error {
@@ -35,6 +45,9 @@ func (s *server) openDomain(ctx context.Context) (err error) {
 		s.domain.addresses = domain.Resolve(ctx, s.cfg, lookupRecords)
 		s.domain.certificate, err = domain.NewManager(s.cfg, s.domain.addresses, log)
 	}
+	if s.cfg.ACME.Addresses {
+		s.domain.nodeAddress = domain.NewNodeAddress(ctx, s.cfg, s.mediaAddresses.Advertised, s.ready, log)
+	}
 	return err
 }
 
@@ -42,9 +55,12 @@ func (s *server) openDomain(ctx context.Context) (err error) {
 func (s *server) serve(api, metrics http.Handler) {
 	n, redirect := s.domain, listener.RedirectTo(s.cfg.Host)
 	if n.certificate != nil {
-		s.listeners.UseCertificate(n.certificate.Config())
+		s.listeners.UseCertificate(n.tlsConfig())
 		// A proxy may redirect or forward an HTTP-01 request to HTTPS.
 		api, redirect = n.certificate.Challenges(api), n.certificate.Challenges(redirect)
+	}
+	if n.nodeAddress != nil {
+		api, redirect = n.nodeAddress.Challenges(api), n.nodeAddress.Challenges(redirect)
 	}
 	s.listeners.Serve(publicurl.Serve(diagnostics.URLPolicy(s.cfg), api), metrics)
 	redirecting := s.listeners.ServeRedirect(redirect)
@@ -59,5 +75,8 @@ func (s *server) serve(api, metrics http.Handler) {
 			n.certificate.Run(ctx, redirecting)
 			return nil
 		})
+	}
+	if n.nodeAddress != nil {
+		n.nodeAddress.Start(s.group, redirecting)
 	}
 }

@@ -101,7 +101,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 	}
 	if d := f.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
 		f.tlsName = f.cfg.Domain
-		options.TLS, options.TLSName = d.certificate.Config(), f.tlsName
+		options.TLS, options.TLSName = d.tlsConfig(), f.tlsName
 		options.TLS.NextProtos = nil // the CA does not validate on this port
 	} else if w.TurnTLSPort != 0 {
 		pair, err := listener.NewCertificate("FJ_WEBRTC_TURN_TLS_CERT_PATH", w.TurnTLSCertPath, w.TurnTLSKeyPath, log)
@@ -118,6 +118,9 @@ func (f *frontend) openMedia(on machine.Machine) error {
 	if w.Used {
 		f.listeners.ShareWithTURN(f.media.ServeTURN)
 		f.advertiseMedia()
+		if own := f.domain.nodeAddress; own != nil && (w.TurnTLSPort == 0 || w.TurnTLSCertPath == "") {
+			f.media.AdvertiseTLSAt(own.Certified)
+		}
 	}
 	f.participants.Engine, f.participants.Logger = f.media, f.log.Slog("room")
 	f.participants.Rooms = func() room.PeerService { return f.cluster().Anywhere() }

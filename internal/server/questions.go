@@ -28,5 +28,8 @@ func (s *server) questions() cluster.Questions {
 	if s.domain.certificate != nil && s.node != nil {
 		maps.Copy(questions, s.domain.certificate.Share(&s.nodes, s.cfg.Dist.TLS.Used()))
 	}
+	if s.domain.nodeAddress != nil && s.node != nil {
+		maps.Copy(questions, s.domain.nodeAddress.Share(&s.nodes))
+	}
 	return questions
 }

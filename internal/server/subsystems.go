@@ -103,7 +103,7 @@ func (s *server) newReporter() *diagnostics.Reporter {
 		Media: f.media, Monitor: f.monitor, TLSName: f.tlsName, Uploads: f.recordings.Uploads, Webhooks: f.delivery.Hooks, FFmpeg: f.encoders.probe,
 		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,
 		CookieSigns: s.keys.CookieSigns, UnreadableRecords: s.keys.UnreadableRecords, HasInboundTrunks: f.telephony.HasInboundTrunks,
-		RegistrationProblems: f.telephony.Problems,
+		RegistrationProblems: f.telephony.Problems, NodeAddress: s.domain.nodeAddress,
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 // Request is what the user has typed.
@@ -92,6 +93,9 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 	}
 	if p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0 {
 		return Plan{}, errors.New("a cluster needs a DNS name, because browsers would refuse each further server's self-signed certificate")
+	}
+	if r.Servers != "" && p.Config.ACME.Used() && isAddress(name) {
+		return Plan{}, errors.New("a cluster needs a DNS name, because an address leads to only one of its servers")
 	}
 	return p.Plan, nil
 }
@@ -205,6 +209,8 @@ func (p *planner) httpsEdits(name string) string {
 		return ", and put a certificate for it into FJ_SSL_CERT_PATH"
 	case stored.HTTPS == config.HTTPSSelfSigned && certifiable:
 		return ". " + trustedCertificateEdits(p.env, p.machine.PortTaken(443))
+	case stored.HTTPS != config.HTTPSSelfSigned && isPublicAddress(name):
+		return ", and set FJ_HTTPS=self-signed, or FJ_HTTPS=acme for a certificate that browsers trust"
 	case stored.HTTPS != config.HTTPSSelfSigned && !certifiable:
 		return ", and set FJ_HTTPS=self-signed, because no public CA certifies it"
 	}
@@ -237,6 +243,11 @@ func isAddress(name string) bool {
 	return err == nil
 }
 
+func isPublicAddress(name string) bool {
+	address, err := netip.ParseAddr(name)
+	return err == nil && ipscope.IsPublic(address)
+}
+
 func (p *planner) setHTTPS(typed, name string) error {
 	var mode string
 	if typed != "" {
@@ -245,6 +256,10 @@ func (p *planner) setHTTPS(typed, name string) error {
 			return fmt.Errorf("--https: %w", err)
 		}
 		mode = c.HTTPS
+	}
+	if mode == config.HTTPSACME && isAddress(name) && !isPublicAddress(name) {
+		return fmt.Errorf("--https=acme: %s is a private address, and CAs certify only public ones. "+
+			"Give the server's public address, or omit the flag for a self-signed certificate", name)
 	}
 	if !p.Fresh || p.has("FJ_HTTPS") {
 		stored, has := p.env["FJ_HTTPS"]
@@ -270,6 +285,9 @@ func (p *planner) setHTTPS(typed, name string) error {
 			return errors.New("another Fjord server has port 443. Stop it first; `ss -ltnp sport = 443` shows its process")
 		}
 		mode, p.TookProxy = config.HTTPSProxy, true
+	}
+	if mode == config.HTTPSACME && isAddress(name) {
+		p.add("FJ_HTTPS", mode, "A CA certifies the address.")
 	}
 	switch mode {
 	case config.HTTPSProxy:
@@ -349,7 +367,13 @@ func (p *planner) setServers(typed string) error {
 			return conflict("FJ_CLUSTER_SERVERS", stored, value)
 		}
 	}
+	isNewCluster := !p.has("FJ_CLUSTER_SERVERS")
 	p.add("FJ_CLUSTER_SERVERS", value, "These servers form a cluster. Each gets a copy of this file.")
 	p.add("FJ_CLUSTER_SECRET", randomHex(), "The servers authenticate each other and encrypt their connections with this secret.")
+
+	whole, _, err := p.load(p.env) // New reports the error
+	if isNewCluster && err == nil && whole.ACME.Used() && whole.WebRTC.Used {
+		p.add("FJ_ACME_ADDRESSES", "true", "Each server also obtains a certificate for its public address, where clients reach it when another server fails.")
+	}
 	return nil
 }

@@ -98,6 +98,9 @@ func TestChoiceOfHTTPS(t *testing.T) {
 		{Request{Name: "http://192.0.2.1/"}, machine(), config.HTTPSSelfSigned, "192.0.2.1", "open https://192.0.2.1 once"},
 		{Request{Name: "2001:db8::1"}, machine(443), config.HTTPSSelfSigned, "[2001:db8::1]:8443", "Open TCP ports 8443 and 3478"},
 		{Request{Name: "192.0.2.1"}, unprivileged, config.HTTPSSelfSigned, "192.0.2.1:8443", "https://192.0.2.1:8443/dashboard"},
+		{Request{Name: "192.0.2.1"}, machine(), config.HTTPSSelfSigned, "192.0.2.1", "again with --https=acme"},
+		{Request{Name: "192.0.2.1", HTTPS: "acme"}, machine(), config.HTTPSACME, "192.0.2.1", "obtains a certificate for 192.0.2.1"},
+		{Request{Name: "[2001:DB8::1]", HTTPS: "acme"}, machine(), config.HTTPSACME, "[2001:db8::1]", "Open TCP ports 443 and 80"},
 		{Request{Name: "studio.local"}, machine(), config.HTTPSSelfSigned, "studio.local", "accept the self-signed certificate"},
 		{Request{Name: "a.example", HTTPS: "acme"}, machine(443), "", "a.example", "Another program has port 443"},
 		{Request{Name: "a.example"}, unprivileged, "", "a.example", "Port 443 needs root"},
@@ -114,6 +117,30 @@ func TestChoiceOfHTTPS(t *testing.T) {
 		Summary{Plan: plan}.Print(&out)
 		if plan.Config.HTTPS != c.mode || plan.Config.Host != c.host || !strings.Contains(out.String(), c.prints) || !strings.Contains(out.String(), string(plan.Config.ServerAPIToken)) {
 			t.Errorf("%+v:\n%s\n%s", c.r, plan.Text, &out)
+		}
+	}
+}
+
+func TestOnlyANewClusterWithACMECertifiesItsAddresses(t *testing.T) {
+	const (
+		servers = "192.0.2.1,192.0.2.2"
+		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
+	)
+
+	for name, c := range map[string]struct {
+		file string
+		r    Request
+		want bool
+	}{
+		"a new file":         {"", Request{Name: "a.example", Servers: servers}, true},
+		"more servers":       {inUse, Request{Servers: servers}, true},
+		"one server":         {"", Request{Name: "a.example"}, false},
+		"a proxy":            {"", Request{Name: "a.example", Servers: servers, HTTPS: "proxy"}, false},
+		"an earlier cluster": {inUse + "FJ_CLUSTER_SERVERS=" + servers + "\n", Request{Servers: servers}, false},
+	} {
+		plan, err := New(c.r, variablesOf(t, []byte(c.file)), machine())
+		if err != nil || plan.Config.ACME.Addresses != c.want || strings.Contains(plan.Text, "FJ_ACME_ADDRESSES") != c.want {
+			t.Errorf("%s: %v\n%s", name, err, plan.Text)
 		}
 	}
 }
@@ -148,6 +175,7 @@ func TestStepsForHTTPS(t *testing.T) {
 		"certbot needs port 80":    {"", Request{Name: "a.example"}, machine(443), "Open TCP ports 443, 80 and 3478", "letsencrypt/live"},
 		"no IPv6":                  {"", Request{Name: "a.example"}, withoutIPv6, "listen 80;", "[::]"},
 		"no CA for an address":     {"", Request{Name: "192.0.2.1", HTTPS: "proxy"}, machine(443), "ssl_certificate_key", "certbot"},
+		"no CA for a private one":  {"", Request{Name: "192.168.1.20"}, machine(), "accept the self-signed", "--https=acme"},
 		"the proxy runs":           {proxied, Request{}, machine(443), "Open TCP port 443 ", "nginx"},
 		"the proxy is missing":     {proxied, Request{}, machine(), "certbot --nginx -d a.example", "Another program"},
 		"the proxy is elsewhere":   {proxied + "FJ_IP=192.0.2.1\n", Request{}, machine(), "Open TCP", "nginx"},
@@ -174,7 +202,7 @@ func TestFileInUse(t *testing.T) {
 	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=secret\r\nFJ_WEBHOOK_FORMAT=protobuf"
 	plan, text, err := initialize(t, fileWith(t, before), Request{Servers: "192.0.2.1,192.0.2.2"}, machine(443))
 	added, kept := strings.CutPrefix(text, before+"\n")
-	if err != nil || !kept || strings.Count(added, "=") != 2 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Used() {
+	if err != nil || !kept || strings.Count(added, "=") != 3 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Addresses {
 		t.Errorf("%v:\n%s", err, text)
 	}
 	if !slices.Contains(plan.Omitted, "FJ_JOIN_KEY") || slices.Contains(plan.Omitted, "FJ_WEBHOOK_FORMAT") {
@@ -210,12 +238,14 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{"", Request{Name: "*.example.com"}, "wildcard"},
 		{"", Request{Name: "a.example\nFJ_IP=1"}, "Give the server's DNS name"},
 		{"", Request{Name: "a.example", HTTPS: "yes"}, "--https: Expected acme"},
-		{"", Request{Name: "192.0.2.1", HTTPS: "acme"}, "is an IP address"},
+		{"", Request{Name: "192.168.1.20", HTTPS: "acme"}, "is a private address, and CAs certify only public ones"},
+		{"", Request{Name: "192.0.2.1", HTTPS: "acme", Servers: "192.0.2.1,192.0.2.2"}, "a cluster needs a DNS name"},
 		{"", Request{Name: "192.0.2.1", Servers: "192.0.2.1,192.0.2.2"}, "a cluster needs a DNS name"},
 		{"", Request{Name: "a.example", Servers: "192.0.2.1:9000"}, "--servers: "},
 		{"", Request{Name: "a.example", Apps: []string{"ftp://a.example"}}, "--app: "},
 		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
-		{inUse, Request{Name: "192.0.2.1"}, "to use 192.0.2.1, and set FJ_HTTPS=self-signed"},
+		{inUse, Request{Name: "192.0.2.1"}, "to use 192.0.2.1, and set FJ_HTTPS=self-signed, or FJ_HTTPS=acme"},
+		{inUse, Request{Name: "10.0.0.1"}, "and set FJ_HTTPS=self-signed, because no public CA certifies it"},
 		{inUse + "FJ_HTTPS=proxy\n", Request{Name: "b.example"}, "give your reverse proxy that name"},
 		{inUse + "FJ_HTTPS=self-signed\nFJ_PORT=8443\n", Request{Name: "b.example"}, "delete FJ_HTTPS=self-signed and FJ_PORT=8443."},
 		{inUse, Request{HTTPS: "proxy"}, "Add the line FJ_HTTPS=proxy"},

@@ -41,10 +41,15 @@ func (s Summary) Print(w io.Writer) {
 	case s.Untrusted != "":
 		say("Browsers warn of this server's self-signed certificate. %s.", s.Untrusted)
 	case !s.Fresh:
+	case c.ACME.Used() && isAddress(c.Domain):
+		say("Fjord obtains a certificate for %s, and accepts the CA's terms for you.", c.Domain)
 	case c.ACME.Used():
 		say("Point %s at this server. Fjord then obtains a certificate, and accepts the CA's terms for you.", c.Domain)
 	case c.HTTPS == config.HTTPSSelfSigned:
 		say("Each browser must open https://%s once, and accept the self-signed certificate.", c.Host)
+		if isPublicAddress(c.Domain) {
+			say("For a certificate that browsers trust, delete the file, and run this command again with --https=acme. That needs port 443.")
+		}
 	}
 	if c.CheckOrigin.Mode == config.OriginHost {
 		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com. After --print, add FJ_CHECK_ORIGIN to the file instead.")

@@ -85,6 +85,9 @@ func domainProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	if s.in.Certificate != nil {
 		list = s.in.Certificate.Problems()
 	}
+	if s.in.NodeAddress != nil {
+		list = append(list, s.in.NodeAddress.Problems()...)
+	}
 	if s.in.Addresses != nil {
 		list = append(list, s.in.Addresses.Problems()...)
 	}

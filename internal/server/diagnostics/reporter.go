@@ -54,8 +54,9 @@ type Inputs struct {
 	// RegistrationProblems are those of the SIP accounts that this node registers. It may be nil.
 	RegistrationProblems func() []overview.Problem
 
-	Certificate *domain.Manager // nil without ACME
-	Addresses   *domain.Media   // nil without WebRTC
+	Certificate *domain.Manager     // nil without ACME
+	Addresses   *domain.Media       // nil without WebRTC
+	NodeAddress *domain.NodeAddress // nil without FJ_ACME_ADDRESSES
 }
 
 // Reporter describes one node and, by querying the others, its cluster. It changes neither.

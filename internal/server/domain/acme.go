@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +28,9 @@ type order struct {
 	solver    acmez.Solver
 	accounts  accounts
 }
+
+// addressProfile is the only profile in which Let's Encrypt certifies an address. Other CAs may have none.
+const addressProfile = "shortlived"
 
 var errInternalName = errors.New("the name does not qualify for a public certificate")
 
@@ -83,7 +87,8 @@ func (ca *acmeCA) client() *acme.Client {
 }
 
 func (ca *acmeCA) issue(ctx context.Context, o order) ([]byte, error) {
-	if strings.Contains(ca.directory, "api.letsencrypt.org") && !certmagic.SubjectQualifiesForPublicCert(o.request.DNSNames[0]) {
+	isInternal := func(name string) bool { return !certmagic.SubjectQualifiesForPublicCert(name) }
+	if strings.Contains(ca.directory, "api.letsencrypt.org") && slices.ContainsFunc(o.request.DNSNames, isInternal) {
 		return nil, errInternalName
 	}
 	chain, err := ca.place(ctx, o)
@@ -122,6 +127,9 @@ func (ca *acmeCA) place(ctx context.Context, o order) ([]byte, error) {
 	if directory.RenewalInfo != "" { // RFC 9773 §5
 		parameters.Replaces = o.replaces
 	}
+	if len(o.request.IPAddresses) > 0 && offersProfile(directory, addressProfile) {
+		parameters.Profile = addressProfile
+	}
 	chains, err := client.ObtainCertificate(ctx, parameters)
 	if err != nil {
 		return nil, err
@@ -130,6 +138,15 @@ func (ca *acmeCA) place(ctx context.Context, o order) ([]byte, error) {
 		return nil, errors.New("the CA sent no certificate")
 	}
 	return chains[0].ChainPEM, nil
+}
+
+func offersProfile(directory acme.Directory, profile string) bool {
+	if directory.Meta == nil {
+		return false
+	}
+
+	_, offered := directory.Meta.Profiles[profile]
+	return offered
 }
 
 func (ca *acmeCA) renewalInfo(ctx context.Context, c *x509.Certificate) (acme.RenewalInfo, error) {

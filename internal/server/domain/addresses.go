@@ -47,6 +47,11 @@ func (v view) elsewhere() []netip.Addr {
 
 func isPublic(a netip.Addr) bool { return ipscope.IsPublic(a) }
 
+func isAddress(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil
+}
+
 // Addresses follows what a domain resolves to.
 type Addresses struct {
 	cfg     config.Config
@@ -110,6 +115,10 @@ func interfaceAddresses(ctx context.Context) []netip.Addr {
 }
 
 func (a *Addresses) observe(ctx context.Context) view {
+	if literal, err := netip.ParseAddr(a.cfg.Domain); err == nil {
+		return view{records: []netip.Addr{literal}, own: a.own()}
+	}
+
 	records, _ := a.lookup(ctx, a.cfg.Domain) // a name server that fails is a problem of its own
 	return view{records: records, own: a.own()}
 }

@@ -83,6 +83,9 @@ func refusal(cfg config.Config, p acme.Problem, v view) *fault {
 		f.fix = "Allow this CA in the CAA records of the domain and its parents."
 	case acme.ProblemTypeRejectedIdentifier, acme.ProblemTypeUnsupportedIdentifier:
 		f.fix = "Set FJ_DOMAIN to a public name that you control."
+		if isAddress(cfg.Domain) {
+			f.fix = "Use a public address, and a CA that certifies addresses, such as Let's Encrypt."
+		}
 	case acme.ProblemTypeInvalidContact, acme.ProblemTypeUnsupportedContact:
 		f.fix = "Correct or unset FJ_ACME_EMAIL."
 	case acme.ProblemTypeExternalAccountRequired:
@@ -107,6 +110,8 @@ func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 		open = fmt.Sprintf("Unset FJ_IP: Fjord listens on %s only.", cfg.IP)
 	}
 	switch {
+	case isAddress(name):
+		return addressFault(name, connected, v, open)
 	case len(v.records) == 0:
 		return unresolvedFault(name, v)
 	case p.Type == acme.ProblemTypeDNS:
@@ -137,6 +142,20 @@ func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 		}
 	}
 	return &fault{cause: fmt.Sprintf("Port 443 is closed: %s resolves to this machine (%s), but the CA cannot connect.", name, joinAddrs(v.records)), fix: open}
+}
+
+// addressFault is validationFault for an address, in which DNS has no part. open says how to open the port.
+func addressFault(address string, connected bool, v view, open string) *fault {
+	f := &fault{cause: "The CA cannot connect to " + address + ".", fix: open}
+	if connected {
+		f.cause = "Another server responds at " + address + "."
+	}
+
+	if len(v.foreign()) > 0 {
+		f.cause += fmt.Sprintf(" This machine has other addresses (%s).", joinAddrs(v.own))
+		f.fix = "If that is not its public address, correct the setting that names it. Otherwise forward the port to this machine. " + open
+	}
+	return f
 }
 
 func unresolvedFault(name string, v view) *fault {

@@ -10,12 +10,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const (
 	requestStatus = "certificate_status"
 	requestKeys   = "certificate_keys"
+	requestHost   = "certificate_host"
 	// silenceLimit is how long a node that does not respond can delay an order.
 	silenceLimit = 10 * time.Second
 )
@@ -31,6 +33,7 @@ type status struct {
 	Locking     bool           `json:"locking"` // it holds the lock, or is asking for it
 	Challenge   []byte         `json:"challenge,omitempty"`
 	Failure     *sharedFailure `json:"failure,omitempty"`
+	Host        string         `json:"host,omitempty"` // only in requestHost: where it takes clients now
 
 	heard time.Time
 }
@@ -38,10 +41,11 @@ type status struct {
 // group is the nodes of a cluster that have the same name and CA. Each owns its status, and
 // keeps a copy of the others'. Nothing in it survives a restart.
 type group struct {
-	scope string
-	news  chan struct{} // another node has a new certificate or failure, or has begun to serve
+	request string // that carries the status
+	scope   string
+	news    chan struct{} // another node has a new certificate or failure, or has begun to serve
 
-	// Only the goroutine of Manager.Run uses these.
+	// Only the goroutine that calls exchange uses these.
 	cluster     nodes.Cluster // nil: not distributed
 	asked       []nodes.Run
 	askedAt     time.Time
@@ -52,8 +56,9 @@ type group struct {
 	others map[string]status
 }
 
-func newGroup(scope string) *group {
-	return &group{scope: scope, news: make(chan struct{}, 1), own: status{Scope: scope}, others: map[string]status{}}
+func newGroup(request string, cfg config.Config) *group {
+	scope := cfg.Domain + " " + caFolder(cfg)
+	return &group{request: request, scope: scope, news: make(chan struct{}, 1), own: status{Scope: scope}, others: map[string]status{}}
 }
 
 func (g *group) update(change func(own *status)) {
@@ -69,7 +74,7 @@ func (g *group) encode() ([]byte, error) {
 	return json.Marshal(g.own)
 }
 
-// serve handles requestStatus.
+// serve handles the group's request.
 func (g *group) serve(_ context.Context, args []byte) ([]byte, error) {
 	var s status
 	if err := json.Unmarshal(args, &s); err != nil {
@@ -104,7 +109,7 @@ func (g *group) exchange(ctx context.Context) {
 	}
 	g.asked, g.askedAt = g.cluster.Others(), time.Now()
 	silent := g.cluster.Silent()
-	for _, reply := range g.cluster.AskAll(ctx, requestStatus, args) {
+	for _, reply := range g.cluster.AskAll(ctx, g.request, args) {
 		var s status
 		if reply.Err == nil && json.Unmarshal(reply.Body, &s) == nil {
 			g.record(s)

@@ -8,10 +8,11 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"net"
 	"time"
 )
 
-// newRequest makes a key, returned as PEM, and a request to certify it for a name.
+// newRequest makes a key, returned as PEM, and a request to certify it for a name or an address.
 func newRequest(name string) (*x509.CertificateRequest, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -21,7 +22,12 @@ func newRequest(name string) (*x509.CertificateRequest, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{name}}, key)
+
+	template := &x509.CertificateRequest{DNSNames: []string{name}}
+	if ip := net.ParseIP(name); ip != nil {
+		template = &x509.CertificateRequest{IPAddresses: []net.IP{ip}}
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader, template, key)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -50,6 +50,7 @@ type Manager struct {
 	encrypted   bool              // private keys may cross the links
 	followed    map[string]string // by node: the ID of its last failure that Run has seen
 	redirecting bool              // HTTP-01 is possible
+	optional    bool              // it belongs to a NodeAddress, so calls work without its certificate
 
 	mu       sync.Mutex
 	current  *tls.Certificate // nil: none yet
@@ -72,7 +73,7 @@ func NewManager(cfg config.Config, addresses *Addresses, log *slog.Logger) (*Man
 
 func newManager(cfg config.Config, ca authority, addresses *Addresses, log *slog.Logger) (*Manager, error) {
 	m := &Manager{cfg: cfg, log: log, ca: ca, store: newStore(cfg), addresses: addresses, notices: notices{log: log}, followed: map[string]string{}}
-	m.group = newGroup(cfg.Domain + " " + caFolder(cfg))
+	m.group = newGroup(requestStatus, cfg)
 	storage := newClusterStorage(cfg, m.group, log)
 	m.locker, m.accounts, m.challenges = storage, newAccounts(cfg, storage, log), challenges{storage: storage, key: storage.challengeKey}
 	var err error
@@ -102,13 +103,22 @@ func (m *Manager) Config() *tls.Config {
 func (m *Manager) Challenges(next http.Handler) http.Handler { return m.challenges.handler(next) }
 
 func (m *Manager) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if slices.Equal(hello.SupportedProtos, []string{alpnChallenge}) && hello.ServerName == m.cfg.Domain {
+	if m.isValidation(hello) {
 		return m.challenges.certificate(hello.Context())
 	}
 	if current := m.certificate(); current != nil {
 		return current, nil
 	}
 	return m.interim, nil
+}
+
+// isValidation reports whether the CA connects to validate this Manager's name. For an address, it
+// sends the name of reverse DNS (RFC 8738 §6).
+func (m *Manager) isValidation(hello *tls.ClientHelloInfo) bool {
+	if !slices.Equal(hello.SupportedProtos, []string{alpnChallenge}) {
+		return false
+	}
+	return hello.ServerName == m.cfg.Domain || (isAddress(m.cfg.Domain) && strings.HasSuffix(hello.ServerName, ".arpa"))
 }
 
 func (m *Manager) certificate() *tls.Certificate {
@@ -156,6 +166,10 @@ func (m *Manager) problem() overview.Problem {
 		p.Text = fmt.Sprintf("The certificate for %s cannot be renewed, and expires at %s.", name, date(m.current.Leaf.NotAfter))
 	}
 	p.Text += " " + m.fault.cause
+	if m.optional {
+		p.Severity, p.Kind = overview.SeverityWarning, overview.KindAddressCertificate
+		p.Fix += " " + optionalAdvice
+	}
 	return p
 }
 

@@ -68,6 +68,11 @@ func (m *Manager) obtain(ctx context.Context, s *schedule) *fault {
 	chain, challenge, err := m.validate(ctx, o, m.challengeTypes(s))
 	if failedValidation(err) {
 		s.validations++
+		if isAddress(m.cfg.Domain) && s.validations >= hourlyValidations && m.Ready() != nil {
+			f := diagnose(m.cfg, err, v)
+			f.atLeast = dailyRetry
+			return f
+		}
 		if incomplete && problemType(err) != acme.ProblemTypeDNS {
 			return missingServerFault(m.cfg, err, m.withGroup(v), o.replaces == nil)
 		}
@@ -107,6 +112,8 @@ func (m *Manager) challengeTypes(s *schedule) []string {
 	const alpn, http = acme.ChallengeTypeTLSALPN01, acme.ChallengeTypeHTTP01
 	switch {
 	case !m.redirecting:
+		return []string{alpn}
+	case m.optional && publicPort(m.cfg) == httpsPort: // the validation then proves that clients can use the address
 		return []string{alpn}
 	case m.cfg.Port != 443:
 		return []string{http, alpn}

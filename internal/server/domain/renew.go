@@ -20,6 +20,11 @@ const (
 	// successes, because some name servers rotate their records.
 	earlyRetries = 3
 
+	// Let's Encrypt blocks an identifier after 1,152 failed validations in a row, and forgives one a day.
+	// So an address that has no valid certificate after hourlyValidations attempts is tried daily.
+	hourlyValidations = 24
+	dailyRetry        = 24 * time.Hour
+
 	attemptLimit = 3 * time.Minute
 	askLimit     = 30 * time.Second
 	// The default interval for renewal information, and the bounds of the CA's (RFC 9773 §4.3.2).
@@ -70,7 +75,9 @@ func (m *Manager) Run(ctx context.Context, redirecting bool) {
 		switch now := time.Now(); {
 		case now.Sub(checked) >= clockEvery:
 			checked = now
-			m.notices.set(noticePeerHost, peerHostNotice(ctx, m.cfg, m.addresses))
+			if !m.optional {
+				m.notices.set(noticePeerHost, peerHostNotice(ctx, m.cfg, m.addresses))
+			}
 		case !now.Before(s.due):
 			m.attempt(ctx, &s)
 		case s.backoff == 0 && !now.Before(s.askAt):
@@ -109,8 +116,14 @@ func (m *Manager) join(ctx context.Context, s *schedule) {
 
 func isDue(c *x509.Certificate) bool { return !time.Now().Before(renewalTime(c)) }
 
-// renewalTime leaves a third of the lifetime for failures: 30 days of 90.
-func renewalTime(c *x509.Certificate) time.Time { return c.NotAfter.Add(-lifetime(c) / 3) }
+// renewalTime leaves a third of the lifetime for failures: 30 days of 90. A certificate for an address
+// lasts only 160 hours, so it leaves half.
+func renewalTime(c *x509.Certificate) time.Time {
+	if len(c.IPAddresses) > 0 && len(c.DNSNames) == 0 {
+		return c.NotAfter.Add(-lifetime(c) / 2)
+	}
+	return c.NotAfter.Add(-lifetime(c) / 3)
+}
 
 func lifetime(c *x509.Certificate) time.Duration { return c.NotAfter.Sub(c.NotBefore) }
 
@@ -138,7 +151,8 @@ func (m *Manager) ask(ctx context.Context, s *schedule) {
 
 func (m *Manager) sleep(ctx context.Context, s *schedule) {
 	wait := clockEvery
-	if left := time.Until(s.due); m.group.cluster != nil || m.certificate() == nil || left <= 0 {
+	awaitsFile := m.certificate() == nil && !m.optional
+	if left := time.Until(s.due); m.group.cluster != nil || awaitsFile || left <= 0 {
 		wait = pollEvery
 	}
 	for _, at := range []time.Time{s.due, s.askAt} {
@@ -200,5 +214,9 @@ func (m *Manager) fail(f *fault, s *schedule) {
 	m.fault, m.retryAt = f, s.due
 	m.failures++
 	p := m.problem()
-	m.log.Error(p.Text + " " + p.Fix)
+	if m.optional {
+		m.log.Warn(p.Text + " " + p.Fix)
+	} else {
+		m.log.Error(p.Text + " " + p.Fix)
+	}
 }

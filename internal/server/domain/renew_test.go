@@ -112,7 +112,7 @@ func (w *world) issue(_ context.Context, o order) ([]byte, error) {
 		return nil, err
 	}
 	now := time.Now().Add(w.skew)
-	template := &x509.Certificate{DNSNames: request.DNSNames, NotBefore: now, NotAfter: now.Add(w.lifetime)}
+	template := &x509.Certificate{DNSNames: request.DNSNames, IPAddresses: request.IPAddresses, NotBefore: now, NotAfter: now.Add(w.lifetime)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, request.PublicKey, key)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
 }

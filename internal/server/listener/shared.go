@@ -27,7 +27,8 @@ func (f *Listeners) ShareWithTURN(serve func(net.Conn)) { f.turn = serve }
 func (f *Listeners) serveShared(s *http.Server, l net.Listener, open *openConns) error {
 	config := s.TLSConfig.Clone()
 	config.NextProtos = slices.Concat([]string{"h2", "http/1.1", alpnTURN}, config.NextProtos)
-	if get := config.GetCertificate; get != nil {
+	// With FJ_ACME_ADDRESSES, a missing name selects the certificate for the node's address.
+	if get := config.GetCertificate; get != nil && !f.cfg.ACME.Addresses {
 		host, err := url.Parse("//" + f.cfg.Host)
 		config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			if hello.ServerName == "" && err == nil { // not all TURN clients send SNI

@@ -28,7 +28,7 @@ const (
 // Options configure the CA.
 type Options struct {
 	Validity time.Duration // of certificates; 0: Pebble's default
-	Refused  []string      // names that it does not certify
+	Refused  []string      // names and addresses that it does not certify
 }
 
 // Lab is the network 192.0.2.0/24 with names below example.com.

@@ -3,6 +3,7 @@ package acmelab
 import (
 	"encoding/json"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -35,8 +36,14 @@ func runPebble(text string) error {
 		return err
 	}
 	logger, store := log.Default(), db.NewMemoryStore()
-	issuer := ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {ValidityPeriod: uint64(s.Validity.Seconds())}})
+
+	// Pebble picks a random profile for an order that names none, so both are alike.
+	profile := ca.Profile{ValidityPeriod: uint64(s.Validity.Seconds())}
+	issuer := ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": profile, addressProfile: profile})
 	for _, name := range s.Refused {
+		if net.ParseIP(name) != nil {
+			continue
+		}
 		if err := store.AddBlockedDomain(name); err != nil {
 			return err
 		}
@@ -45,6 +52,6 @@ func runPebble(text string) error {
 		return err
 	}
 	front := wfe.New(logger, store, va.New(logger, 80, 443, true, "", store), issuer, []string{caName}, true, false, 1, 1)
-	server := &http.Server{Handler: front.Handler(), ReadHeaderTimeout: time.Minute}
+	server := &http.Server{Handler: addressPolicy(s.Refused, front.Handler()), ReadHeaderTimeout: time.Minute}
 	return server.ListenAndServeTLS(filepath.Join(s.Dir, directoryFile), filepath.Join(s.Dir, "key.pem"))
 }

@@ -143,6 +143,8 @@ const (
 	KindOldSecret     = "old_secret"
 	KindVisible       = "visible"
 	KindHidden        = "hidden"
+
+	KindAddressCertificate = "address_certificate"
 )
 
 // Node is one node of the cluster. Numbers that are not known are nil.

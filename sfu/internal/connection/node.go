@@ -22,6 +22,8 @@ type Node struct {
 	Media  *forward.Node
 	// TLSName is the host of TURN over TLS; empty: the advertised address.
 	TLSName string
+	// TLSAddress returns the address for which this node has a valid certificate, if any. It may be nil.
+	TLSAddress func() netip.Addr
 	// TLSAdvertise names TURN over TLS to all clients, and TLSFallback to those with Profile.TLS.
 	TLSAdvertise, TLSFallback bool
 	// SharedTLSPort serves TURN over TLS if the socket has no such port of its own; 0: none.
@@ -93,9 +95,25 @@ func (n *Node) Servers(c turn.Credentials, tls bool) []Server {
 		secure = netip.AddrPortFrom(n.Socket.Candidate().Addr(), n.SharedTLSPort)
 	}
 	if secure.Port() != 0 && (n.TLSAdvertise || n.TLSFallback && tls) {
-		list = append(list, server(n.TLSName, secure, "tls", c))
+		for _, host := range n.tlsHosts() {
+			list = append(list, server(host, secure, "tls", c))
+		}
 	}
 	return list
+}
+
+// tlsHosts begins with the address, because the name may lead to a dead node. The name stays for clients
+// that do not dial an address, such as Firefox.
+func (n *Node) tlsHosts() []string {
+	if n.TLSAddress == nil {
+		return []string{n.TLSName}
+	}
+
+	address := n.TLSAddress()
+	if !address.IsValid() {
+		return []string{n.TLSName}
+	}
+	return []string{address.String(), n.TLSName}
 }
 
 // server uses the name unless that is empty.
