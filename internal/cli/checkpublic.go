@@ -37,6 +37,9 @@ func printPublicURLs(out io.Writer, cfg config.Config, view overview.View) {
 	works := len(results) > 0
 	for _, r := range results {
 		switch {
+		case r.Failure != nil && r.Failure.Inconclusive:
+			works = false
+			_, _ = fmt.Fprintf(out, "warning: This machine cannot verify the public URL (%s). %s\n  %s\n", r.Failure.Step, r.Failure.Text, r.Failure.Fix)
 		case r.Failure != nil:
 			works = false
 			_, _ = fmt.Fprintf(out, "warning: A client on this machine cannot use %s (%s). %s\n  %s\n", r.URL, r.Failure.Step, r.Failure.Text, r.Failure.Fix)

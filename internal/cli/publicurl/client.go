@@ -6,11 +6,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -32,6 +35,7 @@ type client struct {
 
 	// reached is the Step that the current request has begun. A timeout's error does not say that.
 	reached atomic.Int64
+	dialed  atomic.Pointer[netip.AddrPort] // the first address; set before reached is Port
 }
 
 func newClient(t Target, base *url.URL) *client {
@@ -58,7 +62,11 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 		return nil, err
 	}
 
+	ip, _ := netip.ParseAddr(addresses[0])       // the resolver has formatted it
+	number, _ := strconv.ParseUint(port, 10, 16) // the dial refuses an invalid one
+	c.dialed.Store(new(netip.AddrPortFrom(ip, uint16(number))))
 	c.reached.Store(int64(Port))
+
 	dialer := net.Dialer{Timeout: Limit / time.Duration(len(addresses)+1)}
 	var first error
 	for i, ip := range addresses {
@@ -164,11 +172,7 @@ func (c *client) explain(err error) *Failure {
 		}
 		return failure(step, "Add a DNS record with this server's public address.", "The name %s does not resolve.", name)
 	case Port:
-		if dial, ok := errors.AsType[*net.OpError](err); ok && errors.Is(err, syscall.ECONNREFUSED) {
-			return failure(step, "Check that this is the server's address, and that Fjord or its proxy listens on that port.", "Nothing listens at %s.", dial.Addr)
-		}
-		return failure(step, "Open the port in the firewall. Behind a NAT, a machine may be unable to reach its own public address, so try from another one.",
-			"The port at %s cannot be reached: %v.", name, err)
+		return explainDial(c.dialed.Load(), err)
 	case Certificate:
 		if timedOut(err) {
 			return failure(Port, "Check what listens on that port, and where a load balancer or a port forwarding sends its connections.",
@@ -182,6 +186,30 @@ func (c *client) explain(err error) *Failure {
 func timedOut(err error) bool {
 	cause, ok := errors.AsType[net.Error](err)
 	return ok && cause.Timeout()
+}
+
+// explainDial does not blame an address of another machine, which may be this one's NAT.
+func explainDial(address *netip.AddrPort, err error) *Failure {
+	text := fmt.Sprintf("There is no response from %s.", address)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		text = fmt.Sprintf("Nothing listens at %s.", address)
+	}
+
+	if isOwn(address.Addr()) {
+		return &Failure{Step: Port, Text: text, Fix: "Check that Fjord or its proxy listens on that address and port, and that the firewall allows it."}
+	}
+	return &Failure{
+		Step: Port, Text: text, Inconclusive: true,
+		Fix: "Behind a NAT that can be normal, so run `fjord check --media=URL` on another machine. Otherwise check the DNS records and the firewall.",
+	}
+}
+
+func isOwn(ip netip.Addr) bool {
+	own, _ := net.InterfaceAddrs() // without them, every address is another machine's
+	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
+		prefix, err := netip.ParsePrefix(a.String())
+		return err == nil && prefix.Addr() == ip
+	})
 }
 
 func explainHandshake(name string, err error) *Failure {

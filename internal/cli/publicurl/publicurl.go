@@ -35,6 +35,9 @@ type Failure struct {
 	Step Step
 	Text string // what has happened
 	Fix  string // what to look at
+
+	// Inconclusive says that clients on other machines may well succeed.
+	Inconclusive bool
 }
 
 func failure(step Step, fix, format string, args ...any) *Failure {

@@ -39,11 +39,14 @@ func TestCheckTriesThePublicURL(t *testing.T) {
 	check(certificate, "\npublic URL: works from this machine\n")
 	check("/dev/null", "cannot use https://n1.test:8080 (certificate). This machine does not trust")
 
+	server.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in ip daddr 192.0.2.1 tcp dport 8080 reject with tcp reset\n")
+	check(certificate, "cannot use https://n1.test:8080 (port). Nothing listens at 192.0.2.1:8080")
+
 	server.SetHosts("192.0.2.2 n1.test")
 	check(certificate, "(DNS). Another Fjord server responds")
 
 	stranger.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in tcp dport 8080 drop\n")
-	check(certificate, "(port). The port at n1.test cannot be reached")
+	check(certificate, "cannot verify the public URL (port). There is no response from 192.0.2.2:8080.\n  Behind a NAT")
 
 	server.SetHosts("127.0.0.1 localhost")
 	check(certificate, "(DNS). The name n1.test does not resolve")
