@@ -34,28 +34,18 @@ func printPublicURLs(out io.Writer, cfg config.Config, view overview.View) {
 		return
 	}
 
-	works := len(results) > 0
+	// A success prints nothing, because scripts may expect one line of a healthy server.
 	for _, r := range results {
 		switch {
 		case r.Failure != nil && r.Failure.Inconclusive:
-			works = false
 			_, _ = fmt.Fprintf(out, "warning: This machine cannot verify the public URL (%s). %s\n  %s\n", r.Failure.Step, r.Failure.Text, r.Failure.Fix)
 		case r.Failure != nil:
-			works = false
 			_, _ = fmt.Fprintf(out, "warning: A client on this machine cannot use %s (%s). %s\n  %s\n", r.URL, r.Failure.Step, r.Failure.Text, r.Failure.Fix)
 		case r.Unconfirmed:
-			works = false
-			_, _ = fmt.Fprintln(out, "public URL: a Fjord server responds, but it or this node is too old to say whether it belongs to this cluster")
+			_, _ = fmt.Fprintln(out, "note: A Fjord server responds at the public URL, but it or this node is too old to say whether it belongs to this cluster.")
+		case cfg.HTTPS == config.HTTPSSelfSigned:
+			_, _ = fmt.Fprintln(out, "note: The public URL works, but browsers do not trust its self-signed certificate.")
 		}
-	}
-
-	switch {
-	case works && cfg.HTTPS == config.HTTPSSelfSigned:
-		_, _ = fmt.Fprintln(out, "public URL: works from this machine, but browsers do not trust its self-signed certificate")
-	case works && cfg.ACME.Used() && cfg.IsSet("FJ_ACME_DIRECTORY"):
-		_, _ = fmt.Fprintln(out, "public URL: works from this machine, for clients that trust the CA of FJ_ACME_DIRECTORY")
-	case works:
-		_, _ = fmt.Fprintln(out, "public URL: works from this machine")
 	}
 }
 

@@ -30,13 +30,14 @@ func TestCheckTriesThePublicURL(t *testing.T) {
 		t.Helper()
 		out, err := server.Try("env", "SSL_CERT_FILE="+trusted, "FJ_SSL_CERT_PATH="+certificate, "FJ_SSL_KEY_PATH="+key,
 			testkit.Binary(t), "check", "--port=8080", "--server-api-token="+token)
-		if err != nil || !strings.Contains(out, want) {
+		warns := strings.Contains(out, "public URL") || strings.Contains(out, "cannot use")
+		if err != nil || !strings.Contains(out, want) || warns != (want != "") {
 			t.Errorf("want status 0 and %q, got %v:\n%s", want, err, out)
 		}
 	}
 
 	server.SetHosts("192.0.2.1 n1.test")
-	check(certificate, "\npublic URL: works from this machine\n")
+	check(certificate, "")
 	check("/dev/null", "cannot use https://n1.test:8080 (certificate). This machine does not trust")
 
 	server.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in ip daddr 192.0.2.1 tcp dport 8080 reject with tcp reset\n")
