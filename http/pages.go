@@ -39,7 +39,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
-		"confirm", "links", "outdated", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles", "wakelock",
+		"confirm", "links", "node", "outdated", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles", "wakelock",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}
@@ -66,9 +66,15 @@ func pages() []page {
 const pagePolicy = "default-src 'self'; connect-src 'self' ws: wss:; img-src 'self' data:; media-src 'self' blob:; style-src 'self' 'unsafe-inline'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
 // callPolicy is that of the call page, which shows what strangers say. Peers
-// connect to the node that holds the room, whichever that is.
-func callPolicy(frameOrigins []string) string {
-	return "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self' ws: wss:; " +
+// connect to the node that holds the room, whichever that is. With otherHosts, the page's
+// requests follow its websocket to nodes that may not have existed when it was loaded.
+func callPolicy(frameOrigins []string, otherHosts bool) string {
+	connect := "'self' ws: wss:"
+	if otherHosts {
+		connect += " https:"
+	}
+
+	return "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src " + connect + "; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors " + cmp.Or(strings.Join(frameOrigins, " "), "'none'")
 }
 
@@ -87,7 +93,7 @@ func (a *api) pageRoutes(r gin.IRoutes) {
 		}
 		policy := pagePolicy
 		if p.path == "/call" {
-			policy = callPolicy(a.frameOrigins)
+			policy = callPolicy(a.frameOrigins, a.Sockets != nil && a.Sockets.AnnouncesHosts)
 		}
 		r.GET(p.path, func(c *gin.Context) {
 			if err := p.serve(c, policy, packed, plain); err != nil {

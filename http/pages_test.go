@@ -59,6 +59,23 @@ func TestPagesAreWhole(t *testing.T) {
 	}
 }
 
+// Only the call page's requests follow its websocket, and only where nodes announce each other.
+func TestPagesThatMayAskOtherHosts(t *testing.T) {
+	for _, announces := range []bool{false, true} {
+		sockets := httpapi.NewSockets(t.Context(), httpapi.SocketOptions{AnnouncesHosts: announces})
+		api := newTestAPI(func(o *httpapi.Options) { o.Sockets = sockets })
+
+		for page, want := range map[string]bool{"/call": announces, "/dashboard": false} {
+			w := httptest.NewRecorder()
+			api.ServeHTTP(w, httptest.NewRequest(http.MethodGet, page, nil))
+			policy := w.Header().Get("Content-Security-Policy")
+			if w.Code != http.StatusOK || strings.Contains(policy, " https:") != want {
+				t.Errorf("%s, with AnnouncesHosts %v: %d, %s", page, announces, w.Code, policy)
+			}
+		}
+	}
+}
+
 // TestPagesWithSlash: a page's addresses are relative to the path without a slash at its
 // end, and so is the way there, for a proxy may have the node below another path.
 func TestPagesWithSlash(t *testing.T) {

@@ -30,6 +30,7 @@ type PeerMessage struct {
 	//	*PeerMessage_Authenticated_
 	//	*PeerMessage_AuthRequest_
 	//	*PeerMessage_MediaEvent_
+	//	*PeerMessage_Hosts_
 	Content       isPeerMessage_Content `protobuf_oneof:"content"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -99,6 +100,15 @@ func (x *PeerMessage) GetMediaEvent() *PeerMessage_MediaEvent {
 	return nil
 }
 
+func (x *PeerMessage) GetHosts() *PeerMessage_Hosts {
+	if x != nil {
+		if x, ok := x.Content.(*PeerMessage_Hosts_); ok {
+			return x.Hosts
+		}
+	}
+	return nil
+}
+
 type isPeerMessage_Content interface {
 	isPeerMessage_Content()
 }
@@ -115,11 +125,17 @@ type PeerMessage_MediaEvent_ struct {
 	MediaEvent *PeerMessage_MediaEvent `protobuf:"bytes,3,opt,name=media_event,json=mediaEvent,proto3,oneof"`
 }
 
+type PeerMessage_Hosts_ struct {
+	Hosts *PeerMessage_Hosts `protobuf:"bytes,100,opt,name=hosts,proto3,oneof"`
+}
+
 func (*PeerMessage_Authenticated_) isPeerMessage_Content() {}
 
 func (*PeerMessage_AuthRequest_) isPeerMessage_Content() {}
 
 func (*PeerMessage_MediaEvent_) isPeerMessage_Content() {}
+
+func (*PeerMessage_Hosts_) isPeerMessage_Content() {}
 
 // The answer to a good AuthRequest.
 type PeerMessage_Authenticated struct {
@@ -168,7 +184,9 @@ type PeerMessage_AuthRequest struct {
 	ClientId string `protobuf:"bytes,100,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
 	// Optional, Fjord's own: the id of the peer that a reconnecting client was. If
 	// that peer was removed, a refusal has the close reason "Peer removed".
-	LastPeerId    string `protobuf:"bytes,101,opt,name=last_peer_id,json=lastPeerId,proto3" json:"last_peer_id,omitempty"`
+	LastPeerId string `protobuf:"bytes,101,opt,name=last_peer_id,json=lastPeerId,proto3" json:"last_peer_id,omitempty"`
+	// Optional, Fjord's own: asks for Hosts.
+	WantsHosts    bool `protobuf:"varint,102,opt,name=wants_hosts,json=wantsHosts,proto3" json:"wants_hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -224,6 +242,60 @@ func (x *PeerMessage_AuthRequest) GetLastPeerId() string {
 	return ""
 }
 
+func (x *PeerMessage_AuthRequest) GetWantsHosts() bool {
+	if x != nil {
+		return x.WantsHosts
+	}
+	return false
+}
+
+// Fjord's own: other nodes that the client can connect to if it loses this one.
+// It follows Authenticated, and each later one replaces it.
+type PeerMessage_Hosts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Each is the host of a wss URL, such as "192.0.2.2" or "[2001:db8::3]".
+	Hosts         []string `protobuf:"bytes,1,rep,name=hosts,proto3" json:"hosts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerMessage_Hosts) Reset() {
+	*x = PeerMessage_Hosts{}
+	mi := &file_peer_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerMessage_Hosts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerMessage_Hosts) ProtoMessage() {}
+
+func (x *PeerMessage_Hosts) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerMessage_Hosts.ProtoReflect.Descriptor instead.
+func (*PeerMessage_Hosts) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{0, 2}
+}
+
+func (x *PeerMessage_Hosts) GetHosts() []string {
+	if x != nil {
+		return x.Hosts
+	}
+	return nil
+}
+
 // Both ways: what SDK and media plane tell each other.
 type PeerMessage_MediaEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -235,7 +307,7 @@ type PeerMessage_MediaEvent struct {
 
 func (x *PeerMessage_MediaEvent) Reset() {
 	*x = PeerMessage_MediaEvent{}
-	mi := &file_peer_proto_msgTypes[3]
+	mi := &file_peer_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +319,7 @@ func (x *PeerMessage_MediaEvent) String() string {
 func (*PeerMessage_MediaEvent) ProtoMessage() {}
 
 func (x *PeerMessage_MediaEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[3]
+	mi := &file_peer_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +332,7 @@ func (x *PeerMessage_MediaEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMessage_MediaEvent.ProtoReflect.Descriptor instead.
 func (*PeerMessage_MediaEvent) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{0, 2}
+	return file_peer_proto_rawDescGZIP(), []int{0, 3}
 }
 
 func (x *PeerMessage_MediaEvent) GetData() string {
@@ -275,18 +347,23 @@ var File_peer_proto protoreflect.FileDescriptor
 const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"\n" +
-	"peer.proto\x12\afishjam\"\x86\x03\n" +
+	"peer.proto\x12\afishjam\"\xfb\x03\n" +
 	"\vPeerMessage\x12J\n" +
 	"\rauthenticated\x18\x01 \x01(\v2\".fishjam.PeerMessage.AuthenticatedH\x00R\rauthenticated\x12E\n" +
 	"\fauth_request\x18\x02 \x01(\v2 .fishjam.PeerMessage.AuthRequestH\x00R\vauthRequest\x12B\n" +
 	"\vmedia_event\x18\x03 \x01(\v2\x1f.fishjam.PeerMessage.MediaEventH\x00R\n" +
-	"mediaEvent\x1a\x0f\n" +
-	"\rAuthenticated\x1ab\n" +
+	"mediaEvent\x122\n" +
+	"\x05hosts\x18d \x01(\v2\x1a.fishjam.PeerMessage.HostsH\x00R\x05hosts\x1a\x0f\n" +
+	"\rAuthenticated\x1a\x83\x01\n" +
 	"\vAuthRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1b\n" +
 	"\tclient_id\x18d \x01(\tR\bclientId\x12 \n" +
 	"\flast_peer_id\x18e \x01(\tR\n" +
-	"lastPeerId\x1a \n" +
+	"lastPeerId\x12\x1f\n" +
+	"\vwants_hosts\x18f \x01(\bR\n" +
+	"wantsHosts\x1a\x1d\n" +
+	"\x05Hosts\x12\x14\n" +
+	"\x05hosts\x18\x01 \x03(\tR\x05hosts\x1a \n" +
 	"\n" +
 	"MediaEvent\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\tR\x04dataB\t\n" +
@@ -304,22 +381,24 @@ func file_peer_proto_rawDescGZIP() []byte {
 	return file_peer_proto_rawDescData
 }
 
-var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_peer_proto_goTypes = []any{
 	(*PeerMessage)(nil),               // 0: fishjam.PeerMessage
 	(*PeerMessage_Authenticated)(nil), // 1: fishjam.PeerMessage.Authenticated
 	(*PeerMessage_AuthRequest)(nil),   // 2: fishjam.PeerMessage.AuthRequest
-	(*PeerMessage_MediaEvent)(nil),    // 3: fishjam.PeerMessage.MediaEvent
+	(*PeerMessage_Hosts)(nil),         // 3: fishjam.PeerMessage.Hosts
+	(*PeerMessage_MediaEvent)(nil),    // 4: fishjam.PeerMessage.MediaEvent
 }
 var file_peer_proto_depIdxs = []int32{
 	1, // 0: fishjam.PeerMessage.authenticated:type_name -> fishjam.PeerMessage.Authenticated
 	2, // 1: fishjam.PeerMessage.auth_request:type_name -> fishjam.PeerMessage.AuthRequest
-	3, // 2: fishjam.PeerMessage.media_event:type_name -> fishjam.PeerMessage.MediaEvent
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	4, // 2: fishjam.PeerMessage.media_event:type_name -> fishjam.PeerMessage.MediaEvent
+	3, // 3: fishjam.PeerMessage.hosts:type_name -> fishjam.PeerMessage.Hosts
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_peer_proto_init() }
@@ -331,6 +410,7 @@ func file_peer_proto_init() {
 		(*PeerMessage_Authenticated_)(nil),
 		(*PeerMessage_AuthRequest_)(nil),
 		(*PeerMessage_MediaEvent_)(nil),
+		(*PeerMessage_Hosts_)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -338,7 +418,7 @@ func file_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_proto_rawDesc), len(file_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -181,6 +181,11 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
     this.session?.end(undefined, true);
   }
 
+  /** The address of the node with our websocket, if the client has changed to one that the server announced. */
+  get announcedHost(): string | undefined {
+    return this.session?.announcedHost;
+  }
+
   /** What the server lets this peer do; `permissionsChanged` tells of changes. */
   get permissions(): Permissions {
     return this.endpoint.permissions;

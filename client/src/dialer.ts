@@ -1,5 +1,6 @@
 import { FjordError } from "./errors.js";
 import { isFirefox } from "./platform.js";
+import type { TurnServer } from "./protocol.js";
 
 export const SOCKET_PATH = "/socket/peer/websocket";
 const OPEN_TIMEOUT_MS = 10_000;
@@ -62,6 +63,9 @@ interface DialOptions {
 /**
  * Opens one websocket at a time, to the next address after each failure.
  *
+ * After a loss, the hosts that the node has announced come before each of the application's addresses. The application
+ * did not name them, so their failures are not reported, and count neither as attempts nor for the backoff.
+ *
  * A single name may have several IP addresses. Chromium caches their order, and tries the second only when
  * TCP gives up on the first. So after an attempt that hangs, the next adds a dot to the name, which
  * causes a new lookup. If attempts keep timing out, one stays open until the browser ends it.
@@ -76,13 +80,19 @@ export class Dialer {
   private socket?: WebSocket;
   private timer?: number;
   private attempt?: AbortController;
-  private readonly blocked = new Set<string>(); // by the page's Content-Security-Policy
+  private readonly blocked = new Set<string>(); // URLs and hosts, by the page's Content-Security-Policy
   private options: DialOptions = {};
   private startedAt = 0; // of the attempt under way
   private everOpened = false;
   private dot: "off" | "on" | "refused" = "off";
   private timeouts = 0; // since a websocket last opened or failed by itself
   private kept?: WebSocket;
+  private hosts: string[] = []; // never stored: the next tenant of an address would receive the token
+  private deferred: string[] = []; // hosts that seem silent, and therefore wait for one attempt at `urls`
+  private nextHost?: string; // undefined: one of `urls` is next
+  private dialedHost?: string; // of the attempt under way
+  /** The announced host of the socket that was handed over last, unless that had one of `urls`. */
+  hostInUse?: string;
 
   constructor(
     public urls: string[],
@@ -95,7 +105,36 @@ export class Dialer {
   }
 
   get nextUrl(): string {
-    return this.urls[this.failures % this.urls.length] ?? "";
+    const url = this.urls[this.failures % this.urls.length] ?? "";
+    return this.nextHost ? `wss://${this.nextHost}${SOCKET_PATH}${new URL(url).search}` : url;
+  }
+
+  /** Replaces the announced hosts. */
+  setHosts(hosts: string[]): void {
+    this.hosts = hosts;
+    this.deferred = [];
+    if (!this.busy) this.nextHost = this.hostInUse;
+  }
+
+  /** Replaces the application's addresses. A new one may be that of another cluster, to which the hosts do not belong. */
+  setUrls(urls: string[]): void {
+    if (urls.some((url) => !this.urls.includes(url))) {
+      this.hosts = [];
+      this.nextHost = this.hostInUse = undefined;
+    }
+
+    this.urls = urls;
+  }
+
+  /** The node in use has closed the websocket, so it runs. It is the next address, unless it takes no more clients. */
+  closedByNode(takesClients: boolean): void {
+    this.nextHost = takesClients ? this.hostInUse : this.hostAfter(this.hostInUse);
+  }
+
+  /** The first host follows any address that is not in the list, and none follows the last. */
+  private hostAfter(host = ""): string | undefined {
+    const later = this.hosts.slice(this.hosts.indexOf(host) + 1);
+    return later.find((next) => !this.blocked.has(next) && !this.deferred.includes(next));
   }
 
   /** Replaces what is planned or under way. */
@@ -109,13 +148,19 @@ export class Dialer {
     this.timer = setTimeout(() => this.open(), delayMs);
   }
 
-  /** Makes the address after the one in use the next, unless an attempt is under way. */
-  skipAddressInUse(): void {
-    if (!this.busy) this.failures = this.inUse + 1;
+  /** Makes the address after the one in use the next, unless an attempt is under way. `silent` has the servers whose media have stopped. */
+  skipAddressInUse(silent: TurnServer[] = []): void {
+    if (this.busy) return;
+
+    const isSilent = (host: string) => silent.some(({ serverAddr }) => serverAddr === host.replace(/:\d+$/, ""));
+    this.deferred = this.hosts.filter((host) => isSilent(host) && !this.blocked.has(host));
+    this.failures = this.inUse + 1;
+    this.nextHost = this.hostAfter(this.hostInUse);
   }
 
   /** Makes another node the next address, with the scheme and query of the last one. */
   prefer(host: string): void {
+    this.nextHost = undefined;
     const { protocol, search } = new URL(this.nextUrl);
     const url = socketUrl(`${protocol}//${host}${search}`);
     const others = this.urls.filter((other) => other !== url);
@@ -168,12 +213,20 @@ export class Dialer {
   private endAttempt(): void {
     const hangs = this.socket?.readyState === WebSocket.CONNECTING && this.hooks.now() - this.startedAt >= HANG_MS;
     // Firefox tries a name's next address by itself.
-    if (hangs && this.dot !== "refused" && !isFirefox()) this.dot = this.dot === "on" ? "off" : "on";
+    if (hangs && !this.dialedHost && this.dot !== "refused" && !isFirefox()) this.dot = this.dot === "on" ? "off" : "on";
     this.dropAttempt();
   }
 
   private fail(event?: CloseEvent): void {
     this.endAttempt();
+    if (this.dialedHost) {
+      this.nextHost = this.hostAfter(this.dialedHost);
+      this.open();
+      return;
+    }
+
+    this.deferred = [];
+    this.nextHost = this.hostAfter();
     this.failures++;
     this.hooks.failed(event);
   }
@@ -190,6 +243,7 @@ export class Dialer {
         this.kept = undefined;
         this.dropAttempt();
         this.socket = socket;
+        this.nextHost = this.dialedHost = undefined;
         this.opened(socket, event);
       };
     }
@@ -203,10 +257,13 @@ export class Dialer {
   }
 
   private open(): void {
+    const host = this.nextHost;
+    this.dialedHost = host;
+
     const dotted = this.dot === "on" && this.hasOnlyOneName ? withTrailingDot(this.nextUrl) : undefined;
     const url = dotted && !this.blocked.has(dotted) ? dotted : this.nextUrl;
     const refused = (event?: CloseEvent) => {
-      this.timeouts = 0;
+      if (!host) this.timeouts = 0;
       if (url !== dotted) return this.fail(event);
       // A proxy may not know the name with a dot. The application did not name it, so this is not its failure.
       this.dropAttempt();
@@ -215,7 +272,7 @@ export class Dialer {
     };
     const { origin } = new URL(url);
     const blockedByPolicy = () => {
-      this.blocked.add(url);
+      this.blocked.add(host ?? url);
       if (!this.urls.every((each) => this.blocked.has(each))) refused();
       else this.hooks.forbidden(new FjordError("blocked-by-csp", `The Content-Security-Policy of this page does not allow ${origin}.`));
     };
@@ -223,13 +280,14 @@ export class Dialer {
       this.socket = new WebSocket(url);
     } catch (error) {
       if ((error as Error).name === "NS_ERROR_CONTENT_BLOCKED") blockedByPolicy();
+      else if (host) this.fail();
       else this.hooks.forbidden(new FjordError("bad-url", `The browser does not open ${url}; pages on HTTPS need wss.`, error));
       return;
     }
     const { socket } = this;
     this.startedAt = this.hooks.now();
-    const hasUntried = this.failures - this.failuresAtOpen < this.urls.length - 1;
-    if (hasUntried || this.options.newNetwork || this.options.brief) this.wait(NEXT_ADDRESS_MS, () => this.fail());
+    const hasUntried = this.deferred.length > 0 || this.failures - this.failuresAtOpen < this.urls.length - 1;
+    if (host || hasUntried || this.options.newNetwork || this.options.brief) this.wait(NEXT_ADDRESS_MS, () => this.fail());
     else this.wait(OPEN_TIMEOUT_MS, () => this.timedOut());
     // Where Firefox throws, Chromium returns a websocket that never closes.
     this.attempt = new AbortController();
@@ -238,7 +296,7 @@ export class Dialer {
     };
     addEventListener("securitypolicyviolation", violated, { signal: this.attempt.signal });
     socket.binaryType = "arraybuffer";
-    socket.onerror = url === dotted ? null : this.hooks.error;
+    socket.onerror = host || url === dotted ? null : this.hooks.error;
     socket.onclose = refused;
     socket.onopen = (event) => this.opened(socket, event);
   }
@@ -258,6 +316,7 @@ export class Dialer {
       if (this.socket !== socket) return; // it has cancelled the attempt
       this.socket = this.timer = undefined;
       this.inUse = this.failures;
+      this.hostInUse = this.dialedHost;
       this.hooks.opened(socket, event);
     });
   }

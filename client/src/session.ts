@@ -30,6 +30,7 @@ interface Stall {
 
 const CLOSE_RESTART = 1012;
 const CLOSE_LOST = 4000; // the server reports a plain close as "left"
+const TAKES_NO_CLIENTS = /^(Moved|Node not ready|Server restarts),/; // close reasons
 const WAITING_RETRY_MS = 2000;
 const TICK_MS = 200;
 const PING_AFTER_MS = 5000;
@@ -147,6 +148,10 @@ export class Session<P, T> {
     this.setState("disconnected", error?.toString() ?? "You have left the call.", error);
   }
 
+  get announcedHost(): string | undefined {
+    return this.ended ? undefined : this.dialer.hostInUse;
+  }
+
   private get ended(): boolean {
     return this.state?.status === "disconnected";
   }
@@ -213,7 +218,14 @@ export class Session<P, T> {
   }
 
   private receive(frame: ArrayBuffer): void {
-    const { authenticated, mediaEvent } = readFrame(frame);
+    const { authenticated, mediaEvent, hosts } = readFrame(frame);
+    // The list belongs to a websocket, and a node without one sends none. It says nothing about the media node.
+    if (authenticated) this.dialer.setHosts([]);
+    if (hosts) {
+      this.dialer.setHosts(hosts);
+      return;
+    }
+
     const event = mediaEvent ? deserialize(mediaEvent) : undefined;
     if (this.resuming && event?.type !== "pong") return;
     const roundTrip = this.clock.now() - ((this.resuming ? this.askedAt : this.stall?.since) ?? 0);
@@ -284,6 +296,7 @@ export class Session<P, T> {
   private closed(event?: CloseEvent): void {
     // Without a close frame the node is probably gone. A stall has moved on to the next address already.
     if (this.socket && event?.code === 1006 && this.everJoined && !this.stall) this.dialer.skipAddressInUse();
+    if (this.socket && event && event.code !== 1006) this.dialer.closedByNode(!TAKES_NO_CLIENTS.test(event.reason));
     // A move has interrupted the ICE restart, which says nothing about the path to the new node.
     if (this.stall && event?.code === CLOSE_RESTART) this.stall.restart = undefined;
     this.dropSocket();
@@ -325,7 +338,7 @@ export class Session<P, T> {
       const renewed = await this.options.reconnect.renewToken?.();
       if (!renewed) return this.end(refusal);
       this.options.token = renewed.token;
-      if (renewed.url) this.dialer.urls = [renewed.url].flat().map(socketUrl);
+      if (renewed.url) this.dialer.setUrls([renewed.url].flat().map(socketUrl));
     } catch {
       // The backend may be as far away as the server was. The next refusal asks it again.
     } finally {
@@ -386,7 +399,7 @@ export class Session<P, T> {
     if (this.resuming || this.stall || !this.canResume() || isFirefox()) return;
     if (liveness.missedPolls === 1) this.ping();
     if (liveness.missedPolls !== 2 || !this.askedAt || this.dialer.busy) return;
-    this.dialer.skipAddressInUse();
+    this.dialer.skipAddressInUse(this.turnServers);
     const beforeHandover = async () => {
       await liveness.poll();
       if (!liveness.missedPolls) this.dialer.cancel();
@@ -439,7 +452,7 @@ export class Session<P, T> {
     if (!this.stall) {
       this.stall = { since: now };
       this.ping();
-      this.dialer.skipAddressInUse(); // the ping tests this address, so the second websocket tries the next
+      this.dialer.skipAddressInUse(this.turnServers); // the ping tests this address, so the second websocket tries the next
       this.retry();
       if (!blocked) this.setState("reconnecting", "Connection lost. Reconnecting…");
     } else if (!this.dialer.busy && overdue > (result === "reachable" ? 0 : result === "unknown" ? NO_MEDIA_MS : Infinity)) {

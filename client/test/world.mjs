@@ -39,7 +39,7 @@ class Clock {
 }
 
 const varint = (n) => (n < 128 ? [n] : [(n & 127) | 128, ...varint(n >> 7)]);
-const field = (number, bytes) => [number * 8 + 2, ...varint(bytes.length), ...bytes];
+const field = (number, bytes) => [...varint(number * 8 + 2), ...varint(bytes.length), ...bytes];
 
 /** Speaks the part of docs/develop/protocol.md that concerns joining and resuming. */
 class Server {
@@ -53,6 +53,8 @@ class Server {
   /** The data of each connect that began a session. */
   joins = [];
   events = [];
+  /** What the node of a websocket announces, by the host of its URL. */
+  hosts = {};
 
   receive(socket, frame) {
     if (frame[0] >> 3 === 2) {
@@ -60,7 +62,10 @@ class Server {
         return socket.drop(1000, "Peer removed");
       if (this.refusal) return socket.drop(1000, this.refusal);
       this.socket = socket;
-      return socket.deliver(field(1, []));
+      socket.deliver(field(1, []));
+      const hosts = this.hosts[new URL(socket.url).host];
+      const wantsHosts = Buffer.from(frame).includes(Buffer.from([...varint(102 * 8), 1]));
+      return hosts && wantsHosts && this.announce(hosts);
     }
     if (socket !== this.socket) return;
     const event = JSON.parse(/\{"type".*/s.exec(Buffer.from(frame).toString())[0]);
@@ -72,6 +77,11 @@ class Server {
     if (type === "ping") this.send("pong", { received: this.session.received });
     if (type === "renegotiateTracks" && !this.moving) this.requestOffer();
     if (type === "sdpOffer") this.send("sdpAnswer", { sdp: data.sdpOffer.sdp, midToTrackId: {}, offerNumber: data.offerNumber });
+  }
+
+  announce(hosts) {
+    const list = hosts.flatMap((host) => field(1, Buffer.from(host)));
+    this.socket.deliver(field(100, list));
   }
 
   join(data) {
@@ -121,8 +131,10 @@ const socketClass = (world) =>
       world.dials.push({ host: new URL(url).host, at: world.clock.now });
       world.sockets.push(this);
       const outcome = world.address ? world.dial(url) : "fails";
+      if (outcome === "throws") throw Object.assign(new Error("blocked"), { name: "NS_ERROR_CONTENT_BLOCKED" });
       if (outcome === "fails") this.drop();
       if (outcome === "opens") this.open();
+      if (outcome === "blocked") setTimeout(() => world.listeners.securitypolicyviolation({ blockedURI: url, disposition: "enforce" }));
     }
 
     open() {
@@ -228,7 +240,8 @@ const connectionClass = (world) =>
 /** Replaces the globals for one test. */
 export function simulate(t, userAgent = "Chrome/1") {
   const clock = new Clock();
-  // `address` is the device's, and 0 without a network. `dial` returns "opens", "fails" or "hangs".
+  // `address` is the device's, and 0 without a network. `dial` returns "opens", "fails" or "hangs",
+  // or what a Content-Security-Policy causes: "blocked" in Chromium, and "throws" in Firefox.
   const world = {
     clock,
     server: new Server(),

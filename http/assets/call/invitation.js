@@ -1,6 +1,7 @@
 // @ts-check
 // The invitation or join token in this page's link, and the requests that it authorizes.
-import { ask, here } from "./api.js";
+import { here } from "./api.js";
+import { post } from "./node.js";
 import { browserStorage, tabStorage } from "./storage.js";
 
 /**
@@ -60,7 +61,7 @@ function lastPeer() {
  * The token keeps the invitation's rights after that has expired or was revoked.
  * @param {string} path
  */
-export const request = (path, fields = {}) => ask("", "POST", `/call/${path}`, { invitation: renewed() ?? invitation, token: (ownPeer() ?? lastPeer())?.token, ...fields });
+export const request = (path, fields = {}) => post(`/call/${path}`, { invitation: renewed() ?? invitation, token: (ownPeer() ?? lastPeer())?.token, ...fields });
 
 /**
  * A node responds with 503 while it starts or takes over a room, and the browser tries no other then.

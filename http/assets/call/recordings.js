@@ -1,9 +1,9 @@
 // @ts-check
 // A host's recordings, with their downloads. The list is in the host's panel during the call, and otherwise in the lobby.
-import { here } from "./api.js";
 import { arrange, byId, make, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { info, loadInfo, request } from "./invitation.js";
+import { atNode } from "./node.js";
 import { hasComponent, showHint } from "./notices.js";
 import { call } from "./session.js";
 
@@ -42,7 +42,7 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
   const show = ({ files, unavailableParts }) => {
     const buttons = files.map(({ name, path, size: bytes }) => {
       const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
-      const onclick = () => withFiles((now) => make("a", { href: here(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path), download: "" }).click());
+      const onclick = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path), download: "" }).click());
       return make("div", { className: "file" }, make("button", { type: "button", onclick }, `Download ${name}`), size(bytes));
     });
     const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];

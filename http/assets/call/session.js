@@ -2,6 +2,7 @@
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
 import { credentials, forgetPeer, newCredentials, personal } from "./invitation.js";
+import { followWebsocket } from "./node.js";
 
 /** @type {unknown} Why the server has issued no new token. */
 let refusal;
@@ -27,6 +28,7 @@ export const PAGE_SIZE = 16;
 
 /** @type {Call<unknown, unknown>} Other peers choose their metadata, so nothing is known of it. */
 export const call = new Call({ reconnect: { renewToken }, pool: { video: PAGE_SIZE + 1 }, rosterPages: true, dtx: true, pixelDensity: "auto" });
+followWebsocket(call);
 
 /** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };

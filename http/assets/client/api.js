@@ -34,8 +34,11 @@ const warningsOf = (response) =>
 // addresses that they announce. Errors have the status of the answer; silent ones are
 // TypeErrors, and say that there was none.
 // With warned, it asks for advice, and passes it the node's warnings before it returns or throws.
-export async function ask(token, method, path, body, warned) {
-  const answer = await fetch(here(path), {
+export const ask = (token, method, path, body, warned) => askAt(here(path), token, method, body, warned);
+
+// askAt is ask for the call page, whose requests follow its websocket.
+export async function askAt(url, token, method, body, warned) {
+  const answer = await fetch(url, {
     method,
     headers: { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}), ...(warned ? { Prefer: "advice" } : {}) },
     body: body ? JSON.stringify(body) : undefined,

@@ -66,6 +66,7 @@ type peerSession struct {
 
 	budget     budget.Client // of its peer
 	lastPeer   string        // last_peer_id of the AuthRequest
+	wantsHosts bool          // likewise
 	complaints logx.Quota
 	pending    <-chan readResult // see awaitAdmission
 }
@@ -75,6 +76,7 @@ func (p *peerSession) end() {
 	if p.room != nil {
 		p.room.Gone(p.reason)
 	}
+	p.sockets.hosts.unsubscribe(p.socket)
 	p.socket.close(closeNormal, "")
 	<-p.socket.done
 }
@@ -125,6 +127,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 		return p.refuse(closeNormal, "unauthenticated")
 	}
 	p.lastPeer = request.GetLastPeerId()
+	p.wantsHosts = request.GetWantsHosts()
 	authenticated := encodePeer(&pb.PeerMessage{Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}}})
 	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId(), Addr: p.addr}}, authenticated)
 }
@@ -143,6 +146,9 @@ func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, aut
 	}
 	p.socket.setBudget(p.budget, sink.client.Agent)
 	p.socket.push(frame(authenticated))
+	if p.wantsHosts {
+		p.sockets.hosts.subscribe(p.socket)
+	}
 	sink.open()
 	p.socket.joined.Store(true)
 	p.socket.authenticated()

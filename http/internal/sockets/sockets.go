@@ -39,6 +39,8 @@ type Options struct {
 	// token whose room is gone gets "invalid token", as on Fishjam, whose key ends with its process.
 	// Clients ask their backend for a new token after that reason, but not after "room not found".
 	RestartedAt int64
+	// AnnouncesHosts says that SetHosts is in use. The call page may then send requests to other hosts.
+	AnnouncesHosts bool
 }
 
 // SocketOptions is the name by which the options of Sockets are known outside.
@@ -53,6 +55,7 @@ type Sockets struct {
 	topics  topics
 	clock   clock
 	waiting waiting
+	hosts   otherHosts
 }
 
 // New makes them. Close ends what they started.
