@@ -17,6 +17,7 @@ needs=(
   "test|cameras and players|ffmpeg|ffmpeg ffprobe"
   "test|the manual's commands|ca-certificates curl jq procps openssl|curl jq ps openssl"
   "|the client SDKs and our pages in Firefox|firefox-esr|firefox-esr"
+  "|browsers that verify a test CA's certificates|libnss3-tools|certutil"
   "|the image and the compose files on a Docker engine|docker.io docker-compose iptables|docker docker-compose iptables"
   "|OTP's own test suite of EPMD|erlang-dev erlang-common-test erlang-tools xz-utils|ct_run xz"
   "lint-web|make lint|python3 pyflakes3 mypy|python3 pyflakes3 mypy"

@@ -88,7 +88,7 @@ func startBridge(t *testing.T, browser, script string, host *testkit.Host) *brid
 // and Firefox resolves every name to loopback.
 func startBridgeUnder(t *testing.T, browser, script string, host *testkit.Host, under []string) *bridge {
 	t.Helper()
-	name := programs[browser[strings.LastIndex(browser, " ")+1:]] // without "stock" or "strict"
+	name := programs[browser[strings.LastIndex(browser, " ")+1:]] // without "stock", "strict" or "verifying"
 	testkit.NeedTools(t, "node", name)
 	folder := modules(t)
 	program, err := exec.LookPath(name)

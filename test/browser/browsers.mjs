@@ -1,9 +1,13 @@
 // Starts the browser that $FJORD_BROWSER names, chromium or firefox, with fake
 // devices and no permission prompts, or with "stock " before the name as a user
 // has it. "strict chromium" enforces checks of SDP that are not yet on by default.
+// "verifying " browsers refuse a certificate unless $FJORD_BROWSER_ROOT, a PEM file, is its root.
 // $FJORD_BROWSER_PROGRAM is its program,
 // $FJORD_BROWSER_MODULES the folder with node_modules.
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as firefox from "./firefox.mjs";
 
@@ -16,13 +20,31 @@ export const launch = () => ({
   chromium: () => chromium(chromiumArguments),
   firefox: () => firefoxWith(firefoxPreferences),
   "strict chromium": () => chromium([...chromiumArguments, `--force-fieldtrials=${strictSdpTrials.join("")}`]),
+  "verifying chromium": verifyingChromium,
+  "verifying firefox": () => firefoxWith(firefoxPreferences, trustRoot),
   "stock chromium": () => chromium([]),
   "stock firefox": () => firefoxWith({}),
 })[process.env.FJORD_BROWSER]();
 
 // The timeout is in ms; a busy machine takes its time.
-const chromium = (args) => require("playwright-core").chromium.launch({ executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 110_000, args });
-const firefoxWith = (preferences) => firefox.launch(require("ws"), process.env.FJORD_BROWSER_PROGRAM, preferences);
+const chromium = (args, env) => require("playwright-core").chromium.launch({ executablePath: process.env.FJORD_BROWSER_PROGRAM, timeout: 110_000, args, env });
+const firefoxWith = (preferences, trust) => firefox.launch(require("ws"), process.env.FJORD_BROWSER_PROGRAM, preferences, trust);
+
+// trustRoot makes a certificate database in a folder, as both browsers read it.
+function trustRoot(folder) {
+  mkdirSync(folder, { recursive: true });
+  execFileSync("certutil", ["-d", `sql:${folder}`, "-N", "--empty-password"]);
+  execFileSync("certutil", ["-d", `sql:${folder}`, "-A", "-n", "test", "-t", "C,,", "-i", process.env.FJORD_BROWSER_ROOT]);
+}
+
+function verifyingChromium() {
+  const home = mkdtempSync(join(tmpdir(), "fjord-chromium-"));
+  process.on("exit", () => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
+  trustRoot(join(home, ".pki", "nssdb"));
+
+  const args = chromiumArguments.filter((argument) => argument !== "--ignore-certificate-errors");
+  return chromium(args, { ...process.env, HOME: home });
+}
 
 // Each of these starts processes or loads pages of Chromium's own, at a cost in CPU time.
 const unusedFeatures = [

@@ -136,8 +136,10 @@ class Page {
 const keys = { Tab: "\uE004", Enter: "\uE007", Escape: "\uE00C" };
 
 // launch starts a program with a new profile; WebSocket is the class of the package ws.
-export async function launch(WebSocket, executable, preferences) {
+// Only with trust, which adds root certificates to the profile's folder, does it verify certificates.
+export async function launch(WebSocket, executable, preferences, trust) {
   const profile = await mkdtemp(join(tmpdir(), "fjord-firefox-"));
+  trust?.(profile);
   const lines = Object.entries(preferences).map(([name, value]) => `user_pref("${name}", ${JSON.stringify(value)});`);
   await writeFile(join(profile, "user.js"), lines.join("\n"));
   const program = spawn(executable, ["--headless", "--no-remote", "--profile", profile, "--remote-debugging-port", "0"], { stdio: ["ignore", "ignore", "pipe"] });
@@ -159,7 +161,7 @@ export async function launch(WebSocket, executable, preferences) {
     ended.then(() => reject(new Error(`Firefox has ended before it listened:\n${output}`)));
   });
   const { send, listen } = await connect(WebSocket, `${url}/session`);
-  const { capabilities } = await send("session.new", { capabilities: { alwaysMatch: { acceptInsecureCerts: true } } });
+  const { capabilities } = await send("session.new", { capabilities: { alwaysMatch: { acceptInsecureCerts: !trust } } });
   clearTimeout(slow);
   await send("session.subscribe", { events: ["log.entryAdded"] });
   const pages = new Map(); // browsing context → Page

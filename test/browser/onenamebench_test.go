@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
 
 // signalingNode returns the server that has accepted the only peer so far.
@@ -47,5 +50,61 @@ func TestBenchOneName(t *testing.T) {
 				t.Logf("recovered, and decoded 0.5 s of media, after %.1f s", time.Since(began).Seconds())
 			})
 		}
+	}
+}
+
+// watchAudio keeps the longest time in which no connection of a page has decoded audio, and counts the polls since.
+const watchAudio = `void (async () => {
+	const counts = new Map();
+	let last = performance.now();
+	Object.assign(globalThis, { gapMs: 0, pollsSinceGap: 0 });
+
+	const poll = async (connection) => {
+		for (const { type, kind, id, jitterBufferEmittedCount: count = 0 } of (await connection.getStats()).values()) {
+			const key = connections.indexOf(connection) + id;
+			if (type !== "inbound-rtp" || kind !== "audio" || count <= (counts.get(key) ?? 0)) continue;
+			counts.set(key, count);
+
+			const now = performance.now();
+			pollsSinceGap = now - last > 500 ? 0 : pollsSinceGap + 1;
+			gapMs = Math.max(gapMs, now - last);
+			last = now;
+		}
+	};
+	setInterval(() => connections.filter((c) => c.connectionState === "connected").forEach((c) => poll(c).catch(() => {})), 50);
+})()`
+
+// TestBenchAnnouncedHosts prints the gap in a listener's audio when the machine with its websocket and its media goes silent,
+// at an RTT of 60 ms. The servers are from fjord init, and the speaker is on another one. Use -count=5 for a median.
+func TestBenchAnnouncedHosts(t *testing.T) {
+	for _, c := range []struct {
+		name, browser string
+		connect       func(*testkit.Lab, string, netem.Shape) *testkit.Host
+	}{
+		{"chromium", "chromium", (*testkit.Lab).AddBehindLink},
+		{"without UDP", "chromium", (*testkit.Lab).AddBehindFirewall},
+		{"firefox", "firefox", (*testkit.Lab).AddBehindLink},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			in := newInstallation(t, "https://"+clusterName, 3)
+			provokes(t, sessionLost, mediaFailed, networkLost)
+			in.formCluster()
+
+			far := c.connect(in.Lab.Lab, "192.0.2.11/24", cleanPath())
+			ana := in.enter(in.verifyingBrowser(c.browser, far, in.servers[0]), "Ana", "{}")
+			in.enter(in.verifyingBrowser("chromium", in.client, in.servers[1]), "Ben", "{}")
+			ana.hears("Ben")
+
+			ana.do("evaluate", map[string]any{"code": watchAudio}, nil)
+			ana.until("the audio is steady", "pollsSinceGap > 60")
+			ana.do("evaluate", map[string]any{"code": "gapMs = 0"}, nil)
+
+			in.servers[0].goSilent()
+			ana.until("the audio has returned", "gapMs > 500 && pollsSinceGap > 100")
+
+			var gapMs float64
+			ana.do("evaluate", map[string]any{"code": "gapMs"}, &gapMs)
+			t.Logf("the gap in the audio: %.1f s", gapMs/1000)
+		})
 	}
 }
