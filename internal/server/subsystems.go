@@ -87,10 +87,13 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
 		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
 		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
-		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt,
+		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt, AnnouncesHosts: s.domain.nodeAddress != nil,
 	})
 	if err := f.open(ctx); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))
+	}
+	if f.sockets.AnnouncesHosts {
+		f.group.GoRestarting("hosts", f.announceHosts)
 	}
 	return f, nil
 }
