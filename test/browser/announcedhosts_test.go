@@ -4,6 +4,8 @@ package browser
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -72,15 +74,15 @@ func (in *installation) verifyingBrowser(browser string, h *testkit.Host, named 
 	return b
 }
 
-// enter joins through a new invitation, and waits until the client knows the other servers.
-func (in *installation) enter(b *bridge, name, invitation string) *visitor {
+// enter joins through a new invitation, and waits until the client knows so many other servers.
+func (in *installation) enter(b *bridge, name, invitation string, hosts int) *visitor {
 	var response struct{ Data struct{ URL string } }
 	in.decode(in.fjord(in.servers[0], "api POST /room/weekly/invitation '"+invitation+"'"), &response)
 
 	page := b.openWith(in.t, map[string]any{"url": response.Data.URL, "width": 800, "height": 600, "script": watchWebsocket})
 	v := &visitor{dashboard: page, name: name}
 	v.join("camera")
-	v.until("both other servers are announced", "globalThis.hosts?.length === 2")
+	v.until("the other servers are announced", fmt.Sprintf("(globalThis.hosts ?? []).length === %d", hosts))
 	return v
 }
 
@@ -122,8 +124,8 @@ func TestCallOutlivesTwoSilentMachines(t *testing.T) {
 	in.formCluster()
 
 	b := in.verifyingBrowser("chromium", in.client, in.servers[0])
-	ana := in.enter(b, "Ana", `{"host":true}`)
-	ben := in.enter(b, "Ben", `{}`)
+	ana := in.enter(b, "Ana", `{"host":true}`, 2)
+	ben := in.enter(b, "Ben", `{}`, 2)
 	ana.hears("Ben")
 	ana.click("Participants")
 	in.returnsThroughTheName(b)
@@ -165,4 +167,42 @@ func TestCallOutlivesTwoSilentMachines(t *testing.T) {
 	if strings.Contains(stored, "192.0.2.") {
 		t.Errorf("the page has stored an address: %s", stored)
 	}
+}
+
+// A node of 0.7.0 is not announced, and the client that it serves gets no list from a newer node.
+//
+//fjord:soak a further cluster from fjord init
+func TestAnnouncedHostsBesideAnOlderNode(t *testing.T) {
+	release, found := testkit.ReleaseBinary(t, "01a4c386")
+	if !found {
+		t.Skip("this clone lacks release 0.7.0")
+	}
+	folder := t.TempDir()
+	if err := os.Symlink(release, filepath.Join(folder, "fjord")); err != nil {
+		t.Fatal(err)
+	}
+
+	in := newInstallation(t, "https://"+clusterName, 3)
+	provokes(t, sessionLost, mediaFailed, networkLost)
+	first, second, older := in.servers[0], in.servers[1], in.servers[2]
+	older.Env = append(older.Env, "PATH="+folder+":"+os.Getenv("PATH"))
+	in.formCluster()
+
+	ana := in.enter(in.verifyingBrowser("chromium", in.client, first), "Ana", "{}", 1)
+	b := in.verifyingBrowser("chromium", addRouted(in.Lab, "192.0.2.11/24"), older)
+	ben := in.enter(b, "Ben", "{}", 0)
+	ana.hears("Ben")
+
+	token := strings.TrimSpace(in.fjord(first, "token --create other cleo"))
+	page := b.openWith(t, map[string]any{"url": in.url + "/readyz", "width": 480, "height": 360, "script": watchWebsocket})
+	cleo := &visitor{dashboard: page, name: "Cleo"}
+	cleo.do("evaluate", map[string]any{"code": fmt.Sprintf(`import("/client.js").then(async ({ join }) => {
+		globalThis.call = await join(%q, %q);
+	})`, second.Host.Addr(), token)}, nil)
+	cleo.until("the older client has joined without a list", `!("announcedHost" in call) && call.state.status === "connected" && !globalThis.hosts`)
+
+	first.goSilent()
+	ana.until("she has changed to the newer node", fmt.Sprintf("hosts.length === 0 && websocket.url.includes(%q)", second.Host.Addr()))
+	ana.hears("Ben")
+	ben.hears("Ana")
 }

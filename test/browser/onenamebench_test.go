@@ -91,8 +91,8 @@ func TestBenchAnnouncedHosts(t *testing.T) {
 			in.formCluster()
 
 			far := c.connect(in.Lab.Lab, "192.0.2.11/24", cleanPath())
-			ana := in.enter(in.verifyingBrowser(c.browser, far, in.servers[0]), "Ana", "{}")
-			in.enter(in.verifyingBrowser("chromium", in.client, in.servers[1]), "Ben", "{}")
+			ana := in.enter(in.verifyingBrowser(c.browser, far, in.servers[0]), "Ana", "{}", 2)
+			in.enter(in.verifyingBrowser("chromium", in.client, in.servers[1]), "Ben", "{}", 2)
 			ana.hears("Ben")
 
 			ana.do("evaluate", map[string]any{"code": watchAudio}, nil)
