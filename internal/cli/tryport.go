@@ -80,6 +80,8 @@ func silence(at net.Addr, err error) error {
 		return &unreachableError{fmt.Sprintf("No answer from %s. Is a firewall blocking it?", at), err}
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return &unreachableError{fmt.Sprintf("Nothing listens at %s. Does that address lead to the server?", at), err}
+	case errors.Is(err, syscall.EPERM): // how Linux reports a datagram that its packet filter has dropped
+		return &unreachableError{fmt.Sprintf("A firewall on this machine blocks packets to %s.", at), err}
 	}
 	return fmt.Errorf("%s is not a media port: %w", at, err)
 }
