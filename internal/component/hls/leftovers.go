@@ -109,20 +109,22 @@ func (l *Leftovers) Find(resources string) {
 // Sweep finishes the leftovers that more than tolerance consecutive sweeps have found abandoned.
 func (l *Leftovers) Sweep(tolerance int, abandoned func(room, component string) bool) {
 	for id, o := range l.all() {
-		missed := abandoned(o.room, o.component)
-		l.mu.Lock()
-		if o.misses++; !missed {
-			o.misses = 0
-		}
-		due := o.misses > tolerance
-		l.mu.Unlock()
-		if due && !o.taken.Swap(true) {
-			if o.upload != nil {
-				o.upload.Unpause()
+		_ = run.Item("stream of room", o.room, func() {
+			missed := abandoned(o.room, o.component)
+			l.mu.Lock()
+			if o.misses++; !missed {
+				o.misses = 0
 			}
-			o.release()
-			l.remove(id)
-		}
+			due := o.misses > tolerance
+			l.mu.Unlock()
+			if due && !o.taken.Swap(true) {
+				if o.upload != nil {
+					o.upload.Unpause()
+				}
+				o.release()
+				l.remove(id)
+			}
+		})
 	}
 }
 

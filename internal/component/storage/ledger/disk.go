@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -53,7 +55,7 @@ func (l *Ledger) Open(o Options) {
 			if filepath.Ext(name) != ".json" {
 				continue
 			}
-			if err := l.read(name); err != nil {
+			if err := l.readOwned(name); err != nil {
 				o.Logger.Warn("Cannot read the list of a recording's parts", "file", name, "reason", err)
 			} else if dir != l.dir() {
 				adopted = append(adopted, name)
@@ -72,6 +74,20 @@ func (l *Ledger) Open(o Options) {
 			_ = store.RemoveFolder(name) // and the directory with its last file
 		}
 	}
+}
+
+// readOwned is read, but a panic fails only this file. What it has read by then must not replace the file.
+func (l *Ledger) readOwned(name string) (err error) {
+	id := strings.TrimSuffix(filepath.Base(name), ".json")
+	panicked := run.Item("recording", id, func() { err = l.read(name) })
+
+	e := l.entries[id]
+	if panicked != nil && e != nil {
+		delete(l.entries, id)
+		l.unindex(e)
+	}
+
+	return cmp.Or(panicked, err)
 }
 
 func (l *Ledger) read(name string) error {
@@ -138,14 +154,16 @@ func (l *Ledger) expire(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, e := range l.entries {
-		switch age := now.Sub(e.Changed); {
-		case age < ordinaryRetention, age < retention && !e.ordinary(), len(e.Own) > 0 && !e.closed() && now.Sub(e.idleSince) < missingWait:
-		case !e.ordinary() && slices.ContainsFunc(e.Parts, func(p Part) bool { return l.options.Stored(e.Room, p.Name) }):
-			e.Changed = now
-		default:
-			delete(l.entries, id)
-			l.unindex(e)
-			_ = os.Remove(l.file(e))
-		}
+		_ = run.Item("recording", id, func() {
+			switch age := now.Sub(e.Changed); {
+			case age < ordinaryRetention, age < retention && !e.ordinary(), len(e.Own) > 0 && !e.closed() && now.Sub(e.idleSince) < missingWait:
+			case !e.ordinary() && slices.ContainsFunc(e.Parts, func(p Part) bool { return l.options.Stored(e.Room, p.Name) }):
+				e.Changed = now
+			default:
+				delete(l.entries, id)
+				l.unindex(e)
+				_ = os.Remove(l.file(e))
+			}
+		})
 	}
 }

@@ -56,11 +56,13 @@ func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
 			l.options.Logger.Warn("Ignoring an invalid list of a recording's parts from another node")
 			continue
 		}
-		e, changed := l.merge(m)
-		if merged = append(merged, e.Manifest); changed {
-			l.write(e)
-			l.signal()
-		}
+		_ = run.Item("recording", m.Component, func() {
+			e, changed := l.merge(m)
+			if merged = append(merged, e.Manifest); changed {
+				l.write(e)
+				l.signal()
+			}
+		})
 	}
 	return merged
 }
@@ -131,7 +133,7 @@ func (l *Ledger) decideBatch(batch []Manifest, revisions map[string]int, busy []
 			if complete {
 				e.sent = e.revision
 			}
-			notified = l.decide(e, slices.Contains(busy, m.Component), complete, now) || notified
+			notified = l.decideOwned(e, slices.Contains(busy, m.Component), complete, now) || notified
 		}
 	}
 	return notified
@@ -148,6 +150,20 @@ func askLedgers(ctx context.Context, others nodes.Cluster, request []byte) (resp
 		}
 	}
 	return responses, complete
+}
+
+// decideOwned is decide, but a panic fails only this recording, which then waits. l.mu is held.
+func (l *Ledger) decideOwned(e *entry, busy, complete bool, now time.Time) (notified bool) {
+	if now.Before(e.retryAt) {
+		return false
+	}
+
+	err := run.Item("recording", e.Component, func() { notified = l.decide(e, busy, complete, now) })
+	if err != nil {
+		e.retryAt = now.Add(joinRetry)
+	}
+
+	return notified
 }
 
 // decide notifies if that is this node's duty and is due. l.mu is held.

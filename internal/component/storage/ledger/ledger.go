@@ -69,6 +69,7 @@ type entry struct {
 	revision  int       // counts this node's own changes
 	sent      int       // the revision that all nodes have
 	idleSince time.Time // since when no node works on it
+	retryAt   time.Time // after a panic
 }
 
 // ordinary reports whether the recording has ended in its first part. It is remembered for a
