@@ -57,7 +57,7 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 	defer cancel()
 
 	c.reached.Store(int64(DNS))
-	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
+	addresses, err := c.target.resolver.LookupHost(ctx, host)
 	if err != nil {
 		return nil, err
 	}

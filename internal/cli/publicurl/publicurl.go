@@ -5,6 +5,7 @@ package publicurl
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/url"
 	"time"
 
@@ -54,6 +55,8 @@ type Target struct {
 	Instances []string
 	// Incomplete says that such a node has listed the others, and so has left out their instances too.
 	Incomplete bool
+
+	resolver *net.Resolver // nil, which is the default one, except in tests
 }
 
 // Result is the outcome for one URL.

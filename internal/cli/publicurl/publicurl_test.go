@@ -129,22 +129,18 @@ func TestFailingStepIsNamed(t *testing.T) {
 }
 
 func TestUnknownNameIsAFailureOfDNS(t *testing.T) {
-	system := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = system })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+	resolver := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no name server")
 	}}
 
-	got := describe(Try(t.Context(), Target{Host: "call.test", Schemes: []string{"https"}}))
+	got := describe(Try(t.Context(), Target{Host: "call.test", Schemes: []string{"https"}, resolver: resolver}))
 	if got != "DNS: The name call.test does not resolve." {
 		t.Error(got)
 	}
 }
 
 func TestSilentNameServerIsNoMissingRecord(t *testing.T) {
-	system := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = system })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}}
@@ -152,7 +148,7 @@ func TestSilentNameServerIsNoMissingRecord(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 
-	got := describe(Try(ctx, Target{Host: "call.test", Schemes: []string{"https"}}))
+	got := describe(Try(ctx, Target{Host: "call.test", Schemes: []string{"https"}, resolver: resolver}))
 	if got != "DNS: The lookup of call.test has timed out." {
 		t.Error(got)
 	}

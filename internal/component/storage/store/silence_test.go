@@ -55,15 +55,16 @@ func TestStorePausesAndItsConnectionsGoSilent(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				put := func() error {
+				put := func(b *bucket) error {
 					return b.put(t.Context(), "key", io.NewSectionReader(strings.NewReader("data"), 0, 4), true, &multipart{}, func() {})
 				}
 
 				node.StallLink(remote, 5*time.Second)
 				var uploads sync.WaitGroup
 				for range 2 { // with HTTP/1.1, they leave two idle connections
+					own := *b // as each upload has
 					uploads.Go(func() {
-						if err := put(); err != nil {
+						if err := put(&own); err != nil {
 							t.Errorf("after a pause: %v", err)
 						}
 					})
@@ -75,11 +76,11 @@ func TestStorePausesAndItsConnectionsGoSilent(t *testing.T) {
 					return true
 				})
 				began := time.Now()
-				if err := put(); !errors.Is(err, errStalled) {
+				if err := put(b); !errors.Is(err, errStalled) {
 					t.Fatalf("on a silent connection: %v", err)
 				}
 				time.Sleep(firstBackoff)
-				if err := put(); err != nil || time.Since(began) > time.Minute {
+				if err := put(b); err != nil || time.Since(began) > time.Minute {
 					t.Errorf("the retry ends after %s with %v", time.Since(began), err)
 				}
 			})
