@@ -80,6 +80,7 @@ systemctl start fjord
 until fjord check >/dev/null 2>&1; do sleep 0.1; done
 systemctl kill --signal=KILL fjord
 until [ "$(systemctl show --value -p NRestarts fjord)" = 1 ] && fjord check >/dev/null 2>&1; do sleep 0.1; done
+while [ "$(systemctl is-active fjord)" = activating ]; do sleep 0.1; done # the unit notices the open port a moment later
 active "after a crash:"
 echo "when a child runs out of memory: $(systemctl show --value -p OOMPolicy fjord)"
 echo end
