@@ -18,6 +18,38 @@ for (const file of ["call/node.js", "client/api.js", "client/wire.js"]) {
 }
 const { followWebsocket, post } = await import(pathToFileURL(join(folder, "node.js")));
 
+test("after the call, its recordings come from the last node, for a while and until that fails", async (t) => {
+  t.mock.timers.enable({ apis: ["Date", "setTimeout"], now: 1e12 });
+
+  let asked;
+  let status = 200;
+  t.mock.method(globalThis, "fetch", async (url) => {
+    asked = url.startsWith("https:") ? new URL(url).host : "the page's name";
+    return Response.json({ data: "done" }, { status });
+  });
+  const hostOf = (path) => post(path, {}).then(() => asked);
+  const endCall = async () => {
+    followWebsocket({ announcedHost: "192.0.2.3", state: { status: "connected" } });
+    await post("/call/end", {});
+    followWebsocket({ state: { status: "disconnected" } });
+  };
+
+  await endCall();
+  assert.equal(await hostOf("/call/recordings"), "192.0.2.3");
+  assert.equal(await hostOf("/call/join"), "the page's name");
+  t.mock.timers.tick(10 * 60 * 1000);
+  assert.equal(await hostOf("/call/recordings"), "the page's name");
+
+  t.mock.timers.reset();
+  const later = setTimeout;
+  t.mock.method(globalThis, "setTimeout", (run, ms) => later(run, Math.min(ms, 100)));
+  await endCall();
+  status = 503;
+  await assert.rejects(hostOf("/call/recordings"), { status });
+  status = 200;
+  assert.equal(await hostOf("/call/recordings"), "the page's name");
+});
+
 test("the call page's requests follow its websocket, unless its policy forbids that", async (t) => {
   const later = setTimeout;
   t.mock.method(globalThis, "setTimeout", (run, ms, event) => later(run, Math.min(ms, 100), event)); // each request leaves a timer of 15 s

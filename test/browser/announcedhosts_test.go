@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 )
@@ -166,6 +167,37 @@ func TestCallOutlivesTwoSilentMachines(t *testing.T) {
 	ana.do("evaluate", map[string]any{"code": "JSON.stringify([localStorage, sessionStorage, document.cookie])"}, &stored)
 	if strings.Contains(stored, "192.0.2.") {
 		t.Errorf("the page has stored an address: %s", stored)
+	}
+}
+
+// The page's requests follow its websocket, which the end of the call closes.
+//
+//fjord:soak a further cluster from fjord init
+func TestHostDownloadsAfterASilentMachine(t *testing.T) {
+	in := newInstallation(t, "https://"+clusterName, 3)
+	provokes(t, sessionLost, mediaFailed, networkLost)
+	in.formCluster()
+
+	ana := in.enter(in.verifyingBrowser("chromium", in.client, in.servers[0]), "Ana", `{"host":true}`, 2)
+	in.servers[0].goSilent()
+	ana.until("she has changed to another server", `hosts.length === 1 && websocket.url.includes("192.0.2.")`)
+	testkit.Within(t, dashLimit, "the room has an owner", paced(func() bool {
+		_, err := in.Curl(in.client, "--fail", "--oauth2-bearer", in.Token, "https://"+in.serverOf(ana).Host.Addr()+"/room/weekly")
+		return err == nil
+	}))
+
+	ana.click("Host tools")
+	ana.click("Record")
+	ana.says("#recordings", "is running")
+	time.Sleep(2 * time.Second) // the content of the recording
+	ana.click("End for everyone")
+	ana.click("End the call")
+
+	ana.says("#lobby #recordings", "Download meeting.mp4")
+	var file struct{ Name, Text string }
+	ana.do("download", map[string]any{"name": "Download meeting.mp4"}, &file)
+	if !strings.Contains(file.Text, "moov") {
+		t.Errorf("the download is %q, with %d bytes", file.Name, len(file.Text))
 	}
 }
 

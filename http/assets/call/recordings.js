@@ -42,7 +42,7 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
   const show = ({ files, unavailableParts }) => {
     const buttons = files.map(({ name, path, size: bytes }) => {
       const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
-      const onclick = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path), download: "" }).click());
+      const onclick = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path, { isRecording: true }), download: "" }).click());
       return make("div", { className: "file" }, make("button", { type: "button", onclick }, `Download ${name}`), size(bytes));
     });
     const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];
