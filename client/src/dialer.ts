@@ -160,9 +160,14 @@ export class Dialer {
 
   /** Makes another node the next address, with the scheme and query of the last one. */
   prefer(host: string): void {
+    const announced = this.nextHost;
     this.nextHost = undefined;
     const { protocol, search } = new URL(this.nextUrl);
     const url = socketUrl(`${protocol}//${host}${search}`);
+
+    // In a cluster with one name, the node can give only that name, which may lead to a silent machine.
+    if (this.urls.includes(url)) this.nextHost = announced;
+
     const others = this.urls.filter((other) => other !== url);
     others.splice(this.failures % (others.length + 1), 0, url);
     this.urls = others;

@@ -165,6 +165,7 @@ for (const [reason, next] of Object.entries({
   "Moved, connect again": B,
   "Node not ready, connect again": B,
   "Moved, connect to b.test": "b.test",
+  "Moved, connect to a.test": B,
   "Server restarts, connect again": B,
   "Node lost, connect again": NAME,
 })) {
