@@ -73,11 +73,9 @@ func (l *Leftovers) remove(id string) {
 
 func (l *Leftovers) of(room, component string) (ids []string) {
 	for id, o := range l.all() {
-		_ = run.Item("stream of room", o.room, func() {
-			if o.room == room && o.component == component && !o.taken.Load() {
-				ids = append(ids, id)
-			}
-		})
+		if o.room == room && o.component == component && !o.taken.Load() {
+			ids = append(ids, id)
+		}
 	}
 	return ids
 }
