@@ -105,12 +105,15 @@ func (s *Service) Handlers() cluster.Questions {
 		hls.QuestionLeftovers: s.Streams.Leftovers.Answer,
 		ledger.Request:        s.Ledger.Serve,
 
-		component.EgressReleaseRequest: func(context.Context, []byte) ([]byte, error) { return []byte("{}"), nil },
+		component.Release060: confirmRelease,
+		component.Release080: confirmRelease,
 	}
 	maps.Copy(questions, s.Archive.Own.Handlers())
 	maps.Copy(questions, s.Disk.Handlers())
 	return questions
 }
+
+func confirmRelease(context.Context, []byte) ([]byte, error) { return []byte("{}"), nil }
 
 // Collectors are the metrics of uploads and of the disk.
 func (s *Service) Collectors() []prometheus.Collector {

@@ -42,7 +42,7 @@ func (a API) checkReleases(ctx context.Context, in room.Room, r request) error {
 	if feature == "" {
 		return nil
 	}
-	if node := component.OlderNode(ctx, a.Tracker.options.Records.Nodes); node != "" {
+	if node := component.OlderNode(ctx, a.Tracker.options.Records.Nodes, component.Release060); node != "" {
 		return twirp.Errorf(twirp.FailedPrecondition, "%s, which needs Fjord 0.6.0 on every node: upgrade %s", feature, node)
 	}
 	return nil

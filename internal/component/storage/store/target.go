@@ -130,7 +130,7 @@ func (u *Uploads) CheckNew(ctx context.Context, option string, t *Target) error 
 	case t.address().Path != "" && u.options.Nodes != nil:
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		if node := component.OlderNode(ctx, u.options.Nodes); node != "" {
+		if node := component.OlderNode(ctx, u.options.Nodes, component.Release060); node != "" {
 			return fmt.Errorf("%w: %s.endpoint has a path, which needs Fjord 0.6.0 on every node: upgrade %s", component.ErrS3Settings, option, node)
 		}
 	}
