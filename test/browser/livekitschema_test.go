@@ -84,7 +84,7 @@ func (s schema) add(messages protoreflect.MessageDescriptors, enums protoreflect
 
 // originalName nests the messages that lkpb declares at the top level, which the wire does not show.
 func originalName(d protoreflect.Descriptor) string {
-	return strings.NewReplacer("fjord.", "", ".DataStream", ".DataStream.").Replace(string(d.FullName()))
+	return strings.NewReplacer("fjord.", "", ".DataStream", ".DataStream.", ".AudioRoute.Kind", ".ParticipantInfo.Kind").Replace(string(d.FullName()))
 }
 
 func fieldType(f protoreflect.FieldDescriptor) string {

@@ -78,13 +78,8 @@ func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
 // plan returns the first record of an egress, and its components.
 func (r request) plan(roomSID string, hooks []hook) (first record, configs []roomtype.ComponentConfig, err error) {
 	now := time.Now()
-	info := &lkpb.EgressInfo{
-		EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano(),
-		Request: &lkpb.EgressInfo_RoomComposite{RoomComposite: r.redacted()},
-	}
-	if r.original != nil {
-		info.Request = &lkpb.EgressInfo_Egress{Egress: r.redactedOriginal()}
-	}
+	info := &lkpb.EgressInfo{EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano()}
+	repeatRequest(info, r.original)
 	if configs, err = r.components(info, meetingfile.Names{RoomName: r.RoomName, RoomID: roomSID, Time: now}); err != nil {
 		return first, nil, err
 	}

@@ -23,12 +23,17 @@ type request struct {
 	file   *lkpb.EncodedFileOutput
 	stream *lkpb.StreamOutput
 	images *lkpb.ImageOutput
-	// original is set if the request is a translation. Responses repeat that one.
-	original *lkpb.StartEgressRequest
+	// original is what the application has sent, and what responses repeat.
+	original proto.Message
 }
 
 func readRequest(req *lkpb.RoomCompositeEgressRequest) request {
-	return request{req, cmp.Or(first(req.FileOutputs), req.GetFile()), cmp.Or(first(req.StreamOutputs), req.GetStream()), first(req.ImageOutputs), nil}
+	return request{
+		RoomCompositeEgressRequest: req, original: req,
+		file:   cmp.Or(first(req.FileOutputs), req.GetFile()),
+		stream: cmp.Or(first(req.StreamOutputs), req.GetStream()),
+		images: first(req.ImageOutputs),
+	}
 }
 
 func first[T any](list []*T) *T {
@@ -188,36 +193,4 @@ func credentialsOf(s3 *lkpb.S3Upload) map[string]any {
 		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
 	}
 	return credentials
-}
-
-// redacted is the request without its secrets. LiveKit puts the same placeholders in their place.
-func (r request) redacted() *lkpb.RoomCompositeEgressRequest {
-	c := proto.CloneOf(r.RoomCompositeEgressRequest)
-	hideKeys(c.GetFile().GetS3(), first(c.FileOutputs).GetS3(), first(c.ImageOutputs).GetS3())
-	hideStreamKeys(c.GetStream(), first(c.StreamOutputs))
-	c.Webhooks = nil // their URLs may have passwords and tokens
-	return c
-}
-
-func hideKeys(stores ...*lkpb.S3Upload) {
-	hide := func(text *string, placeholder string) {
-		if *text != "" {
-			*text = placeholder
-		}
-	}
-	for _, s3 := range stores {
-		if s3 != nil {
-			hide(&s3.AccessKey, "{access_key}")
-			hide(&s3.Secret, "{secret}")
-			hide(&s3.SessionToken, "{session_token}")
-		}
-	}
-}
-
-func hideStreamKeys(streams ...*lkpb.StreamOutput) {
-	for _, stream := range streams {
-		for i, url := range stream.GetUrls() {
-			stream.Urls[i] = rtmp.Shown(url)
-		}
-	}
 }

@@ -81,15 +81,3 @@ func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s3 *lkpb.S3Up
 	}
 	return nil
 }
-
-// redactedOriginal is request.redacted for StartEgress.
-func (r request) redactedOriginal() *lkpb.StartEgressRequest {
-	c := proto.CloneOf(r.original)
-	hideKeys(c.Storage.GetS3())
-	for _, o := range c.Outputs {
-		hideKeys(o.Storage.GetS3(), o.GetImages().GetS3())
-		hideStreamKeys(o.GetStream())
-	}
-	c.Webhooks = nil
-	return c
-}

@@ -21,6 +21,55 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type AudioChannel int32
+
+const (
+	AudioChannel_AUDIO_CHANNEL_BOTH  AudioChannel = 0
+	AudioChannel_AUDIO_CHANNEL_LEFT  AudioChannel = 1
+	AudioChannel_AUDIO_CHANNEL_RIGHT AudioChannel = 2
+)
+
+// Enum value maps for AudioChannel.
+var (
+	AudioChannel_name = map[int32]string{
+		0: "AUDIO_CHANNEL_BOTH",
+		1: "AUDIO_CHANNEL_LEFT",
+		2: "AUDIO_CHANNEL_RIGHT",
+	}
+	AudioChannel_value = map[string]int32{
+		"AUDIO_CHANNEL_BOTH":  0,
+		"AUDIO_CHANNEL_LEFT":  1,
+		"AUDIO_CHANNEL_RIGHT": 2,
+	}
+)
+
+func (x AudioChannel) Enum() *AudioChannel {
+	p := new(AudioChannel)
+	*p = x
+	return p
+}
+
+func (x AudioChannel) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AudioChannel) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkegress_proto_enumTypes[0].Descriptor()
+}
+
+func (AudioChannel) Type() protoreflect.EnumType {
+	return &file_lkegress_proto_enumTypes[0]
+}
+
+func (x AudioChannel) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AudioChannel.Descriptor instead.
+func (AudioChannel) EnumDescriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{0}
+}
+
 type AudioMixing int32
 
 const (
@@ -54,11 +103,11 @@ func (x AudioMixing) String() string {
 }
 
 func (AudioMixing) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[0].Descriptor()
+	return file_lkegress_proto_enumTypes[1].Descriptor()
 }
 
 func (AudioMixing) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[0]
+	return &file_lkegress_proto_enumTypes[1]
 }
 
 func (x AudioMixing) Number() protoreflect.EnumNumber {
@@ -67,7 +116,7 @@ func (x AudioMixing) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AudioMixing.Descriptor instead.
 func (AudioMixing) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{0}
+	return file_lkegress_proto_rawDescGZIP(), []int{1}
 }
 
 type EncodingOptionsPreset int32
@@ -121,11 +170,11 @@ func (x EncodingOptionsPreset) String() string {
 }
 
 func (EncodingOptionsPreset) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[1].Descriptor()
+	return file_lkegress_proto_enumTypes[2].Descriptor()
 }
 
 func (EncodingOptionsPreset) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[1]
+	return &file_lkegress_proto_enumTypes[2]
 }
 
 func (x EncodingOptionsPreset) Number() protoreflect.EnumNumber {
@@ -134,7 +183,7 @@ func (x EncodingOptionsPreset) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EncodingOptionsPreset.Descriptor instead.
 func (EncodingOptionsPreset) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{1}
+	return file_lkegress_proto_rawDescGZIP(), []int{2}
 }
 
 type AudioCodec int32
@@ -173,11 +222,11 @@ func (x AudioCodec) String() string {
 }
 
 func (AudioCodec) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[2].Descriptor()
+	return file_lkegress_proto_enumTypes[3].Descriptor()
 }
 
 func (AudioCodec) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[2]
+	return &file_lkegress_proto_enumTypes[3]
 }
 
 func (x AudioCodec) Number() protoreflect.EnumNumber {
@@ -186,7 +235,7 @@ func (x AudioCodec) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AudioCodec.Descriptor instead.
 func (AudioCodec) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{2}
+	return file_lkegress_proto_rawDescGZIP(), []int{3}
 }
 
 type VideoCodec int32
@@ -228,11 +277,11 @@ func (x VideoCodec) String() string {
 }
 
 func (VideoCodec) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[3].Descriptor()
+	return file_lkegress_proto_enumTypes[4].Descriptor()
 }
 
 func (VideoCodec) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[3]
+	return &file_lkegress_proto_enumTypes[4]
 }
 
 func (x VideoCodec) Number() protoreflect.EnumNumber {
@@ -241,7 +290,7 @@ func (x VideoCodec) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use VideoCodec.Descriptor instead.
 func (VideoCodec) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{3}
+	return file_lkegress_proto_rawDescGZIP(), []int{4}
 }
 
 type EncodedFileType int32
@@ -283,11 +332,11 @@ func (x EncodedFileType) String() string {
 }
 
 func (EncodedFileType) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[4].Descriptor()
+	return file_lkegress_proto_enumTypes[5].Descriptor()
 }
 
 func (EncodedFileType) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[4]
+	return &file_lkegress_proto_enumTypes[5]
 }
 
 func (x EncodedFileType) Number() protoreflect.EnumNumber {
@@ -296,7 +345,7 @@ func (x EncodedFileType) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EncodedFileType.Descriptor instead.
 func (EncodedFileType) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{4}
+	return file_lkegress_proto_rawDescGZIP(), []int{5}
 }
 
 type StreamProtocol int32
@@ -335,11 +384,11 @@ func (x StreamProtocol) String() string {
 }
 
 func (StreamProtocol) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[5].Descriptor()
+	return file_lkegress_proto_enumTypes[6].Descriptor()
 }
 
 func (StreamProtocol) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[5]
+	return &file_lkegress_proto_enumTypes[6]
 }
 
 func (x StreamProtocol) Number() protoreflect.EnumNumber {
@@ -348,7 +397,7 @@ func (x StreamProtocol) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamProtocol.Descriptor instead.
 func (StreamProtocol) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{5}
+	return file_lkegress_proto_rawDescGZIP(), []int{6}
 }
 
 type ImageFileSuffix int32
@@ -384,11 +433,11 @@ func (x ImageFileSuffix) String() string {
 }
 
 func (ImageFileSuffix) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[6].Descriptor()
+	return file_lkegress_proto_enumTypes[7].Descriptor()
 }
 
 func (ImageFileSuffix) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[6]
+	return &file_lkegress_proto_enumTypes[7]
 }
 
 func (x ImageFileSuffix) Number() protoreflect.EnumNumber {
@@ -397,7 +446,53 @@ func (x ImageFileSuffix) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ImageFileSuffix.Descriptor instead.
 func (ImageFileSuffix) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{6}
+	return file_lkegress_proto_rawDescGZIP(), []int{7}
+}
+
+type EgressSourceType int32
+
+const (
+	EgressSourceType_EGRESS_SOURCE_TYPE_WEB EgressSourceType = 0
+	EgressSourceType_EGRESS_SOURCE_TYPE_SDK EgressSourceType = 1
+)
+
+// Enum value maps for EgressSourceType.
+var (
+	EgressSourceType_name = map[int32]string{
+		0: "EGRESS_SOURCE_TYPE_WEB",
+		1: "EGRESS_SOURCE_TYPE_SDK",
+	}
+	EgressSourceType_value = map[string]int32{
+		"EGRESS_SOURCE_TYPE_WEB": 0,
+		"EGRESS_SOURCE_TYPE_SDK": 1,
+	}
+)
+
+func (x EgressSourceType) Enum() *EgressSourceType {
+	p := new(EgressSourceType)
+	*p = x
+	return p
+}
+
+func (x EgressSourceType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EgressSourceType) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkegress_proto_enumTypes[8].Descriptor()
+}
+
+func (EgressSourceType) Type() protoreflect.EnumType {
+	return &file_lkegress_proto_enumTypes[8]
+}
+
+func (x EgressSourceType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EgressSourceType.Descriptor instead.
+func (EgressSourceType) EnumDescriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{8}
 }
 
 type EgressStatus int32
@@ -445,11 +540,11 @@ func (x EgressStatus) String() string {
 }
 
 func (EgressStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[7].Descriptor()
+	return file_lkegress_proto_enumTypes[9].Descriptor()
 }
 
 func (EgressStatus) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[7]
+	return &file_lkegress_proto_enumTypes[9]
 }
 
 func (x EgressStatus) Number() protoreflect.EnumNumber {
@@ -458,7 +553,69 @@ func (x EgressStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EgressStatus.Descriptor instead.
 func (EgressStatus) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{7}
+	return file_lkegress_proto_rawDescGZIP(), []int{9}
+}
+
+// This is ParticipantInfo.Kind, whose file imports this one.
+type AudioRoute_Kind int32
+
+const (
+	AudioRoute_STANDARD  AudioRoute_Kind = 0
+	AudioRoute_INGRESS   AudioRoute_Kind = 1
+	AudioRoute_EGRESS    AudioRoute_Kind = 2
+	AudioRoute_SIP       AudioRoute_Kind = 3
+	AudioRoute_AGENT     AudioRoute_Kind = 4
+	AudioRoute_CONNECTOR AudioRoute_Kind = 7
+	AudioRoute_BRIDGE    AudioRoute_Kind = 8
+)
+
+// Enum value maps for AudioRoute_Kind.
+var (
+	AudioRoute_Kind_name = map[int32]string{
+		0: "STANDARD",
+		1: "INGRESS",
+		2: "EGRESS",
+		3: "SIP",
+		4: "AGENT",
+		7: "CONNECTOR",
+		8: "BRIDGE",
+	}
+	AudioRoute_Kind_value = map[string]int32{
+		"STANDARD":  0,
+		"INGRESS":   1,
+		"EGRESS":    2,
+		"SIP":       3,
+		"AGENT":     4,
+		"CONNECTOR": 7,
+		"BRIDGE":    8,
+	}
+)
+
+func (x AudioRoute_Kind) Enum() *AudioRoute_Kind {
+	p := new(AudioRoute_Kind)
+	*p = x
+	return p
+}
+
+func (x AudioRoute_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AudioRoute_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkegress_proto_enumTypes[10].Descriptor()
+}
+
+func (AudioRoute_Kind) Type() protoreflect.EnumType {
+	return &file_lkegress_proto_enumTypes[10]
+}
+
+func (x AudioRoute_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AudioRoute_Kind.Descriptor instead.
+func (AudioRoute_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{13, 0}
 }
 
 type StreamInfo_Status int32
@@ -494,11 +651,11 @@ func (x StreamInfo_Status) String() string {
 }
 
 func (StreamInfo_Status) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[8].Descriptor()
+	return file_lkegress_proto_enumTypes[11].Descriptor()
 }
 
 func (StreamInfo_Status) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[8]
+	return &file_lkegress_proto_enumTypes[11]
 }
 
 func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
@@ -507,7 +664,7 @@ func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamInfo_Status.Descriptor instead.
 func (StreamInfo_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{26, 0}
+	return file_lkegress_proto_rawDescGZIP(), []int{35, 0}
 }
 
 type RoomCompositeEgressRequest struct {
@@ -742,6 +899,596 @@ func (*RoomCompositeEgressRequest_Preset) isRoomCompositeEgressRequest_Options()
 
 func (*RoomCompositeEgressRequest_Advanced) isRoomCompositeEgressRequest_Options() {}
 
+type ParticipantEgressRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	RoomName    string                 `protobuf:"bytes,1,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	Identity    string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	ScreenShare bool                   `protobuf:"varint,3,opt,name=screen_share,json=screenShare,proto3" json:"screen_share,omitempty"`
+	// Types that are valid to be assigned to Options:
+	//
+	//	*ParticipantEgressRequest_Preset
+	//	*ParticipantEgressRequest_Advanced
+	Options        isParticipantEgressRequest_Options `protobuf_oneof:"options"`
+	FileOutputs    []*EncodedFileOutput               `protobuf:"bytes,6,rep,name=file_outputs,json=fileOutputs,proto3" json:"file_outputs,omitempty"`
+	StreamOutputs  []*StreamOutput                    `protobuf:"bytes,7,rep,name=stream_outputs,json=streamOutputs,proto3" json:"stream_outputs,omitempty"`
+	SegmentOutputs []*SegmentedFileOutput             `protobuf:"bytes,8,rep,name=segment_outputs,json=segmentOutputs,proto3" json:"segment_outputs,omitempty"`
+	ImageOutputs   []*ImageOutput                     `protobuf:"bytes,9,rep,name=image_outputs,json=imageOutputs,proto3" json:"image_outputs,omitempty"`
+	Webhooks       []*WebhookConfig                   `protobuf:"bytes,10,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ParticipantEgressRequest) Reset() {
+	*x = ParticipantEgressRequest{}
+	mi := &file_lkegress_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParticipantEgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParticipantEgressRequest) ProtoMessage() {}
+
+func (x *ParticipantEgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParticipantEgressRequest.ProtoReflect.Descriptor instead.
+func (*ParticipantEgressRequest) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ParticipantEgressRequest) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *ParticipantEgressRequest) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *ParticipantEgressRequest) GetScreenShare() bool {
+	if x != nil {
+		return x.ScreenShare
+	}
+	return false
+}
+
+func (x *ParticipantEgressRequest) GetOptions() isParticipantEgressRequest_Options {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetPreset() EncodingOptionsPreset {
+	if x != nil {
+		if x, ok := x.Options.(*ParticipantEgressRequest_Preset); ok {
+			return x.Preset
+		}
+	}
+	return EncodingOptionsPreset_H264_720P_30
+}
+
+func (x *ParticipantEgressRequest) GetAdvanced() *EncodingOptions {
+	if x != nil {
+		if x, ok := x.Options.(*ParticipantEgressRequest_Advanced); ok {
+			return x.Advanced
+		}
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetFileOutputs() []*EncodedFileOutput {
+	if x != nil {
+		return x.FileOutputs
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetStreamOutputs() []*StreamOutput {
+	if x != nil {
+		return x.StreamOutputs
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetSegmentOutputs() []*SegmentedFileOutput {
+	if x != nil {
+		return x.SegmentOutputs
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetImageOutputs() []*ImageOutput {
+	if x != nil {
+		return x.ImageOutputs
+	}
+	return nil
+}
+
+func (x *ParticipantEgressRequest) GetWebhooks() []*WebhookConfig {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+type isParticipantEgressRequest_Options interface {
+	isParticipantEgressRequest_Options()
+}
+
+type ParticipantEgressRequest_Preset struct {
+	Preset EncodingOptionsPreset `protobuf:"varint,4,opt,name=preset,proto3,enum=fjord.livekit.EncodingOptionsPreset,oneof"`
+}
+
+type ParticipantEgressRequest_Advanced struct {
+	Advanced *EncodingOptions `protobuf:"bytes,5,opt,name=advanced,proto3,oneof"`
+}
+
+func (*ParticipantEgressRequest_Preset) isParticipantEgressRequest_Options() {}
+
+func (*ParticipantEgressRequest_Advanced) isParticipantEgressRequest_Options() {}
+
+type TrackCompositeEgressRequest struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	RoomName     string                 `protobuf:"bytes,1,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	AudioTrackId string                 `protobuf:"bytes,2,opt,name=audio_track_id,json=audioTrackId,proto3" json:"audio_track_id,omitempty"`
+	VideoTrackId string                 `protobuf:"bytes,3,opt,name=video_track_id,json=videoTrackId,proto3" json:"video_track_id,omitempty"`
+	// Types that are valid to be assigned to Output:
+	//
+	//	*TrackCompositeEgressRequest_File
+	//	*TrackCompositeEgressRequest_Stream
+	//	*TrackCompositeEgressRequest_Segments
+	Output isTrackCompositeEgressRequest_Output `protobuf_oneof:"output"`
+	// Types that are valid to be assigned to Options:
+	//
+	//	*TrackCompositeEgressRequest_Preset
+	//	*TrackCompositeEgressRequest_Advanced
+	Options        isTrackCompositeEgressRequest_Options `protobuf_oneof:"options"`
+	FileOutputs    []*EncodedFileOutput                  `protobuf:"bytes,11,rep,name=file_outputs,json=fileOutputs,proto3" json:"file_outputs,omitempty"`
+	StreamOutputs  []*StreamOutput                       `protobuf:"bytes,12,rep,name=stream_outputs,json=streamOutputs,proto3" json:"stream_outputs,omitempty"`
+	SegmentOutputs []*SegmentedFileOutput                `protobuf:"bytes,13,rep,name=segment_outputs,json=segmentOutputs,proto3" json:"segment_outputs,omitempty"`
+	ImageOutputs   []*ImageOutput                        `protobuf:"bytes,14,rep,name=image_outputs,json=imageOutputs,proto3" json:"image_outputs,omitempty"`
+	Webhooks       []*WebhookConfig                      `protobuf:"bytes,15,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TrackCompositeEgressRequest) Reset() {
+	*x = TrackCompositeEgressRequest{}
+	mi := &file_lkegress_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrackCompositeEgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrackCompositeEgressRequest) ProtoMessage() {}
+
+func (x *TrackCompositeEgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrackCompositeEgressRequest.ProtoReflect.Descriptor instead.
+func (*TrackCompositeEgressRequest) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TrackCompositeEgressRequest) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *TrackCompositeEgressRequest) GetAudioTrackId() string {
+	if x != nil {
+		return x.AudioTrackId
+	}
+	return ""
+}
+
+func (x *TrackCompositeEgressRequest) GetVideoTrackId() string {
+	if x != nil {
+		return x.VideoTrackId
+	}
+	return ""
+}
+
+func (x *TrackCompositeEgressRequest) GetOutput() isTrackCompositeEgressRequest_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetFile() *EncodedFileOutput {
+	if x != nil {
+		if x, ok := x.Output.(*TrackCompositeEgressRequest_File); ok {
+			return x.File
+		}
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetStream() *StreamOutput {
+	if x != nil {
+		if x, ok := x.Output.(*TrackCompositeEgressRequest_Stream); ok {
+			return x.Stream
+		}
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetSegments() *SegmentedFileOutput {
+	if x != nil {
+		if x, ok := x.Output.(*TrackCompositeEgressRequest_Segments); ok {
+			return x.Segments
+		}
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetOptions() isTrackCompositeEgressRequest_Options {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetPreset() EncodingOptionsPreset {
+	if x != nil {
+		if x, ok := x.Options.(*TrackCompositeEgressRequest_Preset); ok {
+			return x.Preset
+		}
+	}
+	return EncodingOptionsPreset_H264_720P_30
+}
+
+func (x *TrackCompositeEgressRequest) GetAdvanced() *EncodingOptions {
+	if x != nil {
+		if x, ok := x.Options.(*TrackCompositeEgressRequest_Advanced); ok {
+			return x.Advanced
+		}
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetFileOutputs() []*EncodedFileOutput {
+	if x != nil {
+		return x.FileOutputs
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetStreamOutputs() []*StreamOutput {
+	if x != nil {
+		return x.StreamOutputs
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetSegmentOutputs() []*SegmentedFileOutput {
+	if x != nil {
+		return x.SegmentOutputs
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetImageOutputs() []*ImageOutput {
+	if x != nil {
+		return x.ImageOutputs
+	}
+	return nil
+}
+
+func (x *TrackCompositeEgressRequest) GetWebhooks() []*WebhookConfig {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+type isTrackCompositeEgressRequest_Output interface {
+	isTrackCompositeEgressRequest_Output()
+}
+
+type TrackCompositeEgressRequest_File struct {
+	File *EncodedFileOutput `protobuf:"bytes,4,opt,name=file,proto3,oneof"`
+}
+
+type TrackCompositeEgressRequest_Stream struct {
+	Stream *StreamOutput `protobuf:"bytes,5,opt,name=stream,proto3,oneof"`
+}
+
+type TrackCompositeEgressRequest_Segments struct {
+	Segments *SegmentedFileOutput `protobuf:"bytes,8,opt,name=segments,proto3,oneof"`
+}
+
+func (*TrackCompositeEgressRequest_File) isTrackCompositeEgressRequest_Output() {}
+
+func (*TrackCompositeEgressRequest_Stream) isTrackCompositeEgressRequest_Output() {}
+
+func (*TrackCompositeEgressRequest_Segments) isTrackCompositeEgressRequest_Output() {}
+
+type isTrackCompositeEgressRequest_Options interface {
+	isTrackCompositeEgressRequest_Options()
+}
+
+type TrackCompositeEgressRequest_Preset struct {
+	Preset EncodingOptionsPreset `protobuf:"varint,6,opt,name=preset,proto3,enum=fjord.livekit.EncodingOptionsPreset,oneof"`
+}
+
+type TrackCompositeEgressRequest_Advanced struct {
+	Advanced *EncodingOptions `protobuf:"bytes,7,opt,name=advanced,proto3,oneof"`
+}
+
+func (*TrackCompositeEgressRequest_Preset) isTrackCompositeEgressRequest_Options() {}
+
+func (*TrackCompositeEgressRequest_Advanced) isTrackCompositeEgressRequest_Options() {}
+
+type TrackEgressRequest struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	RoomName string                 `protobuf:"bytes,1,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	TrackId  string                 `protobuf:"bytes,2,opt,name=track_id,json=trackId,proto3" json:"track_id,omitempty"`
+	// Types that are valid to be assigned to Output:
+	//
+	//	*TrackEgressRequest_File
+	//	*TrackEgressRequest_WebsocketUrl
+	Output        isTrackEgressRequest_Output `protobuf_oneof:"output"`
+	Webhooks      []*WebhookConfig            `protobuf:"bytes,5,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrackEgressRequest) Reset() {
+	*x = TrackEgressRequest{}
+	mi := &file_lkegress_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrackEgressRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrackEgressRequest) ProtoMessage() {}
+
+func (x *TrackEgressRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrackEgressRequest.ProtoReflect.Descriptor instead.
+func (*TrackEgressRequest) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TrackEgressRequest) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *TrackEgressRequest) GetTrackId() string {
+	if x != nil {
+		return x.TrackId
+	}
+	return ""
+}
+
+func (x *TrackEgressRequest) GetOutput() isTrackEgressRequest_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *TrackEgressRequest) GetFile() *DirectFileOutput {
+	if x != nil {
+		if x, ok := x.Output.(*TrackEgressRequest_File); ok {
+			return x.File
+		}
+	}
+	return nil
+}
+
+func (x *TrackEgressRequest) GetWebsocketUrl() string {
+	if x != nil {
+		if x, ok := x.Output.(*TrackEgressRequest_WebsocketUrl); ok {
+			return x.WebsocketUrl
+		}
+	}
+	return ""
+}
+
+func (x *TrackEgressRequest) GetWebhooks() []*WebhookConfig {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+type isTrackEgressRequest_Output interface {
+	isTrackEgressRequest_Output()
+}
+
+type TrackEgressRequest_File struct {
+	File *DirectFileOutput `protobuf:"bytes,3,opt,name=file,proto3,oneof"`
+}
+
+type TrackEgressRequest_WebsocketUrl struct {
+	WebsocketUrl string `protobuf:"bytes,4,opt,name=websocket_url,json=websocketUrl,proto3,oneof"`
+}
+
+func (*TrackEgressRequest_File) isTrackEgressRequest_Output() {}
+
+func (*TrackEgressRequest_WebsocketUrl) isTrackEgressRequest_Output() {}
+
+type DirectFileOutput struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Filepath        string                 `protobuf:"bytes,1,opt,name=filepath,proto3" json:"filepath,omitempty"`
+	DisableManifest bool                   `protobuf:"varint,5,opt,name=disable_manifest,json=disableManifest,proto3" json:"disable_manifest,omitempty"`
+	// Types that are valid to be assigned to Output:
+	//
+	//	*DirectFileOutput_S3
+	//	*DirectFileOutput_Gcp
+	//	*DirectFileOutput_Azure
+	//	*DirectFileOutput_AliOSS
+	Output        isDirectFileOutput_Output `protobuf_oneof:"output"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DirectFileOutput) Reset() {
+	*x = DirectFileOutput{}
+	mi := &file_lkegress_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DirectFileOutput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DirectFileOutput) ProtoMessage() {}
+
+func (x *DirectFileOutput) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DirectFileOutput.ProtoReflect.Descriptor instead.
+func (*DirectFileOutput) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DirectFileOutput) GetFilepath() string {
+	if x != nil {
+		return x.Filepath
+	}
+	return ""
+}
+
+func (x *DirectFileOutput) GetDisableManifest() bool {
+	if x != nil {
+		return x.DisableManifest
+	}
+	return false
+}
+
+func (x *DirectFileOutput) GetOutput() isDirectFileOutput_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *DirectFileOutput) GetS3() *S3Upload {
+	if x != nil {
+		if x, ok := x.Output.(*DirectFileOutput_S3); ok {
+			return x.S3
+		}
+	}
+	return nil
+}
+
+func (x *DirectFileOutput) GetGcp() *GCPUpload {
+	if x != nil {
+		if x, ok := x.Output.(*DirectFileOutput_Gcp); ok {
+			return x.Gcp
+		}
+	}
+	return nil
+}
+
+func (x *DirectFileOutput) GetAzure() *AzureBlobUpload {
+	if x != nil {
+		if x, ok := x.Output.(*DirectFileOutput_Azure); ok {
+			return x.Azure
+		}
+	}
+	return nil
+}
+
+func (x *DirectFileOutput) GetAliOSS() *AliOSSUpload {
+	if x != nil {
+		if x, ok := x.Output.(*DirectFileOutput_AliOSS); ok {
+			return x.AliOSS
+		}
+	}
+	return nil
+}
+
+type isDirectFileOutput_Output interface {
+	isDirectFileOutput_Output()
+}
+
+type DirectFileOutput_S3 struct {
+	S3 *S3Upload `protobuf:"bytes,2,opt,name=s3,proto3,oneof"`
+}
+
+type DirectFileOutput_Gcp struct {
+	Gcp *GCPUpload `protobuf:"bytes,3,opt,name=gcp,proto3,oneof"`
+}
+
+type DirectFileOutput_Azure struct {
+	Azure *AzureBlobUpload `protobuf:"bytes,4,opt,name=azure,proto3,oneof"`
+}
+
+type DirectFileOutput_AliOSS struct {
+	AliOSS *AliOSSUpload `protobuf:"bytes,6,opt,name=aliOSS,proto3,oneof"`
+}
+
+func (*DirectFileOutput_S3) isDirectFileOutput_Output() {}
+
+func (*DirectFileOutput_Gcp) isDirectFileOutput_Output() {}
+
+func (*DirectFileOutput_Azure) isDirectFileOutput_Output() {}
+
+func (*DirectFileOutput_AliOSS) isDirectFileOutput_Output() {}
+
 type StartEgressRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	RoomName string                 `protobuf:"bytes,1,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
@@ -765,7 +1512,7 @@ type StartEgressRequest struct {
 
 func (x *StartEgressRequest) Reset() {
 	*x = StartEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[1]
+	mi := &file_lkegress_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -777,7 +1524,7 @@ func (x *StartEgressRequest) String() string {
 func (*StartEgressRequest) ProtoMessage() {}
 
 func (x *StartEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[1]
+	mi := &file_lkegress_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -790,7 +1537,7 @@ func (x *StartEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartEgressRequest.ProtoReflect.Descriptor instead.
 func (*StartEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{1}
+	return file_lkegress_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StartEgressRequest) GetRoomName() string {
@@ -930,7 +1677,7 @@ type TemplateSource struct {
 
 func (x *TemplateSource) Reset() {
 	*x = TemplateSource{}
-	mi := &file_lkegress_proto_msgTypes[2]
+	mi := &file_lkegress_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1689,7 @@ func (x *TemplateSource) String() string {
 func (*TemplateSource) ProtoMessage() {}
 
 func (x *TemplateSource) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[2]
+	mi := &file_lkegress_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1702,7 @@ func (x *TemplateSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateSource.ProtoReflect.Descriptor instead.
 func (*TemplateSource) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{2}
+	return file_lkegress_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TemplateSource) GetLayout() string {
@@ -994,7 +1741,7 @@ type WebSource struct {
 
 func (x *WebSource) Reset() {
 	*x = WebSource{}
-	mi := &file_lkegress_proto_msgTypes[3]
+	mi := &file_lkegress_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1753,7 @@ func (x *WebSource) String() string {
 func (*WebSource) ProtoMessage() {}
 
 func (x *WebSource) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[3]
+	mi := &file_lkegress_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,18 +1766,26 @@ func (x *WebSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebSource.ProtoReflect.Descriptor instead.
 func (*WebSource) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{3}
+	return file_lkegress_proto_rawDescGZIP(), []int{7}
 }
 
 type MediaSource struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Video:
+	//
+	//	*MediaSource_VideoTrackId
+	//	*MediaSource_ParticipantVideo
+	//	*MediaSource_Videos
+	Video         isMediaSource_Video `protobuf_oneof:"video"`
+	Audio         *AudioConfig        `protobuf:"bytes,3,opt,name=audio,proto3" json:"audio,omitempty"`
+	Data          *DataConfig         `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MediaSource) Reset() {
 	*x = MediaSource{}
-	mi := &file_lkegress_proto_msgTypes[4]
+	mi := &file_lkegress_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1797,7 @@ func (x *MediaSource) String() string {
 func (*MediaSource) ProtoMessage() {}
 
 func (x *MediaSource) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[4]
+	mi := &file_lkegress_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,8 +1810,376 @@ func (x *MediaSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaSource.ProtoReflect.Descriptor instead.
 func (*MediaSource) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{4}
+	return file_lkegress_proto_rawDescGZIP(), []int{8}
 }
+
+func (x *MediaSource) GetVideo() isMediaSource_Video {
+	if x != nil {
+		return x.Video
+	}
+	return nil
+}
+
+func (x *MediaSource) GetVideoTrackId() string {
+	if x != nil {
+		if x, ok := x.Video.(*MediaSource_VideoTrackId); ok {
+			return x.VideoTrackId
+		}
+	}
+	return ""
+}
+
+func (x *MediaSource) GetParticipantVideo() *ParticipantVideo {
+	if x != nil {
+		if x, ok := x.Video.(*MediaSource_ParticipantVideo); ok {
+			return x.ParticipantVideo
+		}
+	}
+	return nil
+}
+
+func (x *MediaSource) GetVideos() *VideoConfig {
+	if x != nil {
+		if x, ok := x.Video.(*MediaSource_Videos); ok {
+			return x.Videos
+		}
+	}
+	return nil
+}
+
+func (x *MediaSource) GetAudio() *AudioConfig {
+	if x != nil {
+		return x.Audio
+	}
+	return nil
+}
+
+func (x *MediaSource) GetData() *DataConfig {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type isMediaSource_Video interface {
+	isMediaSource_Video()
+}
+
+type MediaSource_VideoTrackId struct {
+	VideoTrackId string `protobuf:"bytes,1,opt,name=video_track_id,json=videoTrackId,proto3,oneof"`
+}
+
+type MediaSource_ParticipantVideo struct {
+	ParticipantVideo *ParticipantVideo `protobuf:"bytes,2,opt,name=participant_video,json=participantVideo,proto3,oneof"`
+}
+
+type MediaSource_Videos struct {
+	Videos *VideoConfig `protobuf:"bytes,5,opt,name=videos,proto3,oneof"`
+}
+
+func (*MediaSource_VideoTrackId) isMediaSource_Video() {}
+
+func (*MediaSource_ParticipantVideo) isMediaSource_Video() {}
+
+func (*MediaSource_Videos) isMediaSource_Video() {}
+
+type VideoConfig struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VideoConfig) Reset() {
+	*x = VideoConfig{}
+	mi := &file_lkegress_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VideoConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VideoConfig) ProtoMessage() {}
+
+func (x *VideoConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VideoConfig.ProtoReflect.Descriptor instead.
+func (*VideoConfig) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{9}
+}
+
+type DataConfig struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataConfig) Reset() {
+	*x = DataConfig{}
+	mi := &file_lkegress_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataConfig) ProtoMessage() {}
+
+func (x *DataConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataConfig.ProtoReflect.Descriptor instead.
+func (*DataConfig) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{10}
+}
+
+type ParticipantVideo struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Identity          string                 `protobuf:"bytes,1,opt,name=identity,proto3" json:"identity,omitempty"`
+	PreferScreenShare bool                   `protobuf:"varint,2,opt,name=prefer_screen_share,json=preferScreenShare,proto3" json:"prefer_screen_share,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *ParticipantVideo) Reset() {
+	*x = ParticipantVideo{}
+	mi := &file_lkegress_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ParticipantVideo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ParticipantVideo) ProtoMessage() {}
+
+func (x *ParticipantVideo) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ParticipantVideo.ProtoReflect.Descriptor instead.
+func (*ParticipantVideo) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ParticipantVideo) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *ParticipantVideo) GetPreferScreenShare() bool {
+	if x != nil {
+		return x.PreferScreenShare
+	}
+	return false
+}
+
+type AudioConfig struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CaptureAll    bool                   `protobuf:"varint,1,opt,name=capture_all,json=captureAll,proto3" json:"capture_all,omitempty"`
+	Routes        []*AudioRoute          `protobuf:"bytes,2,rep,name=routes,proto3" json:"routes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AudioConfig) Reset() {
+	*x = AudioConfig{}
+	mi := &file_lkegress_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AudioConfig) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AudioConfig) ProtoMessage() {}
+
+func (x *AudioConfig) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AudioConfig.ProtoReflect.Descriptor instead.
+func (*AudioConfig) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *AudioConfig) GetCaptureAll() bool {
+	if x != nil {
+		return x.CaptureAll
+	}
+	return false
+}
+
+func (x *AudioConfig) GetRoutes() []*AudioRoute {
+	if x != nil {
+		return x.Routes
+	}
+	return nil
+}
+
+type AudioRoute struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Match:
+	//
+	//	*AudioRoute_TrackId
+	//	*AudioRoute_ParticipantIdentity
+	//	*AudioRoute_ParticipantKind
+	Match         isAudioRoute_Match `protobuf_oneof:"match"`
+	Channel       AudioChannel       `protobuf:"varint,4,opt,name=channel,proto3,enum=fjord.livekit.AudioChannel" json:"channel,omitempty"`
+	TrackName     string             `protobuf:"bytes,5,opt,name=track_name,json=trackName,proto3" json:"track_name,omitempty"`
+	Exclude       bool               `protobuf:"varint,6,opt,name=exclude,proto3" json:"exclude,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AudioRoute) Reset() {
+	*x = AudioRoute{}
+	mi := &file_lkegress_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AudioRoute) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AudioRoute) ProtoMessage() {}
+
+func (x *AudioRoute) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AudioRoute.ProtoReflect.Descriptor instead.
+func (*AudioRoute) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AudioRoute) GetMatch() isAudioRoute_Match {
+	if x != nil {
+		return x.Match
+	}
+	return nil
+}
+
+func (x *AudioRoute) GetTrackId() string {
+	if x != nil {
+		if x, ok := x.Match.(*AudioRoute_TrackId); ok {
+			return x.TrackId
+		}
+	}
+	return ""
+}
+
+func (x *AudioRoute) GetParticipantIdentity() string {
+	if x != nil {
+		if x, ok := x.Match.(*AudioRoute_ParticipantIdentity); ok {
+			return x.ParticipantIdentity
+		}
+	}
+	return ""
+}
+
+func (x *AudioRoute) GetParticipantKind() AudioRoute_Kind {
+	if x != nil {
+		if x, ok := x.Match.(*AudioRoute_ParticipantKind); ok {
+			return x.ParticipantKind
+		}
+	}
+	return AudioRoute_STANDARD
+}
+
+func (x *AudioRoute) GetChannel() AudioChannel {
+	if x != nil {
+		return x.Channel
+	}
+	return AudioChannel_AUDIO_CHANNEL_BOTH
+}
+
+func (x *AudioRoute) GetTrackName() string {
+	if x != nil {
+		return x.TrackName
+	}
+	return ""
+}
+
+func (x *AudioRoute) GetExclude() bool {
+	if x != nil {
+		return x.Exclude
+	}
+	return false
+}
+
+type isAudioRoute_Match interface {
+	isAudioRoute_Match()
+}
+
+type AudioRoute_TrackId struct {
+	TrackId string `protobuf:"bytes,1,opt,name=track_id,json=trackId,proto3,oneof"`
+}
+
+type AudioRoute_ParticipantIdentity struct {
+	ParticipantIdentity string `protobuf:"bytes,2,opt,name=participant_identity,json=participantIdentity,proto3,oneof"`
+}
+
+type AudioRoute_ParticipantKind struct {
+	ParticipantKind AudioRoute_Kind `protobuf:"varint,3,opt,name=participant_kind,json=participantKind,proto3,enum=fjord.livekit.AudioRoute_Kind,oneof"`
+}
+
+func (*AudioRoute_TrackId) isAudioRoute_Match() {}
+
+func (*AudioRoute_ParticipantIdentity) isAudioRoute_Match() {}
+
+func (*AudioRoute_ParticipantKind) isAudioRoute_Match() {}
 
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1074,7 +2197,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_lkegress_proto_msgTypes[5]
+	mi := &file_lkegress_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1086,7 +2209,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[5]
+	mi := &file_lkegress_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1099,7 +2222,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{5}
+	return file_lkegress_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Output) GetConfig() isOutput_Config {
@@ -1191,7 +2314,7 @@ type FileOutput struct {
 
 func (x *FileOutput) Reset() {
 	*x = FileOutput{}
-	mi := &file_lkegress_proto_msgTypes[6]
+	mi := &file_lkegress_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1203,7 +2326,7 @@ func (x *FileOutput) String() string {
 func (*FileOutput) ProtoMessage() {}
 
 func (x *FileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[6]
+	mi := &file_lkegress_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1216,7 +2339,7 @@ func (x *FileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileOutput.ProtoReflect.Descriptor instead.
 func (*FileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{6}
+	return file_lkegress_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FileOutput) GetFileType() EncodedFileType {
@@ -1255,7 +2378,7 @@ type StorageConfig struct {
 
 func (x *StorageConfig) Reset() {
 	*x = StorageConfig{}
-	mi := &file_lkegress_proto_msgTypes[7]
+	mi := &file_lkegress_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +2390,7 @@ func (x *StorageConfig) String() string {
 func (*StorageConfig) ProtoMessage() {}
 
 func (x *StorageConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[7]
+	mi := &file_lkegress_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +2403,7 @@ func (x *StorageConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageConfig.ProtoReflect.Descriptor instead.
 func (*StorageConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{7}
+	return file_lkegress_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StorageConfig) GetProvider() isStorageConfig_Provider {
@@ -1372,7 +2495,7 @@ type EncodingOptions struct {
 
 func (x *EncodingOptions) Reset() {
 	*x = EncodingOptions{}
-	mi := &file_lkegress_proto_msgTypes[8]
+	mi := &file_lkegress_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +2507,7 @@ func (x *EncodingOptions) String() string {
 func (*EncodingOptions) ProtoMessage() {}
 
 func (x *EncodingOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[8]
+	mi := &file_lkegress_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +2520,7 @@ func (x *EncodingOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EncodingOptions.ProtoReflect.Descriptor instead.
 func (*EncodingOptions) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{8}
+	return file_lkegress_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EncodingOptions) GetWidth() int32 {
@@ -1488,7 +2611,7 @@ type EncodedFileOutput struct {
 
 func (x *EncodedFileOutput) Reset() {
 	*x = EncodedFileOutput{}
-	mi := &file_lkegress_proto_msgTypes[9]
+	mi := &file_lkegress_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +2623,7 @@ func (x *EncodedFileOutput) String() string {
 func (*EncodedFileOutput) ProtoMessage() {}
 
 func (x *EncodedFileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[9]
+	mi := &file_lkegress_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +2636,7 @@ func (x *EncodedFileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EncodedFileOutput.ProtoReflect.Descriptor instead.
 func (*EncodedFileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{9}
+	return file_lkegress_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *EncodedFileOutput) GetFileType() EncodedFileType {
@@ -1618,7 +2741,7 @@ type StreamOutput struct {
 
 func (x *StreamOutput) Reset() {
 	*x = StreamOutput{}
-	mi := &file_lkegress_proto_msgTypes[10]
+	mi := &file_lkegress_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +2753,7 @@ func (x *StreamOutput) String() string {
 func (*StreamOutput) ProtoMessage() {}
 
 func (x *StreamOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[10]
+	mi := &file_lkegress_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +2766,7 @@ func (x *StreamOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamOutput.ProtoReflect.Descriptor instead.
 func (*StreamOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{10}
+	return file_lkegress_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StreamOutput) GetProtocol() StreamProtocol {
@@ -1681,7 +2804,7 @@ type ImageOutput struct {
 
 func (x *ImageOutput) Reset() {
 	*x = ImageOutput{}
-	mi := &file_lkegress_proto_msgTypes[11]
+	mi := &file_lkegress_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +2816,7 @@ func (x *ImageOutput) String() string {
 func (*ImageOutput) ProtoMessage() {}
 
 func (x *ImageOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[11]
+	mi := &file_lkegress_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +2829,7 @@ func (x *ImageOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageOutput.ProtoReflect.Descriptor instead.
 func (*ImageOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{11}
+	return file_lkegress_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImageOutput) GetCaptureInterval() uint32 {
@@ -1842,7 +2965,7 @@ type S3Upload struct {
 
 func (x *S3Upload) Reset() {
 	*x = S3Upload{}
-	mi := &file_lkegress_proto_msgTypes[12]
+	mi := &file_lkegress_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2977,7 @@ func (x *S3Upload) String() string {
 func (*S3Upload) ProtoMessage() {}
 
 func (x *S3Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[12]
+	mi := &file_lkegress_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2990,7 @@ func (x *S3Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use S3Upload.ProtoReflect.Descriptor instead.
 func (*S3Upload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{12}
+	return file_lkegress_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *S3Upload) GetAccessKey() string {
@@ -1962,7 +3085,7 @@ type SegmentedFileOutput struct {
 
 func (x *SegmentedFileOutput) Reset() {
 	*x = SegmentedFileOutput{}
-	mi := &file_lkegress_proto_msgTypes[13]
+	mi := &file_lkegress_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +3097,7 @@ func (x *SegmentedFileOutput) String() string {
 func (*SegmentedFileOutput) ProtoMessage() {}
 
 func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[13]
+	mi := &file_lkegress_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +3110,7 @@ func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentedFileOutput.ProtoReflect.Descriptor instead.
 func (*SegmentedFileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{13}
+	return file_lkegress_proto_rawDescGZIP(), []int{22}
 }
 
 type GCPUpload struct {
@@ -1998,7 +3121,7 @@ type GCPUpload struct {
 
 func (x *GCPUpload) Reset() {
 	*x = GCPUpload{}
-	mi := &file_lkegress_proto_msgTypes[14]
+	mi := &file_lkegress_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +3133,7 @@ func (x *GCPUpload) String() string {
 func (*GCPUpload) ProtoMessage() {}
 
 func (x *GCPUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[14]
+	mi := &file_lkegress_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +3146,7 @@ func (x *GCPUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GCPUpload.ProtoReflect.Descriptor instead.
 func (*GCPUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{14}
+	return file_lkegress_proto_rawDescGZIP(), []int{23}
 }
 
 type AzureBlobUpload struct {
@@ -2034,7 +3157,7 @@ type AzureBlobUpload struct {
 
 func (x *AzureBlobUpload) Reset() {
 	*x = AzureBlobUpload{}
-	mi := &file_lkegress_proto_msgTypes[15]
+	mi := &file_lkegress_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +3169,7 @@ func (x *AzureBlobUpload) String() string {
 func (*AzureBlobUpload) ProtoMessage() {}
 
 func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[15]
+	mi := &file_lkegress_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +3182,7 @@ func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AzureBlobUpload.ProtoReflect.Descriptor instead.
 func (*AzureBlobUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{15}
+	return file_lkegress_proto_rawDescGZIP(), []int{24}
 }
 
 type AliOSSUpload struct {
@@ -2070,7 +3193,7 @@ type AliOSSUpload struct {
 
 func (x *AliOSSUpload) Reset() {
 	*x = AliOSSUpload{}
-	mi := &file_lkegress_proto_msgTypes[16]
+	mi := &file_lkegress_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +3205,7 @@ func (x *AliOSSUpload) String() string {
 func (*AliOSSUpload) ProtoMessage() {}
 
 func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[16]
+	mi := &file_lkegress_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +3218,7 @@ func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AliOSSUpload.ProtoReflect.Descriptor instead.
 func (*AliOSSUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{16}
+	return file_lkegress_proto_rawDescGZIP(), []int{25}
 }
 
 type ProxyConfig struct {
@@ -2106,7 +3229,7 @@ type ProxyConfig struct {
 
 func (x *ProxyConfig) Reset() {
 	*x = ProxyConfig{}
-	mi := &file_lkegress_proto_msgTypes[17]
+	mi := &file_lkegress_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2118,7 +3241,7 @@ func (x *ProxyConfig) String() string {
 func (*ProxyConfig) ProtoMessage() {}
 
 func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[17]
+	mi := &file_lkegress_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2131,7 +3254,7 @@ func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyConfig.ProtoReflect.Descriptor instead.
 func (*ProxyConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{17}
+	return file_lkegress_proto_rawDescGZIP(), []int{26}
 }
 
 type WebhookConfig struct {
@@ -2145,7 +3268,7 @@ type WebhookConfig struct {
 
 func (x *WebhookConfig) Reset() {
 	*x = WebhookConfig{}
-	mi := &file_lkegress_proto_msgTypes[18]
+	mi := &file_lkegress_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2157,7 +3280,7 @@ func (x *WebhookConfig) String() string {
 func (*WebhookConfig) ProtoMessage() {}
 
 func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[18]
+	mi := &file_lkegress_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +3293,7 @@ func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookConfig.ProtoReflect.Descriptor instead.
 func (*WebhookConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{18}
+	return file_lkegress_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WebhookConfig) GetUrl() string {
@@ -2204,7 +3327,7 @@ type FilterParams struct {
 
 func (x *FilterParams) Reset() {
 	*x = FilterParams{}
-	mi := &file_lkegress_proto_msgTypes[19]
+	mi := &file_lkegress_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2216,7 +3339,7 @@ func (x *FilterParams) String() string {
 func (*FilterParams) ProtoMessage() {}
 
 func (x *FilterParams) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[19]
+	mi := &file_lkegress_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2229,7 +3352,7 @@ func (x *FilterParams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterParams.ProtoReflect.Descriptor instead.
 func (*FilterParams) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{19}
+	return file_lkegress_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FilterParams) GetIncludeEvents() []string {
@@ -2255,7 +3378,7 @@ type StopEgressRequest struct {
 
 func (x *StopEgressRequest) Reset() {
 	*x = StopEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[20]
+	mi := &file_lkegress_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2267,7 +3390,7 @@ func (x *StopEgressRequest) String() string {
 func (*StopEgressRequest) ProtoMessage() {}
 
 func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[20]
+	mi := &file_lkegress_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2280,7 +3403,7 @@ func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopEgressRequest.ProtoReflect.Descriptor instead.
 func (*StopEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{20}
+	return file_lkegress_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StopEgressRequest) GetEgressId() string {
@@ -2301,7 +3424,7 @@ type ListEgressRequest struct {
 
 func (x *ListEgressRequest) Reset() {
 	*x = ListEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[21]
+	mi := &file_lkegress_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +3436,7 @@ func (x *ListEgressRequest) String() string {
 func (*ListEgressRequest) ProtoMessage() {}
 
 func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[21]
+	mi := &file_lkegress_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +3449,7 @@ func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressRequest.ProtoReflect.Descriptor instead.
 func (*ListEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{21}
+	return file_lkegress_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListEgressRequest) GetRoomName() string {
@@ -2359,7 +3482,7 @@ type ListEgressResponse struct {
 
 func (x *ListEgressResponse) Reset() {
 	*x = ListEgressResponse{}
-	mi := &file_lkegress_proto_msgTypes[22]
+	mi := &file_lkegress_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2371,7 +3494,7 @@ func (x *ListEgressResponse) String() string {
 func (*ListEgressResponse) ProtoMessage() {}
 
 func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[22]
+	mi := &file_lkegress_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2384,7 +3507,7 @@ func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressResponse.ProtoReflect.Descriptor instead.
 func (*ListEgressResponse) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{22}
+	return file_lkegress_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListEgressResponse) GetItems() []*EgressInfo {
@@ -2402,6 +3525,9 @@ type EgressInfo struct {
 	// Types that are valid to be assigned to Request:
 	//
 	//	*EgressInfo_RoomComposite
+	//	*EgressInfo_TrackComposite
+	//	*EgressInfo_Track
+	//	*EgressInfo_Participant
 	//	*EgressInfo_Egress
 	Request isEgressInfo_Request `protobuf_oneof:"request"`
 	// Types that are valid to be assigned to Result:
@@ -2418,13 +3544,14 @@ type EgressInfo struct {
 	UpdatedAt     int64               `protobuf:"varint,18,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
 	Details       string              `protobuf:"bytes,21,opt,name=details,proto3" json:"details,omitempty"`
 	ErrorCode     int32               `protobuf:"varint,22,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
+	SourceType    EgressSourceType    `protobuf:"varint,26,opt,name=source_type,json=sourceType,proto3,enum=fjord.livekit.EgressSourceType" json:"source_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EgressInfo) Reset() {
 	*x = EgressInfo{}
-	mi := &file_lkegress_proto_msgTypes[23]
+	mi := &file_lkegress_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2436,7 +3563,7 @@ func (x *EgressInfo) String() string {
 func (*EgressInfo) ProtoMessage() {}
 
 func (x *EgressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[23]
+	mi := &file_lkegress_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2449,7 +3576,7 @@ func (x *EgressInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EgressInfo.ProtoReflect.Descriptor instead.
 func (*EgressInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{23}
+	return file_lkegress_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *EgressInfo) GetEgressId() string {
@@ -2484,6 +3611,33 @@ func (x *EgressInfo) GetRoomComposite() *RoomCompositeEgressRequest {
 	if x != nil {
 		if x, ok := x.Request.(*EgressInfo_RoomComposite); ok {
 			return x.RoomComposite
+		}
+	}
+	return nil
+}
+
+func (x *EgressInfo) GetTrackComposite() *TrackCompositeEgressRequest {
+	if x != nil {
+		if x, ok := x.Request.(*EgressInfo_TrackComposite); ok {
+			return x.TrackComposite
+		}
+	}
+	return nil
+}
+
+func (x *EgressInfo) GetTrack() *TrackEgressRequest {
+	if x != nil {
+		if x, ok := x.Request.(*EgressInfo_Track); ok {
+			return x.Track
+		}
+	}
+	return nil
+}
+
+func (x *EgressInfo) GetParticipant() *ParticipantEgressRequest {
+	if x != nil {
+		if x, ok := x.Request.(*EgressInfo_Participant); ok {
+			return x.Participant
 		}
 	}
 	return nil
@@ -2586,6 +3740,13 @@ func (x *EgressInfo) GetErrorCode() int32 {
 	return 0
 }
 
+func (x *EgressInfo) GetSourceType() EgressSourceType {
+	if x != nil {
+		return x.SourceType
+	}
+	return EgressSourceType_EGRESS_SOURCE_TYPE_WEB
+}
+
 type isEgressInfo_Request interface {
 	isEgressInfo_Request()
 }
@@ -2594,11 +3755,29 @@ type EgressInfo_RoomComposite struct {
 	RoomComposite *RoomCompositeEgressRequest `protobuf:"bytes,4,opt,name=room_composite,json=roomComposite,proto3,oneof"`
 }
 
+type EgressInfo_TrackComposite struct {
+	TrackComposite *TrackCompositeEgressRequest `protobuf:"bytes,5,opt,name=track_composite,json=trackComposite,proto3,oneof"`
+}
+
+type EgressInfo_Track struct {
+	Track *TrackEgressRequest `protobuf:"bytes,6,opt,name=track,proto3,oneof"`
+}
+
+type EgressInfo_Participant struct {
+	Participant *ParticipantEgressRequest `protobuf:"bytes,19,opt,name=participant,proto3,oneof"`
+}
+
 type EgressInfo_Egress struct {
 	Egress *StartEgressRequest `protobuf:"bytes,29,opt,name=egress,proto3,oneof"`
 }
 
 func (*EgressInfo_RoomComposite) isEgressInfo_Request() {}
+
+func (*EgressInfo_TrackComposite) isEgressInfo_Request() {}
+
+func (*EgressInfo_Track) isEgressInfo_Request() {}
+
+func (*EgressInfo_Participant) isEgressInfo_Request() {}
 
 func (*EgressInfo_Egress) isEgressInfo_Request() {}
 
@@ -2632,7 +3811,7 @@ type FileInfo struct {
 
 func (x *FileInfo) Reset() {
 	*x = FileInfo{}
-	mi := &file_lkegress_proto_msgTypes[24]
+	mi := &file_lkegress_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2644,7 +3823,7 @@ func (x *FileInfo) String() string {
 func (*FileInfo) ProtoMessage() {}
 
 func (x *FileInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[24]
+	mi := &file_lkegress_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2657,7 +3836,7 @@ func (x *FileInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileInfo.ProtoReflect.Descriptor instead.
 func (*FileInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{24}
+	return file_lkegress_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FileInfo) GetFilename() string {
@@ -2711,7 +3890,7 @@ type StreamInfoList struct {
 
 func (x *StreamInfoList) Reset() {
 	*x = StreamInfoList{}
-	mi := &file_lkegress_proto_msgTypes[25]
+	mi := &file_lkegress_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2723,7 +3902,7 @@ func (x *StreamInfoList) String() string {
 func (*StreamInfoList) ProtoMessage() {}
 
 func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[25]
+	mi := &file_lkegress_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2736,7 +3915,7 @@ func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfoList.ProtoReflect.Descriptor instead.
 func (*StreamInfoList) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{25}
+	return file_lkegress_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StreamInfoList) GetInfo() []*StreamInfo {
@@ -2760,7 +3939,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_lkegress_proto_msgTypes[26]
+	mi := &file_lkegress_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +3951,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[26]
+	mi := &file_lkegress_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +3964,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{26}
+	return file_lkegress_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StreamInfo) GetUrl() string {
@@ -2856,7 +4035,51 @@ const file_lkegress_proto_rawDesc = "" +
 	"\faudio_mixing\x18\x0f \x01(\x0e2\x1a.fjord.livekit.AudioMixingR\vaudioMixing\x128\n" +
 	"\bwebhooks\x18\x10 \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\b\n" +
 	"\x06outputB\t\n" +
-	"\aoptions\"\x87\x04\n" +
+	"\aoptions\"\xd0\x04\n" +
+	"\x18ParticipantEgressRequest\x12\x1b\n" +
+	"\troom_name\x18\x01 \x01(\tR\broomName\x12\x1a\n" +
+	"\bidentity\x18\x02 \x01(\tR\bidentity\x12!\n" +
+	"\fscreen_share\x18\x03 \x01(\bR\vscreenShare\x12>\n" +
+	"\x06preset\x18\x04 \x01(\x0e2$.fjord.livekit.EncodingOptionsPresetH\x00R\x06preset\x12<\n" +
+	"\badvanced\x18\x05 \x01(\v2\x1e.fjord.livekit.EncodingOptionsH\x00R\badvanced\x12C\n" +
+	"\ffile_outputs\x18\x06 \x03(\v2 .fjord.livekit.EncodedFileOutputR\vfileOutputs\x12B\n" +
+	"\x0estream_outputs\x18\a \x03(\v2\x1b.fjord.livekit.StreamOutputR\rstreamOutputs\x12K\n" +
+	"\x0fsegment_outputs\x18\b \x03(\v2\".fjord.livekit.SegmentedFileOutputR\x0esegmentOutputs\x12?\n" +
+	"\rimage_outputs\x18\t \x03(\v2\x1a.fjord.livekit.ImageOutputR\fimageOutputs\x128\n" +
+	"\bwebhooks\x18\n" +
+	" \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\t\n" +
+	"\aoptions\"\x9b\x06\n" +
+	"\x1bTrackCompositeEgressRequest\x12\x1b\n" +
+	"\troom_name\x18\x01 \x01(\tR\broomName\x12$\n" +
+	"\x0eaudio_track_id\x18\x02 \x01(\tR\faudioTrackId\x12$\n" +
+	"\x0evideo_track_id\x18\x03 \x01(\tR\fvideoTrackId\x126\n" +
+	"\x04file\x18\x04 \x01(\v2 .fjord.livekit.EncodedFileOutputH\x00R\x04file\x125\n" +
+	"\x06stream\x18\x05 \x01(\v2\x1b.fjord.livekit.StreamOutputH\x00R\x06stream\x12@\n" +
+	"\bsegments\x18\b \x01(\v2\".fjord.livekit.SegmentedFileOutputH\x00R\bsegments\x12>\n" +
+	"\x06preset\x18\x06 \x01(\x0e2$.fjord.livekit.EncodingOptionsPresetH\x01R\x06preset\x12<\n" +
+	"\badvanced\x18\a \x01(\v2\x1e.fjord.livekit.EncodingOptionsH\x01R\badvanced\x12C\n" +
+	"\ffile_outputs\x18\v \x03(\v2 .fjord.livekit.EncodedFileOutputR\vfileOutputs\x12B\n" +
+	"\x0estream_outputs\x18\f \x03(\v2\x1b.fjord.livekit.StreamOutputR\rstreamOutputs\x12K\n" +
+	"\x0fsegment_outputs\x18\r \x03(\v2\".fjord.livekit.SegmentedFileOutputR\x0esegmentOutputs\x12?\n" +
+	"\rimage_outputs\x18\x0e \x03(\v2\x1a.fjord.livekit.ImageOutputR\fimageOutputs\x128\n" +
+	"\bwebhooks\x18\x0f \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\b\n" +
+	"\x06outputB\t\n" +
+	"\aoptions\"\xee\x01\n" +
+	"\x12TrackEgressRequest\x12\x1b\n" +
+	"\troom_name\x18\x01 \x01(\tR\broomName\x12\x19\n" +
+	"\btrack_id\x18\x02 \x01(\tR\atrackId\x125\n" +
+	"\x04file\x18\x03 \x01(\v2\x1f.fjord.livekit.DirectFileOutputH\x00R\x04file\x12%\n" +
+	"\rwebsocket_url\x18\x04 \x01(\tH\x00R\fwebsocketUrl\x128\n" +
+	"\bwebhooks\x18\x05 \x03(\v2\x1c.fjord.livekit.WebhookConfigR\bwebhooksB\b\n" +
+	"\x06output\"\xab\x02\n" +
+	"\x10DirectFileOutput\x12\x1a\n" +
+	"\bfilepath\x18\x01 \x01(\tR\bfilepath\x12)\n" +
+	"\x10disable_manifest\x18\x05 \x01(\bR\x0fdisableManifest\x12)\n" +
+	"\x02s3\x18\x02 \x01(\v2\x17.fjord.livekit.S3UploadH\x00R\x02s3\x12,\n" +
+	"\x03gcp\x18\x03 \x01(\v2\x18.fjord.livekit.GCPUploadH\x00R\x03gcp\x126\n" +
+	"\x05azure\x18\x04 \x01(\v2\x1e.fjord.livekit.AzureBlobUploadH\x00R\x05azure\x125\n" +
+	"\x06aliOSS\x18\x06 \x01(\v2\x1b.fjord.livekit.AliOSSUploadH\x00R\x06aliOSSB\b\n" +
+	"\x06output\"\x87\x04\n" +
 	"\x12StartEgressRequest\x12\x1b\n" +
 	"\troom_name\x18\x01 \x01(\tR\broomName\x12;\n" +
 	"\btemplate\x18\x02 \x01(\v2\x1d.fjord.livekit.TemplateSourceH\x00R\btemplate\x12,\n" +
@@ -2877,8 +4100,44 @@ const file_lkegress_proto_rawDesc = "" +
 	"\n" +
 	"video_only\x18\x03 \x01(\bR\tvideoOnly\x12&\n" +
 	"\x0fcustom_base_url\x18\x04 \x01(\tR\rcustomBaseUrl\"\v\n" +
-	"\tWebSource\"\r\n" +
-	"\vMediaSource\"\xaa\x02\n" +
+	"\tWebSource\"\xa5\x02\n" +
+	"\vMediaSource\x12&\n" +
+	"\x0evideo_track_id\x18\x01 \x01(\tH\x00R\fvideoTrackId\x12N\n" +
+	"\x11participant_video\x18\x02 \x01(\v2\x1f.fjord.livekit.ParticipantVideoH\x00R\x10participantVideo\x124\n" +
+	"\x06videos\x18\x05 \x01(\v2\x1a.fjord.livekit.VideoConfigH\x00R\x06videos\x120\n" +
+	"\x05audio\x18\x03 \x01(\v2\x1a.fjord.livekit.AudioConfigR\x05audio\x12-\n" +
+	"\x04data\x18\x04 \x01(\v2\x19.fjord.livekit.DataConfigR\x04dataB\a\n" +
+	"\x05video\"\r\n" +
+	"\vVideoConfig\"\f\n" +
+	"\n" +
+	"DataConfig\"^\n" +
+	"\x10ParticipantVideo\x12\x1a\n" +
+	"\bidentity\x18\x01 \x01(\tR\bidentity\x12.\n" +
+	"\x13prefer_screen_share\x18\x02 \x01(\bR\x11preferScreenShare\"a\n" +
+	"\vAudioConfig\x12\x1f\n" +
+	"\vcapture_all\x18\x01 \x01(\bR\n" +
+	"captureAll\x121\n" +
+	"\x06routes\x18\x02 \x03(\v2\x19.fjord.livekit.AudioRouteR\x06routes\"\x82\x03\n" +
+	"\n" +
+	"AudioRoute\x12\x1b\n" +
+	"\btrack_id\x18\x01 \x01(\tH\x00R\atrackId\x123\n" +
+	"\x14participant_identity\x18\x02 \x01(\tH\x00R\x13participantIdentity\x12K\n" +
+	"\x10participant_kind\x18\x03 \x01(\x0e2\x1e.fjord.livekit.AudioRoute.KindH\x00R\x0fparticipantKind\x125\n" +
+	"\achannel\x18\x04 \x01(\x0e2\x1b.fjord.livekit.AudioChannelR\achannel\x12\x1d\n" +
+	"\n" +
+	"track_name\x18\x05 \x01(\tR\ttrackName\x12\x18\n" +
+	"\aexclude\x18\x06 \x01(\bR\aexclude\"\\\n" +
+	"\x04Kind\x12\f\n" +
+	"\bSTANDARD\x10\x00\x12\v\n" +
+	"\aINGRESS\x10\x01\x12\n" +
+	"\n" +
+	"\x06EGRESS\x10\x02\x12\a\n" +
+	"\x03SIP\x10\x03\x12\t\n" +
+	"\x05AGENT\x10\x04\x12\r\n" +
+	"\tCONNECTOR\x10\a\x12\n" +
+	"\n" +
+	"\x06BRIDGE\x10\bB\a\n" +
+	"\x05match\"\xaa\x02\n" +
 	"\x06Output\x12/\n" +
 	"\x04file\x18\x01 \x01(\v2\x19.fjord.livekit.FileOutputH\x00R\x04file\x125\n" +
 	"\x06stream\x18\x02 \x01(\v2\x1b.fjord.livekit.StreamOutputH\x00R\x06stream\x12@\n" +
@@ -2975,13 +4234,16 @@ const file_lkegress_proto_rawDesc = "" +
 	"\tegress_id\x18\x02 \x01(\tR\begressId\x12\x16\n" +
 	"\x06active\x18\x03 \x01(\bR\x06active\"E\n" +
 	"\x12ListEgressResponse\x12/\n" +
-	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\xc8\x05\n" +
+	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\xe9\a\n" +
 	"\n" +
 	"EgressInfo\x12\x1b\n" +
 	"\tegress_id\x18\x01 \x01(\tR\begressId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x123\n" +
 	"\x06status\x18\x03 \x01(\x0e2\x1b.fjord.livekit.EgressStatusR\x06status\x12R\n" +
-	"\x0eroom_composite\x18\x04 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestH\x00R\rroomComposite\x12;\n" +
+	"\x0eroom_composite\x18\x04 \x01(\v2).fjord.livekit.RoomCompositeEgressRequestH\x00R\rroomComposite\x12U\n" +
+	"\x0ftrack_composite\x18\x05 \x01(\v2*.fjord.livekit.TrackCompositeEgressRequestH\x00R\x0etrackComposite\x129\n" +
+	"\x05track\x18\x06 \x01(\v2!.fjord.livekit.TrackEgressRequestH\x00R\x05track\x12K\n" +
+	"\vparticipant\x18\x13 \x01(\v2'.fjord.livekit.ParticipantEgressRequestH\x00R\vparticipant\x12;\n" +
 	"\x06egress\x18\x1d \x01(\v2!.fjord.livekit.StartEgressRequestH\x00R\x06egress\x127\n" +
 	"\x06stream\x18\a \x01(\v2\x1d.fjord.livekit.StreamInfoListH\x01R\x06stream\x12-\n" +
 	"\x04file\x18\b \x01(\v2\x17.fjord.livekit.FileInfoH\x01R\x04file\x12\x14\n" +
@@ -2997,7 +4259,9 @@ const file_lkegress_proto_rawDesc = "" +
 	"updated_at\x18\x12 \x01(\x03R\tupdatedAt\x12\x18\n" +
 	"\adetails\x18\x15 \x01(\tR\adetails\x12\x1d\n" +
 	"\n" +
-	"error_code\x18\x16 \x01(\x05R\terrorCodeB\t\n" +
+	"error_code\x18\x16 \x01(\x05R\terrorCode\x12@\n" +
+	"\vsource_type\x18\x1a \x01(\x0e2\x1f.fjord.livekit.EgressSourceTypeR\n" +
+	"sourceTypeB\t\n" +
 	"\arequestB\b\n" +
 	"\x06result\"\xac\x01\n" +
 	"\bFileInfo\x12\x1a\n" +
@@ -3024,7 +4288,11 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x06ACTIVE\x10\x00\x12\f\n" +
 	"\bFINISHED\x10\x01\x12\n" +
 	"\n" +
-	"\x06FAILED\x10\x02*U\n" +
+	"\x06FAILED\x10\x02*W\n" +
+	"\fAudioChannel\x12\x16\n" +
+	"\x12AUDIO_CHANNEL_BOTH\x10\x00\x12\x16\n" +
+	"\x12AUDIO_CHANNEL_LEFT\x10\x01\x12\x17\n" +
+	"\x13AUDIO_CHANNEL_RIGHT\x10\x02*U\n" +
 	"\vAudioMixing\x12\x12\n" +
 	"\x0eDEFAULT_MIXING\x10\x00\x12\x16\n" +
 	"\x12DUAL_CHANNEL_AGENT\x10\x01\x12\x1a\n" +
@@ -3069,7 +4337,10 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x0fImageFileSuffix\x12\x16\n" +
 	"\x12IMAGE_SUFFIX_INDEX\x10\x00\x12\x1a\n" +
 	"\x16IMAGE_SUFFIX_TIMESTAMP\x10\x01\x12\x1f\n" +
-	"\x1bIMAGE_SUFFIX_NONE_OVERWRITE\x10\x02*\x9f\x01\n" +
+	"\x1bIMAGE_SUFFIX_NONE_OVERWRITE\x10\x02*J\n" +
+	"\x10EgressSourceType\x12\x1a\n" +
+	"\x16EGRESS_SOURCE_TYPE_WEB\x10\x00\x12\x1a\n" +
+	"\x16EGRESS_SOURCE_TYPE_SDK\x10\x01*\x9f\x01\n" +
 	"\fEgressStatus\x12\x13\n" +
 	"\x0fEGRESS_STARTING\x10\x00\x12\x11\n" +
 	"\rEGRESS_ACTIVE\x10\x01\x12\x11\n" +
@@ -3091,108 +4362,154 @@ func file_lkegress_proto_rawDescGZIP() []byte {
 	return file_lkegress_proto_rawDescData
 }
 
-var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_lkegress_proto_goTypes = []any{
-	(AudioMixing)(0),                   // 0: fjord.livekit.AudioMixing
-	(EncodingOptionsPreset)(0),         // 1: fjord.livekit.EncodingOptionsPreset
-	(AudioCodec)(0),                    // 2: fjord.livekit.AudioCodec
-	(VideoCodec)(0),                    // 3: fjord.livekit.VideoCodec
-	(EncodedFileType)(0),               // 4: fjord.livekit.EncodedFileType
-	(StreamProtocol)(0),                // 5: fjord.livekit.StreamProtocol
-	(ImageFileSuffix)(0),               // 6: fjord.livekit.ImageFileSuffix
-	(EgressStatus)(0),                  // 7: fjord.livekit.EgressStatus
-	(StreamInfo_Status)(0),             // 8: fjord.livekit.StreamInfo.Status
-	(*RoomCompositeEgressRequest)(nil), // 9: fjord.livekit.RoomCompositeEgressRequest
-	(*StartEgressRequest)(nil),         // 10: fjord.livekit.StartEgressRequest
-	(*TemplateSource)(nil),             // 11: fjord.livekit.TemplateSource
-	(*WebSource)(nil),                  // 12: fjord.livekit.WebSource
-	(*MediaSource)(nil),                // 13: fjord.livekit.MediaSource
-	(*Output)(nil),                     // 14: fjord.livekit.Output
-	(*FileOutput)(nil),                 // 15: fjord.livekit.FileOutput
-	(*StorageConfig)(nil),              // 16: fjord.livekit.StorageConfig
-	(*EncodingOptions)(nil),            // 17: fjord.livekit.EncodingOptions
-	(*EncodedFileOutput)(nil),          // 18: fjord.livekit.EncodedFileOutput
-	(*StreamOutput)(nil),               // 19: fjord.livekit.StreamOutput
-	(*ImageOutput)(nil),                // 20: fjord.livekit.ImageOutput
-	(*S3Upload)(nil),                   // 21: fjord.livekit.S3Upload
-	(*SegmentedFileOutput)(nil),        // 22: fjord.livekit.SegmentedFileOutput
-	(*GCPUpload)(nil),                  // 23: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),            // 24: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),               // 25: fjord.livekit.AliOSSUpload
-	(*ProxyConfig)(nil),                // 26: fjord.livekit.ProxyConfig
-	(*WebhookConfig)(nil),              // 27: fjord.livekit.WebhookConfig
-	(*FilterParams)(nil),               // 28: fjord.livekit.FilterParams
-	(*StopEgressRequest)(nil),          // 29: fjord.livekit.StopEgressRequest
-	(*ListEgressRequest)(nil),          // 30: fjord.livekit.ListEgressRequest
-	(*ListEgressResponse)(nil),         // 31: fjord.livekit.ListEgressResponse
-	(*EgressInfo)(nil),                 // 32: fjord.livekit.EgressInfo
-	(*FileInfo)(nil),                   // 33: fjord.livekit.FileInfo
-	(*StreamInfoList)(nil),             // 34: fjord.livekit.StreamInfoList
-	(*StreamInfo)(nil),                 // 35: fjord.livekit.StreamInfo
-	nil,                                // 36: fjord.livekit.S3Upload.MetadataEntry
+	(AudioChannel)(0),                   // 0: fjord.livekit.AudioChannel
+	(AudioMixing)(0),                    // 1: fjord.livekit.AudioMixing
+	(EncodingOptionsPreset)(0),          // 2: fjord.livekit.EncodingOptionsPreset
+	(AudioCodec)(0),                     // 3: fjord.livekit.AudioCodec
+	(VideoCodec)(0),                     // 4: fjord.livekit.VideoCodec
+	(EncodedFileType)(0),                // 5: fjord.livekit.EncodedFileType
+	(StreamProtocol)(0),                 // 6: fjord.livekit.StreamProtocol
+	(ImageFileSuffix)(0),                // 7: fjord.livekit.ImageFileSuffix
+	(EgressSourceType)(0),               // 8: fjord.livekit.EgressSourceType
+	(EgressStatus)(0),                   // 9: fjord.livekit.EgressStatus
+	(AudioRoute_Kind)(0),                // 10: fjord.livekit.AudioRoute.Kind
+	(StreamInfo_Status)(0),              // 11: fjord.livekit.StreamInfo.Status
+	(*RoomCompositeEgressRequest)(nil),  // 12: fjord.livekit.RoomCompositeEgressRequest
+	(*ParticipantEgressRequest)(nil),    // 13: fjord.livekit.ParticipantEgressRequest
+	(*TrackCompositeEgressRequest)(nil), // 14: fjord.livekit.TrackCompositeEgressRequest
+	(*TrackEgressRequest)(nil),          // 15: fjord.livekit.TrackEgressRequest
+	(*DirectFileOutput)(nil),            // 16: fjord.livekit.DirectFileOutput
+	(*StartEgressRequest)(nil),          // 17: fjord.livekit.StartEgressRequest
+	(*TemplateSource)(nil),              // 18: fjord.livekit.TemplateSource
+	(*WebSource)(nil),                   // 19: fjord.livekit.WebSource
+	(*MediaSource)(nil),                 // 20: fjord.livekit.MediaSource
+	(*VideoConfig)(nil),                 // 21: fjord.livekit.VideoConfig
+	(*DataConfig)(nil),                  // 22: fjord.livekit.DataConfig
+	(*ParticipantVideo)(nil),            // 23: fjord.livekit.ParticipantVideo
+	(*AudioConfig)(nil),                 // 24: fjord.livekit.AudioConfig
+	(*AudioRoute)(nil),                  // 25: fjord.livekit.AudioRoute
+	(*Output)(nil),                      // 26: fjord.livekit.Output
+	(*FileOutput)(nil),                  // 27: fjord.livekit.FileOutput
+	(*StorageConfig)(nil),               // 28: fjord.livekit.StorageConfig
+	(*EncodingOptions)(nil),             // 29: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),           // 30: fjord.livekit.EncodedFileOutput
+	(*StreamOutput)(nil),                // 31: fjord.livekit.StreamOutput
+	(*ImageOutput)(nil),                 // 32: fjord.livekit.ImageOutput
+	(*S3Upload)(nil),                    // 33: fjord.livekit.S3Upload
+	(*SegmentedFileOutput)(nil),         // 34: fjord.livekit.SegmentedFileOutput
+	(*GCPUpload)(nil),                   // 35: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),             // 36: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),                // 37: fjord.livekit.AliOSSUpload
+	(*ProxyConfig)(nil),                 // 38: fjord.livekit.ProxyConfig
+	(*WebhookConfig)(nil),               // 39: fjord.livekit.WebhookConfig
+	(*FilterParams)(nil),                // 40: fjord.livekit.FilterParams
+	(*StopEgressRequest)(nil),           // 41: fjord.livekit.StopEgressRequest
+	(*ListEgressRequest)(nil),           // 42: fjord.livekit.ListEgressRequest
+	(*ListEgressResponse)(nil),          // 43: fjord.livekit.ListEgressResponse
+	(*EgressInfo)(nil),                  // 44: fjord.livekit.EgressInfo
+	(*FileInfo)(nil),                    // 45: fjord.livekit.FileInfo
+	(*StreamInfoList)(nil),              // 46: fjord.livekit.StreamInfoList
+	(*StreamInfo)(nil),                  // 47: fjord.livekit.StreamInfo
+	nil,                                 // 48: fjord.livekit.S3Upload.MetadataEntry
 }
 var file_lkegress_proto_depIdxs = []int32{
-	18, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
-	19, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	22, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
-	1,  // 3: fjord.livekit.RoomCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	17, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	18, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	19, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	22, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	20, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
-	0,  // 9: fjord.livekit.RoomCompositeEgressRequest.audio_mixing:type_name -> fjord.livekit.AudioMixing
-	27, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	11, // 11: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
-	12, // 12: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
-	13, // 13: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
-	1,  // 14: fjord.livekit.StartEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	17, // 15: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	14, // 16: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
-	16, // 17: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
-	27, // 18: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	15, // 19: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
-	19, // 20: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
-	22, // 21: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
-	20, // 22: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
-	16, // 23: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
-	4,  // 24: fjord.livekit.FileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	21, // 25: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
-	23, // 26: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
-	24, // 27: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
-	25, // 28: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	2,  // 29: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
-	3,  // 30: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
-	4,  // 31: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	21, // 32: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	23, // 33: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	24, // 34: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	25, // 35: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	5,  // 36: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
-	6,  // 37: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
-	21, // 38: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
-	23, // 39: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	24, // 40: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	25, // 41: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	36, // 42: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
-	26, // 43: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
-	28, // 44: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
-	32, // 45: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	7,  // 46: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
-	9,  // 47: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	10, // 48: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
-	34, // 49: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
-	33, // 50: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
-	35, // 51: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
-	33, // 52: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
-	35, // 53: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
-	8,  // 54: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
-	55, // [55:55] is the sub-list for method output_type
-	55, // [55:55] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	30, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
+	31, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
+	34, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	2,  // 3: fjord.livekit.RoomCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	29, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	30, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	31, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	34, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	32, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	1,  // 9: fjord.livekit.RoomCompositeEgressRequest.audio_mixing:type_name -> fjord.livekit.AudioMixing
+	39, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	2,  // 11: fjord.livekit.ParticipantEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	29, // 12: fjord.livekit.ParticipantEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	30, // 13: fjord.livekit.ParticipantEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	31, // 14: fjord.livekit.ParticipantEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	34, // 15: fjord.livekit.ParticipantEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	32, // 16: fjord.livekit.ParticipantEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	39, // 17: fjord.livekit.ParticipantEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	30, // 18: fjord.livekit.TrackCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
+	31, // 19: fjord.livekit.TrackCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
+	34, // 20: fjord.livekit.TrackCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	2,  // 21: fjord.livekit.TrackCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	29, // 22: fjord.livekit.TrackCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	30, // 23: fjord.livekit.TrackCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	31, // 24: fjord.livekit.TrackCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	34, // 25: fjord.livekit.TrackCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	32, // 26: fjord.livekit.TrackCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	39, // 27: fjord.livekit.TrackCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	16, // 28: fjord.livekit.TrackEgressRequest.file:type_name -> fjord.livekit.DirectFileOutput
+	39, // 29: fjord.livekit.TrackEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	33, // 30: fjord.livekit.DirectFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	35, // 31: fjord.livekit.DirectFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	36, // 32: fjord.livekit.DirectFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	37, // 33: fjord.livekit.DirectFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	18, // 34: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
+	19, // 35: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
+	20, // 36: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
+	2,  // 37: fjord.livekit.StartEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	29, // 38: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	26, // 39: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
+	28, // 40: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
+	39, // 41: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	23, // 42: fjord.livekit.MediaSource.participant_video:type_name -> fjord.livekit.ParticipantVideo
+	21, // 43: fjord.livekit.MediaSource.videos:type_name -> fjord.livekit.VideoConfig
+	24, // 44: fjord.livekit.MediaSource.audio:type_name -> fjord.livekit.AudioConfig
+	22, // 45: fjord.livekit.MediaSource.data:type_name -> fjord.livekit.DataConfig
+	25, // 46: fjord.livekit.AudioConfig.routes:type_name -> fjord.livekit.AudioRoute
+	10, // 47: fjord.livekit.AudioRoute.participant_kind:type_name -> fjord.livekit.AudioRoute.Kind
+	0,  // 48: fjord.livekit.AudioRoute.channel:type_name -> fjord.livekit.AudioChannel
+	27, // 49: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
+	31, // 50: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
+	34, // 51: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	32, // 52: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
+	28, // 53: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
+	5,  // 54: fjord.livekit.FileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
+	33, // 55: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
+	35, // 56: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
+	36, // 57: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
+	37, // 58: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	3,  // 59: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
+	4,  // 60: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
+	5,  // 61: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
+	33, // 62: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	35, // 63: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	36, // 64: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	37, // 65: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	6,  // 66: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
+	7,  // 67: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
+	33, // 68: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
+	35, // 69: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	36, // 70: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	37, // 71: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	48, // 72: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
+	38, // 73: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
+	40, // 74: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
+	44, // 75: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
+	9,  // 76: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
+	12, // 77: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	14, // 78: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
+	15, // 79: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
+	13, // 80: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
+	17, // 81: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
+	46, // 82: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
+	45, // 83: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
+	47, // 84: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
+	45, // 85: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
+	8,  // 86: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
+	47, // 87: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
+	11, // 88: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
+	89, // [89:89] is the sub-list for method output_type
+	89, // [89:89] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_lkegress_proto_init() }
@@ -3208,38 +4525,72 @@ func file_lkegress_proto_init() {
 		(*RoomCompositeEgressRequest_Advanced)(nil),
 	}
 	file_lkegress_proto_msgTypes[1].OneofWrappers = []any{
+		(*ParticipantEgressRequest_Preset)(nil),
+		(*ParticipantEgressRequest_Advanced)(nil),
+	}
+	file_lkegress_proto_msgTypes[2].OneofWrappers = []any{
+		(*TrackCompositeEgressRequest_File)(nil),
+		(*TrackCompositeEgressRequest_Stream)(nil),
+		(*TrackCompositeEgressRequest_Segments)(nil),
+		(*TrackCompositeEgressRequest_Preset)(nil),
+		(*TrackCompositeEgressRequest_Advanced)(nil),
+	}
+	file_lkegress_proto_msgTypes[3].OneofWrappers = []any{
+		(*TrackEgressRequest_File)(nil),
+		(*TrackEgressRequest_WebsocketUrl)(nil),
+	}
+	file_lkegress_proto_msgTypes[4].OneofWrappers = []any{
+		(*DirectFileOutput_S3)(nil),
+		(*DirectFileOutput_Gcp)(nil),
+		(*DirectFileOutput_Azure)(nil),
+		(*DirectFileOutput_AliOSS)(nil),
+	}
+	file_lkegress_proto_msgTypes[5].OneofWrappers = []any{
 		(*StartEgressRequest_Template)(nil),
 		(*StartEgressRequest_Web)(nil),
 		(*StartEgressRequest_Media)(nil),
 		(*StartEgressRequest_Preset)(nil),
 		(*StartEgressRequest_Advanced)(nil),
 	}
-	file_lkegress_proto_msgTypes[5].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[8].OneofWrappers = []any{
+		(*MediaSource_VideoTrackId)(nil),
+		(*MediaSource_ParticipantVideo)(nil),
+		(*MediaSource_Videos)(nil),
+	}
+	file_lkegress_proto_msgTypes[13].OneofWrappers = []any{
+		(*AudioRoute_TrackId)(nil),
+		(*AudioRoute_ParticipantIdentity)(nil),
+		(*AudioRoute_ParticipantKind)(nil),
+	}
+	file_lkegress_proto_msgTypes[14].OneofWrappers = []any{
 		(*Output_File)(nil),
 		(*Output_Stream)(nil),
 		(*Output_Segments)(nil),
 		(*Output_Images)(nil),
 	}
-	file_lkegress_proto_msgTypes[7].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[16].OneofWrappers = []any{
 		(*StorageConfig_S3)(nil),
 		(*StorageConfig_Gcp)(nil),
 		(*StorageConfig_Azure)(nil),
 		(*StorageConfig_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[9].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[18].OneofWrappers = []any{
 		(*EncodedFileOutput_S3)(nil),
 		(*EncodedFileOutput_Gcp)(nil),
 		(*EncodedFileOutput_Azure)(nil),
 		(*EncodedFileOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[11].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[20].OneofWrappers = []any{
 		(*ImageOutput_S3)(nil),
 		(*ImageOutput_Gcp)(nil),
 		(*ImageOutput_Azure)(nil),
 		(*ImageOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[23].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[32].OneofWrappers = []any{
 		(*EgressInfo_RoomComposite)(nil),
+		(*EgressInfo_TrackComposite)(nil),
+		(*EgressInfo_Track)(nil),
+		(*EgressInfo_Participant)(nil),
 		(*EgressInfo_Egress)(nil),
 		(*EgressInfo_Stream)(nil),
 		(*EgressInfo_File)(nil),
@@ -3249,8 +4600,8 @@ func file_lkegress_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkegress_proto_rawDesc), len(file_lkegress_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   28,
+			NumEnums:      12,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

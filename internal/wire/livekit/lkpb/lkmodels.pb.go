@@ -2749,7 +2749,16 @@ func (*TrackEgressConfig) Descriptor() ([]byte, []int) {
 }
 
 type AutoTrackEgress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Filepath        string                 `protobuf:"bytes,1,opt,name=filepath,proto3" json:"filepath,omitempty"`
+	DisableManifest bool                   `protobuf:"varint,5,opt,name=disable_manifest,json=disableManifest,proto3" json:"disable_manifest,omitempty"`
+	// Types that are valid to be assigned to Output:
+	//
+	//	*AutoTrackEgress_S3
+	//	*AutoTrackEgress_Gcp
+	//	*AutoTrackEgress_Azure
+	//	*AutoTrackEgress_AliOSS
+	Output        isAutoTrackEgress_Output `protobuf_oneof:"output"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2784,10 +2793,102 @@ func (*AutoTrackEgress) Descriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{24}
 }
 
+func (x *AutoTrackEgress) GetFilepath() string {
+	if x != nil {
+		return x.Filepath
+	}
+	return ""
+}
+
+func (x *AutoTrackEgress) GetDisableManifest() bool {
+	if x != nil {
+		return x.DisableManifest
+	}
+	return false
+}
+
+func (x *AutoTrackEgress) GetOutput() isAutoTrackEgress_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *AutoTrackEgress) GetS3() *S3Upload {
+	if x != nil {
+		if x, ok := x.Output.(*AutoTrackEgress_S3); ok {
+			return x.S3
+		}
+	}
+	return nil
+}
+
+func (x *AutoTrackEgress) GetGcp() *GCPUpload {
+	if x != nil {
+		if x, ok := x.Output.(*AutoTrackEgress_Gcp); ok {
+			return x.Gcp
+		}
+	}
+	return nil
+}
+
+func (x *AutoTrackEgress) GetAzure() *AzureBlobUpload {
+	if x != nil {
+		if x, ok := x.Output.(*AutoTrackEgress_Azure); ok {
+			return x.Azure
+		}
+	}
+	return nil
+}
+
+func (x *AutoTrackEgress) GetAliOSS() *AliOSSUpload {
+	if x != nil {
+		if x, ok := x.Output.(*AutoTrackEgress_AliOSS); ok {
+			return x.AliOSS
+		}
+	}
+	return nil
+}
+
+type isAutoTrackEgress_Output interface {
+	isAutoTrackEgress_Output()
+}
+
+type AutoTrackEgress_S3 struct {
+	S3 *S3Upload `protobuf:"bytes,2,opt,name=s3,proto3,oneof"`
+}
+
+type AutoTrackEgress_Gcp struct {
+	Gcp *GCPUpload `protobuf:"bytes,3,opt,name=gcp,proto3,oneof"`
+}
+
+type AutoTrackEgress_Azure struct {
+	Azure *AzureBlobUpload `protobuf:"bytes,4,opt,name=azure,proto3,oneof"`
+}
+
+type AutoTrackEgress_AliOSS struct {
+	AliOSS *AliOSSUpload `protobuf:"bytes,6,opt,name=aliOSS,proto3,oneof"`
+}
+
+func (*AutoTrackEgress_S3) isAutoTrackEgress_Output() {}
+
+func (*AutoTrackEgress_Gcp) isAutoTrackEgress_Output() {}
+
+func (*AutoTrackEgress_Azure) isAutoTrackEgress_Output() {}
+
+func (*AutoTrackEgress_AliOSS) isAutoTrackEgress_Output() {}
+
 type AutoParticipantEgress struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Options:
+	//
+	//	*AutoParticipantEgress_Preset
+	//	*AutoParticipantEgress_Advanced
+	Options        isAutoParticipantEgress_Options `protobuf_oneof:"options"`
+	FileOutputs    []*EncodedFileOutput            `protobuf:"bytes,3,rep,name=file_outputs,json=fileOutputs,proto3" json:"file_outputs,omitempty"`
+	SegmentOutputs []*SegmentedFileOutput          `protobuf:"bytes,4,rep,name=segment_outputs,json=segmentOutputs,proto3" json:"segment_outputs,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AutoParticipantEgress) Reset() {
@@ -2819,6 +2920,61 @@ func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
 func (*AutoParticipantEgress) Descriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{25}
 }
+
+func (x *AutoParticipantEgress) GetOptions() isAutoParticipantEgress_Options {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *AutoParticipantEgress) GetPreset() EncodingOptionsPreset {
+	if x != nil {
+		if x, ok := x.Options.(*AutoParticipantEgress_Preset); ok {
+			return x.Preset
+		}
+	}
+	return EncodingOptionsPreset_H264_720P_30
+}
+
+func (x *AutoParticipantEgress) GetAdvanced() *EncodingOptions {
+	if x != nil {
+		if x, ok := x.Options.(*AutoParticipantEgress_Advanced); ok {
+			return x.Advanced
+		}
+	}
+	return nil
+}
+
+func (x *AutoParticipantEgress) GetFileOutputs() []*EncodedFileOutput {
+	if x != nil {
+		return x.FileOutputs
+	}
+	return nil
+}
+
+func (x *AutoParticipantEgress) GetSegmentOutputs() []*SegmentedFileOutput {
+	if x != nil {
+		return x.SegmentOutputs
+	}
+	return nil
+}
+
+type isAutoParticipantEgress_Options interface {
+	isAutoParticipantEgress_Options()
+}
+
+type AutoParticipantEgress_Preset struct {
+	Preset EncodingOptionsPreset `protobuf:"varint,1,opt,name=preset,proto3,enum=fjord.livekit.EncodingOptionsPreset,oneof"`
+}
+
+type AutoParticipantEgress_Advanced struct {
+	Advanced *EncodingOptions `protobuf:"bytes,2,opt,name=advanced,proto3,oneof"`
+}
+
+func (*AutoParticipantEgress_Preset) isAutoParticipantEgress_Options() {}
+
+func (*AutoParticipantEgress_Advanced) isAutoParticipantEgress_Options() {}
 
 type RoomAgentDispatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3192,9 +3348,21 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x12participant_egress\x18\x05 \x01(\v2&.fjord.livekit.ParticipantEgressConfigR\x11participantEgress\x12C\n" +
 	"\ftrack_egress\x18\x06 \x01(\v2 .fjord.livekit.TrackEgressConfigR\vtrackEgress\"\x19\n" +
 	"\x17ParticipantEgressConfig\"\x13\n" +
-	"\x11TrackEgressConfig\"\x11\n" +
-	"\x0fAutoTrackEgress\"\x17\n" +
-	"\x15AutoParticipantEgress\"\xc7\x02\n" +
+	"\x11TrackEgressConfig\"\xaa\x02\n" +
+	"\x0fAutoTrackEgress\x12\x1a\n" +
+	"\bfilepath\x18\x01 \x01(\tR\bfilepath\x12)\n" +
+	"\x10disable_manifest\x18\x05 \x01(\bR\x0fdisableManifest\x12)\n" +
+	"\x02s3\x18\x02 \x01(\v2\x17.fjord.livekit.S3UploadH\x00R\x02s3\x12,\n" +
+	"\x03gcp\x18\x03 \x01(\v2\x18.fjord.livekit.GCPUploadH\x00R\x03gcp\x126\n" +
+	"\x05azure\x18\x04 \x01(\v2\x1e.fjord.livekit.AzureBlobUploadH\x00R\x05azure\x125\n" +
+	"\x06aliOSS\x18\x06 \x01(\v2\x1b.fjord.livekit.AliOSSUploadH\x00R\x06aliOSSB\b\n" +
+	"\x06output\"\xb2\x02\n" +
+	"\x15AutoParticipantEgress\x12>\n" +
+	"\x06preset\x18\x01 \x01(\x0e2$.fjord.livekit.EncodingOptionsPresetH\x00R\x06preset\x12<\n" +
+	"\badvanced\x18\x02 \x01(\v2\x1e.fjord.livekit.EncodingOptionsH\x00R\badvanced\x12C\n" +
+	"\ffile_outputs\x18\x03 \x03(\v2 .fjord.livekit.EncodedFileOutputR\vfileOutputs\x12K\n" +
+	"\x0fsegment_outputs\x18\x04 \x03(\v2\".fjord.livekit.SegmentedFileOutputR\x0esegmentOutputsB\t\n" +
+	"\aoptions\"\xc7\x02\n" +
 	"\x11RoomAgentDispatch\x12\x1d\n" +
 	"\n" +
 	"agent_name\x18\x01 \x01(\tR\tagentName\x12\x1a\n" +
@@ -3323,6 +3491,14 @@ var file_lkmodels_proto_goTypes = []any{
 	nil,                                // 43: fjord.livekit.RoomAgentDispatch.AttributesEntry
 	(*RoomCompositeEgressRequest)(nil), // 44: fjord.livekit.RoomCompositeEgressRequest
 	(*StartEgressRequest)(nil),         // 45: fjord.livekit.StartEgressRequest
+	(*S3Upload)(nil),                   // 46: fjord.livekit.S3Upload
+	(*GCPUpload)(nil),                  // 47: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),            // 48: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),               // 49: fjord.livekit.AliOSSUpload
+	(EncodingOptionsPreset)(0),         // 50: fjord.livekit.EncodingOptionsPreset
+	(*EncodingOptions)(nil),            // 51: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),          // 52: fjord.livekit.EncodedFileOutput
+	(*SegmentedFileOutput)(nil),        // 53: fjord.livekit.SegmentedFileOutput
 }
 var file_lkmodels_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
@@ -3364,13 +3540,21 @@ var file_lkmodels_proto_depIdxs = []int32{
 	45, // 36: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
 	36, // 37: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
 	37, // 38: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
-	5,  // 39: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	43, // 40: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	46, // 39: fjord.livekit.AutoTrackEgress.s3:type_name -> fjord.livekit.S3Upload
+	47, // 40: fjord.livekit.AutoTrackEgress.gcp:type_name -> fjord.livekit.GCPUpload
+	48, // 41: fjord.livekit.AutoTrackEgress.azure:type_name -> fjord.livekit.AzureBlobUpload
+	49, // 42: fjord.livekit.AutoTrackEgress.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	50, // 43: fjord.livekit.AutoParticipantEgress.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	51, // 44: fjord.livekit.AutoParticipantEgress.advanced:type_name -> fjord.livekit.EncodingOptions
+	52, // 45: fjord.livekit.AutoParticipantEgress.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	53, // 46: fjord.livekit.AutoParticipantEgress.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	5,  // 47: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	43, // 48: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3391,6 +3575,16 @@ func file_lkmodels_proto_init() {
 		(*DataPacket_StreamTrailer)(nil),
 	}
 	file_lkmodels_proto_msgTypes[12].OneofWrappers = []any{}
+	file_lkmodels_proto_msgTypes[24].OneofWrappers = []any{
+		(*AutoTrackEgress_S3)(nil),
+		(*AutoTrackEgress_Gcp)(nil),
+		(*AutoTrackEgress_Azure)(nil),
+		(*AutoTrackEgress_AliOSS)(nil),
+	}
+	file_lkmodels_proto_msgTypes[25].OneofWrappers = []any{
+		(*AutoParticipantEgress_Preset)(nil),
+		(*AutoParticipantEgress_Advanced)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
