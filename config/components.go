@@ -129,6 +129,10 @@ func componentVariables() []Variable {
 			read: text(func(c *Config) *string { return &c.S3.Endpoint }),
 			show: func(c Config) string { return c.S3.Endpoint },
 		},
+		gcpURL("FJ_GCP_STORAGE_URL", "https://storage.googleapis.com", "The store of an [egress](livekit.md#egress) with `gcp`, such as a private endpoint or an emulator.",
+			func(c *Config) *string { return &c.GCP.StorageURL }),
+		gcpURL("FJ_GCP_TOKEN_URL", "https://oauth2.googleapis.com/token", "Where that egress gets its access tokens. The `token_uri` of a service account is ignored.",
+			func(c *Config) *string { return &c.GCP.TokenURL }),
 		{
 			Name: "FJ_FFMPEG", Ancestor: noAncestor, Type: "path or `off`", Default: "`ffmpeg` on the `PATH`",
 			Doc:  "Composes all videos of a room into one stream or recording, and transcodes cameras, files and RTMP encoders that browsers cannot play.",

@@ -86,6 +86,7 @@ type Config struct {
 	MaxTranscoders int
 	MinFreeDisk    int // MiB, below which nothing is recorded
 	S3             S3
+	GCP            GCP
 
 	MaxCompositions int // 0: no limit
 
@@ -144,6 +145,12 @@ type S3 struct {
 
 // Used reports whether credentials are set.
 func (s S3) Used() bool { return s.Bucket != "" }
+
+// GCP has the addresses for egresses to Google Cloud Storage. "" is Google's.
+type GCP struct {
+	TokenURL   string
+	StorageURL string
+}
 
 // WebRTC configures the media port. With Used false the other fields are zero.
 type WebRTC struct {

@@ -9,6 +9,10 @@ const EgressOption = "egress"
 // HeadersField is the field of a recording's credentials in which an egress passes store.Headers.
 const HeadersField = "egressHeaders"
 
+// GoogleAccountField is the field of the credentials in which an egress passes a service account's JSON. The
+// bucket is then in Google Cloud Storage.
+const GoogleAccountField = "egressGoogleAccount"
+
 // Stage is how far an output is.
 type Stage int
 

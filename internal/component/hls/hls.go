@@ -61,7 +61,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 
 // CheckNew is for component.Admit.
 func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
-	return k.Uploads.CheckNew(ctx, "s3", store.TargetOf(o["s3"]))
+	return k.Uploads.CheckNew(ctx, "s3", o["s3"])
 }
 
 // Stores reports whether a stream keeps its segments on a disk that is low on space.

@@ -29,6 +29,7 @@ func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 		o.Key = []byte(cfg.SecretKeyBase)
 	}
 	o.OldKeys = s.opts.OldKeys
+	o.Google = store.GoogleURLs{Token: cfg.GCP.TokenURL, Storage: cfg.GCP.StorageURL}
 	if s3 := cfg.S3; s3.Used() {
 		o.Environment = &store.Target{
 			Endpoint: s3.Endpoint, Region: s3.Region, Bucket: s3.Bucket,

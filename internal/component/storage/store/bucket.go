@@ -31,7 +31,29 @@ const (
 
 var errStalled = errors.New("the store stopped responding")
 
-// bucket makes the requests of one upload. It repeats one only on another route.
+// objectStore is a bucket of any kind of store, as an upload uses it. See the methods of bucket.
+type objectStore interface {
+	probe(ctx context.Context, key string) error
+	compare(ctx context.Context, key string, file *io.SectionReader) (presence, error)
+	put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error
+	abort(ctx context.Context, key string, parts *multipart)
+}
+
+// openStore opens a bucket whose new objects get headers. Only S3 has those.
+func openStore(t Target, headers Headers) (objectStore, error) {
+	if t.Google != nil {
+		return openGoogleBucket(t)
+	}
+
+	b, err := openBucket(t)
+	if err != nil {
+		return nil, err
+	}
+	b.headers = headers
+	return b, nil
+}
+
+// bucket makes the requests of one upload to S3. It repeats one only on another route.
 type bucket struct {
 	connection
 	name  string
@@ -81,15 +103,15 @@ func refused(err error) bool {
 // exists reports whether a conditional write failed because its key is taken.
 func exists(err error) bool { return responseOf(err).StatusCode == http.StatusPreconditionFailed }
 
-// request runs do, and cancels it when no reader that watch has wrapped moves for b.stall.
 func (b *bucket) request(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
-	return b.routed(ctx, func() error { return b.requestOnce(ctx, do) })
+	return b.routed(ctx, func() error { return cancelStalled(ctx, &b.stall, do) })
 }
 
-func (b *bucket) requestOnce(ctx context.Context, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
+// cancelStalled runs do, and cancels it when no reader that watch has wrapped moves for the limit, which it then doubles.
+func cancelStalled(ctx context.Context, limit *time.Duration, do func(ctx context.Context, watch func(io.Reader) io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stall := b.stall
+	stall := *limit
 	timer := run.Timer(stall, run.EndNode, func() { cancel(errStalled) })
 	defer timer.Stop()
 	var used usedConnection
@@ -98,7 +120,7 @@ func (b *bucket) requestOnce(ctx context.Context, do func(ctx context.Context, w
 	})
 	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
 		used.abandon()
-		b.stall = min(2*stall, maxStallTimeout)
+		*limit = min(2*stall, maxStallTimeout)
 		return fmt.Errorf("%w for %s", errStalled, stall)
 	}
 	if response := responseOf(err); response.Code != response.Message && response.Code != "" {
@@ -115,6 +137,20 @@ type watchedReader struct {
 func (r watchedReader) Read(p []byte) (int, error) {
 	r.moved()
 	return r.Reader.Read(p)
+}
+
+// probe reads an object, to learn whether the store accepts the credentials and has the bucket.
+func (b *bucket) probe(ctx context.Context, key string) error {
+	return b.routed(ctx, func() error {
+		body, _, _, err := b.core.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
+		if err == nil {
+			return body.Close()
+		}
+		if responseOf(err).Code == "AccessDenied" { // normal under a write-only policy, so no other route is tried
+			return nil
+		}
+		return err
+	})
 }
 
 // presence is what a bucket has under a key, compared with a local file.

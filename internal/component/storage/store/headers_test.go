@@ -78,7 +78,8 @@ func TestBucketsOfNewComponents(t *testing.T) {
 		{Options{Nodes: olderNode{}}, below, "upgrade old"},
 		{Options{Nodes: olderNode{}}, Target{Endpoint: "http://127.0.0.1/", Bucket: "media"}, "<nil>"},
 	} {
-		if err := New(t.Context(), c.node).CheckNew(t.Context(), "s3", &c.target); !strings.HasSuffix(fmt.Sprint(err), c.want) {
+		option := map[string]any{"endpoint": c.target.Endpoint, "bucket": c.target.Bucket, "region": c.target.Region, "accessKeyId": c.target.AccessKeyID}
+		if err := New(t.Context(), c.node).CheckNew(t.Context(), "s3", option); !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

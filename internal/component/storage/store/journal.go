@@ -29,7 +29,7 @@ var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
 // journalVersion is the version of the journal's format: see docs/develop/formats.md.
 // A journal is written in the oldest version that has its fields, so that earlier releases read it.
-const journalVersion = 4
+const journalVersion = 5
 
 // Entry is the content of a journal.
 type Entry struct {
@@ -65,10 +65,13 @@ type secrets struct {
 	SecretAccessKey string `json:"secretAccessKey,omitempty"`
 	SessionToken    string `json:"sessionToken,omitempty"`
 	Webhook         string `json:"webhook,omitempty"`
+	GoogleAccount   string `json:"googleAccount,omitempty"`
 }
 
 func (e Entry) oldestVersion() int {
 	switch {
+	case e.inGoogle():
+		return 5
 	case e.Headers != (Headers{}), e.Alternative != "", e.Target != nil && e.Target.address().Path != "":
 		return 4
 	case e.Selection != (Selection{}):
@@ -76,6 +79,8 @@ func (e Entry) oldestVersion() int {
 	}
 	return 2
 }
+
+func (e Entry) inGoogle() bool { return e.Target != nil && e.Target.Google != nil }
 
 // label binds the secrets to the access key.
 func (e Entry) label() string {
@@ -120,6 +125,9 @@ func (up *Upload) write() error {
 	s := secrets{Webhook: e.Webhook}
 	if e.Target != nil {
 		s.SecretAccessKey, s.SessionToken = e.Target.SecretAccessKey, e.Target.SessionToken
+	}
+	if e.inGoogle() {
+		s.GoogleAccount = e.Target.Google.Account
 	}
 	if s != (secrets{}) {
 		text, _ := json.Marshal(s)
@@ -188,13 +196,16 @@ func (up *Upload) read() (stale bool, err error) {
 	case err == nil:
 	case e.Target == nil:
 		up.log().Warn("The webhook of a recording will not be called", "reason", err)
-	case own != nil && own.AccessKeyID == e.Target.AccessKeyID && own.Endpoint == e.Target.Endpoint:
+	case own != nil && !e.inGoogle() && own.AccessKeyID == e.Target.AccessKeyID && own.Endpoint == e.Target.Endpoint:
 		s = secrets{SecretAccessKey: own.SecretAccessKey, SessionToken: own.SessionToken}
 	default:
 		return false, err
 	}
 	if e.Webhook = s.Webhook; e.Target != nil {
 		e.Target.SecretAccessKey, e.Target.SessionToken = s.SecretAccessKey, s.SessionToken
+	}
+	if e.inGoogle() {
+		e.Target.Google = &Google{Account: s.GoogleAccount, urls: up.uploads.options.Google}
 	}
 	return stale || e.Version == 1, nil
 }

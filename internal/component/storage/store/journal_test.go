@@ -29,7 +29,7 @@ func sample(t testing.TB, version int) []byte {
 // TestStoredJournals: the journals of every version are read, see docs/develop/formats.md.
 func TestStoredJournals(t *testing.T) {
 	u := New(t.Context(), Options{Key: sampleKey})
-	for version := 1; version <= journalVersion; version++ {
+	for version := 1; version <= 4; version++ { // TestStoredGoogleJournal reads version 5
 		up := u.newUpload(filepath.Join(samples, fmt.Sprint("upload-", version), "upload.json"))
 		_, err := up.read()
 		want, webhook := sampleTarget, ""

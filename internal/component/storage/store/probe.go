@@ -26,10 +26,15 @@ func CheckTarget(option string, t *Target, prefix string) (warning string, err e
 	if t == nil {
 		return "", nil
 	}
+	kind := "S3 store"
+	if t.Google != nil {
+		option, kind = "gcp", "bucket of gcp"
+	}
+
 	wrong := t.validate()
 	if wrong == nil {
 		if err := probe(context.Background(), *t, prefix); err != nil && !errors.As(err, &wrong) {
-			return fmt.Sprintf("the S3 store was unreachable when the component was added: %v", err), nil
+			return fmt.Sprintf("the %s was unreachable when the component was added: %v", kind, err), nil
 		}
 	}
 	if wrong != nil {
@@ -48,20 +53,11 @@ func probe(ctx context.Context, t Target, prefix string) error {
 }
 
 func readMissingKey(ctx context.Context, t Target, prefix string) error {
-	b, err := openBucket(t)
+	b, err := openStore(t, Headers{})
 	if err != nil {
 		return &settingError{"endpoint", err}
 	}
-	err = b.routed(ctx, func() error {
-		body, _, _, err := b.core.GetObject(ctx, b.name, path.Join(prefix, probeKey), minio.GetObjectOptions{})
-		if err == nil {
-			return body.Close()
-		}
-		if responseOf(err).Code == "AccessDenied" { // normal under a write-only policy, so no other route is tried
-			return nil
-		}
-		return err
-	})
+	err = b.probe(ctx, path.Join(prefix, probeKey))
 	if err == nil {
 		return nil
 	}
@@ -72,6 +68,9 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 		return &settingError{"endpoint", errors.New("must begin with http://: the store does not use HTTPS")}
 	}
 	response := responseOf(err)
+	if response.Code == codeNoToken && refused(err) {
+		return &settingError{"credentials", fmt.Errorf("was rejected (%s)", response.Message)}
+	}
 	field := rejectedField(response)
 	if field != "" {
 		return &settingError{field, fmt.Errorf("was rejected by the store (%s)", response.Code)}

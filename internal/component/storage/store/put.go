@@ -11,11 +11,10 @@ import (
 // Outcome, so a later start cannot replace a newer object with this file. Like Flush, it retries
 // until the store refuses, or until it has made no progress for FlushIdle.
 func Put(ctx context.Context, t Target, headers Headers, key, name string) error {
-	b, err := openBucket(t)
+	b, err := openStore(t, headers)
 	if err != nil {
 		return err
 	}
-	b.headers = headers
 	source, err := os.Open(name)
 	if err != nil {
 		return err

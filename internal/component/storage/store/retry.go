@@ -139,7 +139,7 @@ func (up *Upload) arrived(x *transfer) {
 	if only := up.entry.Selection.Only; only != "" {
 		prefix, _ = x.key(only)
 	}
-	o.Location, o.Uploaded = "s3://"+x.bucket.name+"/"+prefix, true
+	o.Location, o.Uploaded = "s3://"+x.bucketName+"/"+prefix, true
 	up.uploads.options.Ending(up.journal, o)
 	if err := up.forget(!up.entry.Keep); err != nil {
 		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
@@ -150,11 +150,11 @@ func (up *Upload) arrived(x *transfer) {
 	case o.NothingElse:
 		up.log().Info("Part of a recording finished. It stays on disk until the meeting file is joined")
 	case o.Err != nil:
-		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucket.name, "prefix", prefix, "reason", o.Err)
+		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucketName, "prefix", prefix, "reason", o.Err)
 	case o.Excepted:
-		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.bucket.name, "prefix", prefix)
+		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.bucketName, "prefix", prefix)
 	default:
-		up.log().Info("Uploaded", "bucket", x.bucket.name, "prefix", prefix)
+		up.log().Info("Uploaded", "bucket", x.bucketName, "prefix", prefix)
 	}
 	up.end(o)
 }

@@ -24,8 +24,9 @@ import (
 
 // Options configure Uploads.
 type Options struct {
-	Root        string        // FJ_RESOURCES_BASE_PATH
-	Environment *Target       // of the node; nil: none
+	Root        string  // FJ_RESOURCES_BASE_PATH
+	Environment *Target // of the node; nil: none
+	Google      GoogleURLs
 	Nodes       nodes.Cluster // nil: there are no others
 	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
 	Key     []byte

@@ -23,6 +23,8 @@ type Target struct {
 	SessionToken    string `json:"-"`
 	// Role replaces the keys, see Role. Only the node's own target has one.
 	Role *credentials.Credentials `json:"-"`
+	// Google replaces all fields but Bucket; nil: the store speaks S3.
+	Google *Google `json:"google,omitempty"`
 
 	transport http.RoundTripper // nil, except in tests
 }
@@ -51,6 +53,10 @@ func (e *settingError) Error() string { return e.field + " " + e.cause.Error() }
 
 // validate finds what is wrong without asking the store.
 func (t Target) validate() *settingError {
+	if t.Google != nil {
+		return t.Google.validate(t.Bucket)
+	}
+
 	var endpoint error
 	if t.Endpoint != "" {
 		_, endpoint = s3config.Endpoint(t.Endpoint, t.Bucket)
@@ -89,6 +95,12 @@ func CheckPrefix(prefix string) error {
 // It escapes only what would end or change the path, because programs cut the key out of it.
 func (t Target) URL(key string) string {
 	key = strings.NewReplacer("%", "%25", "#", "%23", "?", "%3F").Replace(key)
+	if t.Google != nil && t.Google.urls.Storage != "" {
+		return t.Google.urls.Storage + "/" + t.Bucket + "/" + key
+	}
+	if t.Google != nil {
+		return "https://" + t.Bucket + ".storage.googleapis.com/" + key
+	}
 	if t.Endpoint == "" {
 		return "https://" + t.Bucket + ".s3.amazonaws.com/" + key
 	}
@@ -108,10 +120,18 @@ func (t Target) address() s3config.Address {
 // the disk while the store refuses.
 func (u *Uploads) Foreign(v any) *Target {
 	t := TargetOf(v)
+	if account := googleAccountOf(v); account != "" {
+		return &Target{Bucket: t.Bucket, Google: &Google{Account: account, urls: u.options.Google}}
+	}
 	if t != nil && !t.hasKeys() && (t.Endpoint == "" || u.isOwn(*t)) {
 		return nil
 	}
 	return t
+}
+
+func googleAccountOf(v any) string {
+	fields, _ := v.(map[string]any)
+	return strings.TrimSpace(component.Options(fields).Text(component.GoogleAccountField))
 }
 
 func (t Target) hasKeys() bool { return t.AccessKeyID != "" || t.SecretAccessKey != "" }
@@ -122,17 +142,28 @@ func (u *Uploads) isOwn(t Target) bool {
 }
 
 // CheckNew refuses the bucket in an option of a new component, for reasons that must not end a running one.
-func (u *Uploads) CheckNew(ctx context.Context, option string, t *Target) error {
-	switch {
+func (u *Uploads) CheckNew(ctx context.Context, option string, v any) error {
+	switch t := TargetOf(v); {
 	case t == nil:
+	case googleAccountOf(v) != "":
+		return u.checkRelease(ctx, component.Release080, "gcp needs Fjord 0.8.0")
 	case !t.hasKeys() && t.Endpoint == "" && !u.isOwn(*t):
 		return fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, t.validate())
-	case t.address().Path != "" && u.options.Nodes != nil:
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		if node := component.OlderNode(ctx, u.options.Nodes, component.Release060); node != "" {
-			return fmt.Errorf("%w: %s.endpoint has a path, which needs Fjord 0.6.0 on every node: upgrade %s", component.ErrS3Settings, option, node)
-		}
+	case t.address().Path != "":
+		return u.checkRelease(ctx, component.Release060, option+".endpoint has a path, which needs Fjord 0.6.0")
+	}
+	return nil
+}
+
+func (u *Uploads) checkRelease(ctx context.Context, release, need string) error {
+	if u.options.Nodes == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if node := component.OlderNode(ctx, u.options.Nodes, release); node != "" {
+		return fmt.Errorf("%w: %s on every node: upgrade %s", component.ErrS3Settings, need, node)
 	}
 	return nil
 }

@@ -30,9 +30,10 @@ type progress struct {
 // so a stream first claims the prefix by creating its media playlist. If another stream has
 // the prefix, this one moves to a prefix of its own.
 type transfer struct {
-	upload *Upload
-	bucket *bucket
-	files  []file
+	upload     *Upload
+	bucket     objectStore
+	bucketName string
+	files      []file
 	progress
 	// repeated says that the next file may be in the bucket from an attempt whose response was lost.
 	repeated bool
@@ -44,12 +45,11 @@ type transfer struct {
 var errTaken = errors.New("the bucket has another object under this key")
 
 func newTransfer(up *Upload, t Target) (*transfer, error) {
-	b, err := openBucket(t)
+	b, err := openStore(t, up.entry.Headers)
 	if err != nil {
 		return nil, err
 	}
-	b.headers = up.entry.Headers
-	x := &transfer{upload: up, bucket: b}
+	x := &transfer{upload: up, bucket: b, bucketName: t.Bucket}
 	if x.files, err = up.files(); err != nil {
 		return nil, err
 	}

@@ -3115,6 +3115,9 @@ func (*SegmentedFileOutput) Descriptor() ([]byte, []int) {
 
 type GCPUpload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Credentials   string                 `protobuf:"bytes,1,opt,name=credentials,proto3" json:"credentials,omitempty"`
+	Bucket        string                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Proxy         *ProxyConfig           `protobuf:"bytes,3,opt,name=proxy,proto3" json:"proxy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3147,6 +3150,27 @@ func (x *GCPUpload) ProtoReflect() protoreflect.Message {
 // Deprecated: Use GCPUpload.ProtoReflect.Descriptor instead.
 func (*GCPUpload) Descriptor() ([]byte, []int) {
 	return file_lkegress_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *GCPUpload) GetCredentials() string {
+	if x != nil {
+		return x.Credentials
+	}
+	return ""
+}
+
+func (x *GCPUpload) GetBucket() string {
+	if x != nil {
+		return x.Bucket
+	}
+	return ""
+}
+
+func (x *GCPUpload) GetProxy() *ProxyConfig {
+	if x != nil {
+		return x.Proxy
+	}
+	return nil
 }
 
 type AzureBlobUpload struct {
@@ -4214,8 +4238,11 @@ const file_lkegress_proto_rawDesc = "" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
-	"\x13SegmentedFileOutput\"\v\n" +
-	"\tGCPUpload\"\x11\n" +
+	"\x13SegmentedFileOutput\"w\n" +
+	"\tGCPUpload\x12 \n" +
+	"\vcredentials\x18\x01 \x01(\tR\vcredentials\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x120\n" +
+	"\x05proxy\x18\x03 \x01(\v2\x1a.fjord.livekit.ProxyConfigR\x05proxy\"\x11\n" +
 	"\x0fAzureBlobUpload\"\x0e\n" +
 	"\fAliOSSUpload\"\r\n" +
 	"\vProxyConfig\"\x84\x01\n" +
@@ -4490,26 +4517,27 @@ var file_lkegress_proto_depIdxs = []int32{
 	37, // 71: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	48, // 72: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
 	38, // 73: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
-	40, // 74: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
-	44, // 75: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	9,  // 76: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
-	12, // 77: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	14, // 78: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
-	15, // 79: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
-	13, // 80: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
-	17, // 81: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
-	46, // 82: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
-	45, // 83: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
-	47, // 84: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
-	45, // 85: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
-	8,  // 86: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
-	47, // 87: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
-	11, // 88: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	38, // 74: fjord.livekit.GCPUpload.proxy:type_name -> fjord.livekit.ProxyConfig
+	40, // 75: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
+	44, // 76: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
+	9,  // 77: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
+	12, // 78: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	14, // 79: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
+	15, // 80: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
+	13, // 81: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
+	17, // 82: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
+	46, // 83: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
+	45, // 84: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
+	47, // 85: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
+	45, // 86: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
+	8,  // 87: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
+	47, // 88: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
+	11, // 89: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
+	90, // [90:90] is the sub-list for method output_type
+	90, // [90:90] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_lkegress_proto_init() }

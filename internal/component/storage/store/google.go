@@ -1,0 +1,228 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	googleStorageURL  = "https://storage.googleapis.com"
+	maxGoogleResponse = 64 << 10
+	// statusIncomplete is the response of an upload session that still lacks bytes.
+	statusIncomplete = http.StatusPermanentRedirect
+)
+
+// googleBucket makes the requests of one upload to Google Cloud Storage, with its JSON API. Its errors
+// have S3's form and codes, so that one set of rules decides about retries.
+type googleBucket struct {
+	name   string
+	url    string // of the store
+	tokens *googleTokens
+	stall  time.Duration
+}
+
+func openGoogleBucket(t Target) (*googleBucket, error) {
+	tokens, err := newGoogleTokens(*t.Google)
+	if err != nil {
+		return nil, fmt.Errorf("gcp.credentials %w", err)
+	}
+	return &googleBucket{name: t.Bucket, url: cmp.Or(t.Google.urls.Storage, googleStorageURL), tokens: tokens, stall: stallTimeout}, nil
+}
+
+// googleObject is the metadata of an object. With MD5, the store checks what it has received.
+type googleObject struct {
+	Name         string `json:"name"`
+	MD5          string `json:"md5Hash"`
+	ContentType  string `json:"contentType"`
+	CacheControl string `json:"cacheControl,omitempty"`
+}
+
+// googleResponse has no error status.
+type googleResponse struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// send makes one request. It follows no redirect, so the token goes only to the store.
+func (b *googleBucket) send(ctx context.Context, method, path string, header http.Header, body io.Reader, size int64) (result googleResponse, err error) {
+	err = cancelStalled(ctx, &b.stall, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+		content := io.Reader(http.NoBody)
+		if size > 0 {
+			content = watch(body)
+		}
+		request, err := http.NewRequestWithContext(ctx, method, b.url+path, content)
+		if err != nil {
+			return err
+		}
+		request.Header, request.ContentLength = header, size
+		if err := b.tokens.authorize(request); err != nil {
+			return err
+		}
+
+		response, err := http.DefaultTransport.RoundTrip(request)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		result = googleResponse{status: response.StatusCode, header: response.Header}
+		if result.body, err = io.ReadAll(io.LimitReader(response.Body, maxGoogleResponse)); err != nil {
+			return err
+		}
+
+		if result.status == http.StatusUnauthorized {
+			b.tokens.forget()
+		}
+		return result.failure()
+	})
+	return result, err
+}
+
+func (r googleResponse) failure() error {
+	if r.status == http.StatusOK || r.status == http.StatusCreated || r.status == statusIncomplete {
+		return nil
+	}
+
+	var body struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(r.body, &body) // a proxy may respond with other text
+	message := cmp.Or(body.Error.Message, "the store responded with "+strconv.Itoa(r.status))
+	failure := minio.ErrorResponse{StatusCode: r.status, Message: message}
+
+	// Only the text tells a missing bucket from a missing object.
+	if r.status == http.StatusNotFound && strings.HasPrefix(message, "The specified bucket does not exist") {
+		failure.Code = "NoSuchBucket"
+	}
+	return failure
+}
+
+func (b *googleBucket) describe(ctx context.Context, key string) (object googleObject, err error) {
+	response, err := b.send(ctx, http.MethodGet, "/storage/v1/b/"+b.name+"/o/"+url.PathEscape(key), http.Header{}, nil, 0)
+	if err != nil {
+		return object, err
+	}
+	err = json.Unmarshal(response.body, &object)
+	return object, err
+}
+
+func (b *googleBucket) probe(ctx context.Context, key string) error {
+	_, err := b.describe(ctx, key)
+	return err
+}
+
+func (b *googleBucket) compare(ctx context.Context, key string, file *io.SectionReader) (presence, error) {
+	object, err := b.describe(ctx, key)
+	switch response := responseOf(err); {
+	case response.Code == codeNoToken:
+		return unreadable, err
+	case response.StatusCode == http.StatusNotFound:
+		return absent, nil
+	case refused(err):
+		return unreadable, nil
+	case err != nil || file == nil:
+		return different, err
+	}
+
+	digest, err := contentMD5(file)
+	if err == nil && digest == object.MD5 {
+		return identical, nil
+	}
+	return different, err
+}
+
+func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error {
+	uploads := "/upload/storage/v1/b/" + b.name + "/o?"
+	if parts.ID != "" {
+		return b.continueSession(ctx, uploads, file, 0, parts, changed)
+	}
+
+	digest, err := contentMD5(file)
+	if err != nil {
+		return err
+	}
+	object := googleObject{Name: key, MD5: digest, ContentType: contentType(key)}
+	if strings.HasSuffix(key, ".m3u8") {
+		object.CacheControl = "no-cache" // Google caches a public object for an hour otherwise
+	}
+	metadata, _ := json.Marshal(object) // plain data
+
+	condition := "ifGenerationMatch=0&"
+	if replace {
+		condition = ""
+	}
+	if file.Size() <= minPartSize {
+		return b.putWhole(ctx, uploads+condition+"uploadType=multipart", metadata, object.ContentType, file)
+	}
+
+	header := http.Header{"Content-Type": {"application/json"}}
+	response, err := b.send(ctx, http.MethodPost, uploads+condition+"uploadType=resumable", header, bytes.NewReader(metadata), int64(len(metadata)))
+	if err != nil {
+		return err
+	}
+	session, err := url.Parse(response.header.Get("Location"))
+	if err != nil || session.RawQuery == "" {
+		return errors.New("the store has not named an upload session")
+	}
+	parts.ID = session.RawQuery
+	changed()
+	return b.continueSession(ctx, uploads, file, minPartSize, parts, changed)
+}
+
+func (b *googleBucket) putWhole(ctx context.Context, path string, metadata []byte, kind string, file *io.SectionReader) error {
+	boundary := rand.Text()
+	before := fmt.Sprintf("--%[1]s\r\nContent-Type: application/json\r\n\r\n%[2]s\r\n--%[1]s\r\nContent-Type: %[3]s\r\n\r\n", boundary, metadata, kind)
+	after := "\r\n--" + boundary + "--\r\n"
+
+	body := io.MultiReader(strings.NewReader(before), section(file, 0, file.Size()), strings.NewReader(after))
+	header := http.Header{"Content-Type": {"multipart/related; boundary=" + boundary}}
+	_, err := b.send(ctx, http.MethodPost, path, header, body, int64(len(before)+len(after))+file.Size())
+	return err
+}
+
+// continueSession sends what a resumable upload lacks. The first request has firstSize bytes. With none, it
+// only asks how far the session is, because the store may have any part of an interrupted request.
+func (b *googleBucket) continueSession(ctx context.Context, uploads string, file *io.SectionReader, firstSize int64, parts *multipart, changed func()) error {
+	for stored, size := int64(0), firstSize; ; size = minPartSize {
+		data, span := section(file, stored, size), "*"
+		if data.Size() > 0 {
+			span = fmt.Sprintf("%d-%d", stored, stored+data.Size()-1)
+		}
+		header := http.Header{"Content-Range": {fmt.Sprintf("bytes %s/%d", span, file.Size())}}
+		response, err := b.send(ctx, http.MethodPut, uploads+parts.ID, header, data, data.Size())
+
+		switch response.status {
+		case http.StatusNotFound, http.StatusGone, http.StatusBadRequest: // it has expired, or its content is damaged
+			*parts = multipart{}
+			return fmt.Errorf("the upload begins again, because its session has ended: %s", err) //nolint:errorlint // no refusal
+		case http.StatusPreconditionFailed:
+			*parts = multipart{}
+		}
+		if err != nil || response.status != statusIncomplete {
+			return err
+		}
+
+		last := int64(-1)
+		_, _ = fmt.Sscanf(response.header.Get("Range"), "bytes=0-%d", &last) // an empty session has no Range
+		if last < -1 || last >= file.Size() || (size > 0 && last < stored) {
+			return errors.New("the store has not kept a part of the upload")
+		}
+		stored = last + 1
+		parts.ETags = make([]string, stored/minPartSize) // their number is the progress
+		changed()
+	}
+}
+
+// abort sends nothing: an unfinished session costs nothing, and expires after a week.
+func (b *googleBucket) abort(_ context.Context, _ string, parts *multipart) { *parts = multipart{} }
