@@ -36,16 +36,28 @@ func (a API) checkRepetition(ctx context.Context, in room.Room, r request) error
 	return nil
 }
 
-// checkReleases refuses what a node of release 0.5.0 would end or ignore when the room is there or moves there.
+// checkReleases refuses what a node of an older release would end or ignore when the room is there or moves there.
 func (a API) checkReleases(ctx context.Context, in room.Room, r request) error {
-	feature := r.newFeature(in)
+	feature, release, version := r.featureOf080(), component.Release080, "0.8.0"
+	if feature == "" {
+		feature, release, version = r.newFeature(in), component.Release060, "0.6.0"
+	}
 	if feature == "" {
 		return nil
 	}
-	if node := component.OlderNode(ctx, a.Tracker.options.Records.Nodes, component.Release060); node != "" {
-		return twirp.Errorf(twirp.FailedPrecondition, "%s, which needs Fjord 0.6.0 on every node: upgrade %s", feature, node)
+
+	if node := component.OlderNode(ctx, a.Tracker.options.Records.Nodes, release); node != "" {
+		return twirp.Errorf(twirp.FailedPrecondition, "%s, which needs Fjord %s on every node: upgrade %s", feature, version, node)
 	}
 	return nil
+}
+
+// featureOf080 names a part of the request that release 0.7.0 lacks; "": there is none.
+func (r request) featureOf080() string {
+	if r.file.GetGcp() != nil {
+		return "the storage is gcp"
+	}
+	return ""
 }
 
 // newFeature names a part of the request that release 0.5.0 lacks; "": there is none.

@@ -54,6 +54,8 @@ func hideSecrets(message proto.Message) {
 		hide(&m.AccessKey, "{access_key}")
 		hide(&m.Secret, "{secret}")
 		hide(&m.SessionToken, "{session_token}")
+	case *lkpb.GCPUpload:
+		hide(&m.Credentials, "{credentials}")
 	case *lkpb.StreamOutput:
 		for i, url := range m.Urls {
 			m.Urls[i] = rtmp.Shown(url)

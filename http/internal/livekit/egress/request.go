@@ -3,14 +3,12 @@ package egress
 import (
 	"cmp"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/rtmp"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -67,18 +65,21 @@ func (r request) check() error {
 		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
 		"file_type " + r.file.GetFileType().String():           r.file.GetFileType() > lkpb.EncodedFileType_OGG,
 		"preset " + r.GetPreset().String():                     r.GetPreset() > lkpb.EncodingOptionsPreset_PORTRAIT_H264_1080P_60,
-		"gcp":                                                  r.file.GetGcp() != nil || r.images.GetGcp() != nil,
 		"azure":                                                r.file.GetAzure() != nil || r.images.GetAzure() != nil,
 		"aliOSS":                                               r.file.GetAliOSS() != nil || r.images.GetAliOSS() != nil,
 		"s3.proxy":                                             s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "",
 		"video_codec VP8": advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
-		"an audio_frequency other than 44100 and 48000":   !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
-		"stream_outputs with a protocol other than RTMP":  r.stream.GetProtocol() > lkpb.StreamProtocol_RTMP || slices.ContainsFunc(r.stream.GetUrls(), foreign),
-		"stream_outputs with audio_only":                  r.stream != nil && r.AudioOnly,
-		"image_outputs without file_outputs":              r.images != nil && r.file == nil,
-		"image_outputs with another s3 than file_outputs": r.images != nil && r.file != nil && !proto.Equal(r.images.GetS3(), s3),
-		"several image_outputs":                           len(r.ImageOutputs) > 1,
-		"a filename_suffix other than IMAGE_SUFFIX_INDEX": r.images.GetFilenameSuffix() != 0,
+		"an audio_frequency other than 44100 and 48000":    !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
+		"stream_outputs with a protocol other than RTMP":   r.stream.GetProtocol() > lkpb.StreamProtocol_RTMP || slices.ContainsFunc(r.stream.GetUrls(), foreign),
+		"stream_outputs with audio_only":                   r.stream != nil && r.AudioOnly,
+		"image_outputs without file_outputs":               r.images != nil && r.file == nil,
+		"image_outputs with another s3 than file_outputs":  r.images != nil && r.file != nil && !proto.Equal(r.images.GetS3(), s3),
+		"image_outputs with another gcp than file_outputs": r.images != nil && r.file != nil && !proto.Equal(r.images.GetGcp(), r.file.GetGcp()),
+		"several image_outputs":                            len(r.ImageOutputs) > 1,
+		"a filename_suffix other than IMAGE_SUFFIX_INDEX":  r.images.GetFilenameSuffix() != 0,
+	}
+	if name := unsupportedGCP(r.file); name != "" {
+		unsupported[name] = true
 	}
 	maps.DeleteFunc(unsupported, func(_ string, used bool) bool { return !used })
 	switch {
@@ -162,8 +163,8 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 	if r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS {
 		o["audioCodec"] = "opus"
 	}
-	if s3 := r.file.GetS3(); s3 != nil && proto.Size(s3) > 0 {
-		o["credentials"] = credentialsOf(s3)
+	if credentials := credentialsOf(r.file); credentials != nil {
+		o["credentials"] = credentials
 	}
 	if r.images != nil {
 		prefix, err := names.Prefix(r.images.FilenamePrefix)
@@ -174,23 +175,4 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 		setNumbers(o, map[string]float64{"imageInterval": float64(cmp.Or(r.images.CaptureInterval, 10)), "imageWidth": float64(r.images.Width), "imageHeight": float64(r.images.Height)})
 	}
 	return o, filename, nil
-}
-
-func hasHeaders(s3 *lkpb.S3Upload) bool {
-	return len(s3.GetMetadata()) > 0 || s3.GetTagging() != "" || s3.GetContentDisposition() != ""
-}
-
-func credentialsOf(s3 *lkpb.S3Upload) map[string]any {
-	credentials := map[string]any{
-		"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
-		"region": cmp.Or(s3.Region, "us-east-1"), "endpoint": s3.Endpoint, "bucket": s3.Bucket,
-	}
-	metadata := url.Values{}
-	for name, value := range s3.Metadata {
-		metadata.Set(name, value)
-	}
-	if hasHeaders(s3) {
-		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
-	}
-	return credentials
 }

@@ -40,7 +40,7 @@ func translate(req *lkpb.StartEgressRequest) (request, error) {
 	}
 	for _, o := range req.Outputs {
 		// An unused storage is checked too, because responses repeat it, and only the secrets of s3 can be hidden.
-		if err := cmp.Or(checkStorage(req.Storage), checkStorage(o.Storage), addOutput(c, o, cmp.Or(o.Storage.GetS3(), req.Storage.GetS3()))); err != nil {
+		if err := cmp.Or(checkStorage(req.Storage), checkStorage(o.Storage), addOutput(c, o, storageOf(o, req))); err != nil {
 			return request{}, err
 		}
 	}
@@ -49,8 +49,18 @@ func translate(req *lkpb.StartEgressRequest) (request, error) {
 	return r, nil
 }
 
+func storageOf(o *lkpb.Output, req *lkpb.StartEgressRequest) storage {
+	if o.Storage.GetS3() != nil || o.Storage.GetGcp() != nil {
+		return o.Storage
+	}
+	return req.Storage
+}
+
 func checkStorage(s *lkpb.StorageConfig) error {
-	for name, used := range map[string]bool{"gcp": s.GetGcp() != nil, "azure": s.GetAzure() != nil, "aliOSS": s.GetAliOSS() != nil, "s3.proxy": s.GetS3().GetProxy() != nil} {
+	if name := unsupportedGCP(s); name != "" {
+		return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement storage.%s", name)
+	}
+	for name, used := range map[string]bool{"azure": s.GetAzure() != nil, "aliOSS": s.GetAliOSS() != nil, "s3.proxy": s.GetS3().GetProxy() != nil} {
 		if used {
 			return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement storage.%s", name)
 		}
@@ -58,18 +68,23 @@ func checkStorage(s *lkpb.StorageConfig) error {
 	return nil
 }
 
-func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s3 *lkpb.S3Upload) error {
+func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s storage) error {
+	s3, gcp := s.GetS3(), s.GetGcp()
 	switch config := o.Config.(type) {
 	case *lkpb.Output_File:
 		file := &lkpb.EncodedFileOutput{FileType: config.File.GetFileType(), Filepath: config.File.GetFilepath()}
 		if s3 != nil {
 			file.Output = &lkpb.EncodedFileOutput_S3{S3: s3}
+		} else if gcp != nil {
+			file.Output = &lkpb.EncodedFileOutput_Gcp{Gcp: gcp}
 		}
 		c.FileOutputs = append(c.FileOutputs, file)
 	case *lkpb.Output_Images:
 		images := proto.CloneOf(config.Images)
 		if s3 != nil && images.Output == nil {
 			images.Output = &lkpb.ImageOutput_S3{S3: s3}
+		} else if gcp != nil && images.Output == nil {
+			images.Output = &lkpb.ImageOutput_Gcp{Gcp: gcp}
 		}
 		c.ImageOutputs = append(c.ImageOutputs, images)
 	case *lkpb.Output_Stream:

@@ -1,0 +1,63 @@
+package egress
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+)
+
+// storage is an output, or a StorageConfig. It names at most one bucket.
+type storage interface {
+	GetS3() *lkpb.S3Upload
+	GetGcp() *lkpb.GCPUpload
+}
+
+// credentialsOf is the option credentials of a component; nil: the node's own bucket, or its disk.
+func credentialsOf(s storage) map[string]any {
+	if gcp := s.GetGcp(); gcp != nil {
+		credentials := s3Credentials(&lkpb.S3Upload{Bucket: gcp.Bucket})
+		credentials[component.GoogleAccountField] = gcp.Credentials
+		return credentials
+	}
+	if s3 := s.GetS3(); proto.Size(s3) > 0 {
+		return s3Credentials(s3)
+	}
+	return nil
+}
+
+// unsupportedGCP names what Fjord lacks for a storage; "": nothing. The room's node checks the content of the fields.
+func unsupportedGCP(s storage) string {
+	switch gcp := s.GetGcp(); {
+	case gcp == nil:
+		return ""
+	case gcp.Proxy != nil:
+		return "gcp.proxy"
+	case strings.TrimSpace(gcp.Credentials) == "":
+		return "gcp without credentials"
+	}
+	return ""
+}
+
+func hasHeaders(s3 *lkpb.S3Upload) bool {
+	return len(s3.GetMetadata()) > 0 || s3.GetTagging() != "" || s3.GetContentDisposition() != ""
+}
+
+func s3Credentials(s3 *lkpb.S3Upload) map[string]any {
+	credentials := map[string]any{
+		"accessKeyId": s3.AccessKey, "secretAccessKey": s3.Secret, "sessionToken": s3.SessionToken,
+		"region": cmp.Or(s3.Region, "us-east-1"), "endpoint": s3.Endpoint, "bucket": s3.Bucket,
+	}
+	metadata := url.Values{}
+	for name, value := range s3.Metadata {
+		metadata.Set(name, value)
+	}
+	if hasHeaders(s3) {
+		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
+	}
+	return credentials
+}
