@@ -1,11 +1,14 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -16,7 +19,15 @@ type LiveKit struct {
 	WebhookURL   Secret       // the first receiver of webhooks
 	// MoreWebhookURLs are further receivers. They count only with a WebhookURL.
 	MoreWebhookURLs []Secret
+
+	RemoteUnmute bool // the backend may unmute a participant's track
+	// MaxParticipants and EmptyTimeout are for a room whose creation names none. 0 is LiveKit's default.
+	MaxParticipants int
+	EmptyTimeout    time.Duration
 }
+
+// liveKitEmptyTimeout is what FJ_LIVEKIT_EMPTY_TIMEOUT takes.
+var liveKitEmptyTimeout = seconds(time.Second, 365*24*time.Hour)
 
 // WebhookURLs lists all receivers of webhooks.
 func (l LiveKit) WebhookURLs() []Secret {
@@ -87,6 +98,23 @@ func liveKitVariables() []Variable {
 			r.c.LiveKit.NoAutoCreate = !on
 		},
 		show: func(c Config) string { return strconv.FormatBool(!c.LiveKit.NoAutoCreate) },
+	}, {
+		Name: "FJ_LIVEKIT_MAX_PARTICIPANTS", Ancestor: noAncestor, Type: "number", Default: "0: no limit", clusterWide: true,
+		Doc:  "The `max_participants` of a [LiveKit room](livekit.md#rooms) that is created without one.",
+		read: number(0, math.MaxInt32, func(c *Config) *int { return &c.LiveKit.MaxParticipants }),
+		show: func(c Config) string { return strconv.Itoa(c.LiveKit.MaxParticipants) },
+	}, {
+		Name: "FJ_LIVEKIT_EMPTY_TIMEOUT", Ancestor: noAncestor, Type: "seconds", Default: "300", clusterWide: true,
+		Doc:  "The `empty_timeout` of a [LiveKit room](livekit.md#rooms) that is created without one: how long it waits for its first participant.",
+		read: duration(liveKitEmptyTimeout, func(c *Config) *time.Duration { return &c.LiveKit.EmptyTimeout }),
+		show: func(c Config) string {
+			return liveKitEmptyTimeout.show(cmp.Or(c.LiveKit.EmptyTimeout, 300*time.Second))
+		},
+	}, {
+		Name: "FJ_LIVEKIT_ENABLE_REMOTE_UNMUTE", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
+		Doc:  "Let the backend unmute a LiveKit client's track with [`MutePublishedTrack`](livekit.md#roomservice). That turns on a microphone or a camera without asking its user.",
+		read: boolean("FJ_LIVEKIT_ENABLE_REMOTE_UNMUTE", func(c *Config) *bool { return &c.LiveKit.RemoteUnmute }),
+		show: func(c Config) string { return strconv.FormatBool(c.LiveKit.RemoteUnmute) },
 	}, {
 		Name: "FJ_LIVEKIT_WEBHOOK_URL", Ancestor: noAncestor, Type: "URLs separated by spaces or commas", Default: "none", Secret: true, clusterWide: true,
 		Doc:  "Where [webhooks in LiveKit's format](livekit.md#webhooks) go. Each URL gets all of them, signed with the first key of `FJ_LIVEKIT_KEYS`.",

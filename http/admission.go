@@ -43,6 +43,8 @@ type Admission struct {
 	NoPeers   bool // as Options.PeersDisabled
 	// OtherTokens keeps revocations without Keys, for the tokens of another protocol.
 	OtherTokens bool
+	// LiveKitRoomDefaults are for the rooms that LiveKit's routes and phone calls create.
+	LiveKitRoomDefaults LiveKitRoomDefaults
 	// Deletions also has the removed and restricted identities. A room refuses their tokens itself, but
 	// these outlast it, for tokens that create it again.
 	Deletions admit.Deletions
@@ -297,5 +299,9 @@ func (a *Admission) find(ctx context.Context, r joinRequest) (room.Peer, error) 
 
 // PhoneRooms are the rooms of the admission as phone calls name and create them.
 func (a *Admission) PhoneRooms() telephony.Rooms {
-	return phones.Rooms(func() rooms.Service { return a.Rooms() })
+	return phones.Rooms(a.liveKitRooms)
+}
+
+func (a *Admission) liveKitRooms() rooms.Rooms {
+	return rooms.Rooms{Service: a.Rooms(), Defaults: a.LiveKitRoomDefaults}
 }

@@ -21,6 +21,9 @@ import (
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
 type LiveKitKey = auth.Key
 
+// LiveKitRoomDefaults are the settings of a room whose creation names none.
+type LiveKitRoomDefaults = rooms.Defaults
+
 // LiveKitWebhooks is the WebhookOptions.Translator for LiveKit's format.
 type LiveKitWebhooks = hooks.Translator
 
@@ -49,6 +52,8 @@ type LiveKit struct {
 	Keys auth.Keys
 	// NoAutoCreate refuses a client whose room does not exist, unless it has the grant roomCreate.
 	NoAutoCreate bool
+	// RemoteUnmute lets MutePublishedTrack unmute the track of a LiveKit client.
+	RemoteUnmute bool
 	// StoresRooms makes the rooms persistent that a backend creates or changes.
 	StoresRooms bool
 	Agents      *LiveKitAgents  // nil: none
@@ -67,7 +72,7 @@ func (a *api) liveKitAPI() http.Handler {
 	egresses := a.liveKitEgress()
 	all := egresses.Rooms
 	all.Egress = egresses
-	roomservice.Register(mux, all)
+	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute})
 	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate, Warnings: logx.NewRepeats(a.Logger)}.Register(mux)
 	egresses.Register(mux)
 	a.LiveKit.Ingress.Register(mux)
@@ -78,7 +83,8 @@ func (a *api) liveKitAPI() http.Handler {
 }
 
 func (a *api) liveKitEgress() egress.API {
-	all := rooms.Rooms{Service: a.Admission.Rooms(), Persistent: a.LiveKit.StoresRooms}
+	all := a.Admission.liveKitRooms()
+	all.Persistent = a.LiveKit.StoresRooms
 	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
 	return egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/room"
@@ -18,11 +17,14 @@ func (a *api) liveKitClients() *rtc.Handler {
 	if a.LiveKit == nil || a.Sockets == nil {
 		return nil
 	}
+
+	all := a.Admission.liveKitRooms()
+	all.Egress = a.liveKitEgress()
 	return &rtc.Handler{
 		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: unexported.Of[*atomic.Int64](a.LiveKit),
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
-			Rooms: rooms.Rooms{Service: a.Admission.Rooms(), Egress: a.liveKitEgress()}, AutoCreate: !a.LiveKit.NoAutoCreate,
+			Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate,
 			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed,
 		},
 	}

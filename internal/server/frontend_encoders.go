@@ -40,7 +40,7 @@ func (f *frontend) openIngress() (err error) {
 	if len(f.cfg.LiveKit.Keys) > 0 {
 		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
 			Records:      f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
-			Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate,
+			Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate, RoomDefaults: liveKitRoomDefaults(f.cfg.LiveKit),
 			RTMPURL: diagnostics.RTMPURL(f.cfg), WHIPURL: diagnostics.PublicURL(f.cfg, cmp.Or(f.cfg.PeerHost, f.cfg.Host)) + "/whip",
 			WebhookURL: string(f.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -18,10 +19,14 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
 	o := &httpapi.LiveKit{
 		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
-		Ingress: s.frontend.encoders.ingress,
+		Ingress: s.frontend.encoders.ingress, RemoteUnmute: s.cfg.LiveKit.RemoteUnmute,
 	}
 	unexported.Set(o, &s.liveKitJoins)
 	return o
+}
+
+func liveKitRoomDefaults(c config.LiveKit) httpapi.LiveKitRoomDefaults {
+	return httpapi.LiveKitRoomDefaults{MaxParticipants: c.MaxParticipants, EmptyTimeout: c.EmptyTimeout}
 }
 
 // finishLiveKitJoins precedes the stop of a spanning node, which would refuse them. LiveKit's SDKs retry no refusal,

@@ -56,6 +56,8 @@ func (s *server) openRevocations() (err error) {
 
 		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
+
+		LiveKitRoomDefaults: liveKitRoomDefaults(s.cfg.LiveKit),
 	}
 	s.revocations, err = revocation.Open(revocation.Options{
 		Admission: s.admission, RevokesTokens: s.revokesTokens(), Logger: s.main, Store: s.state,

@@ -35,6 +35,7 @@ type Options struct {
 	Records      sharedrecord.Options
 	Participants *participant.Host
 	AutoCreate   bool
+	RoomDefaults rooms.Defaults
 	// RTMPURL and WHIPURL are where encoders connect. The first is empty if RTMP is off.
 	RTMPURL, WHIPURL string
 	WebhookURL       string
@@ -66,7 +67,7 @@ func Open(o Options) (_ *Service, err error) {
 
 // Start comes before the first request and the first encoder.
 func (s *Service) Start(tasks *run.Group, all rooms.Service) {
-	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all}
+	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all, Defaults: s.options.RoomDefaults}
 	tasks.GoRestarting("ingress changes", func(ctx context.Context) error {
 		tick := time.NewTicker(sweepPeriod)
 		defer tick.Stop()

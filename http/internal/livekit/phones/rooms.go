@@ -14,7 +14,7 @@ import (
 )
 
 // Rooms implements telephony.Rooms. Like a client's, a call's room is not stored.
-type Rooms func() rooms.Service
+type Rooms func() rooms.Rooms
 
 // ID implements telephony.Rooms. Unlike rooms.ID, it takes a digest for the id that it is, because a
 // backend sends the roomId of an earlier response. That opens no room to a token: SIP's grants cover all rooms.
@@ -38,7 +38,9 @@ func (Rooms) Check(name string, config json.RawMessage) error {
 func (r Rooms) Ensure(ctx context.Context, name string, config json.RawMessage) error {
 	c, err := configOf(config)
 	if err == nil {
-		_, err = rooms.Rooms{Service: r(), ID: r.ID(name)}.Ensure(ctx, &lkpb.CreateRoomRequest{
+		creator := r()
+		creator.ID = r.ID(name)
+		_, err = creator.Ensure(ctx, &lkpb.CreateRoomRequest{
 			Name: name, EmptyTimeout: c.GetEmptyTimeout(), DepartureTimeout: c.GetDepartureTimeout(), MaxParticipants: c.GetMaxParticipants(),
 			Metadata: c.GetMetadata(), Agents: c.GetAgents(),
 		})

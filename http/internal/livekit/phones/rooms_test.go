@@ -30,7 +30,7 @@ func TestReturnedRoomIDMeansTheSameRoom(t *testing.T) {
 	id := rooms.ID(name)
 	for _, requests := range [][]string{{name, string(id)}, {string(id), name}} {
 		created := createdRooms{byID: map[room.ID]room.Room{}}
-		all := Rooms(func() rooms.Service { return created })
+		all := Rooms(func() rooms.Rooms { return rooms.Rooms{Service: created} })
 		for _, given := range requests {
 			if err := all.Ensure(t.Context(), given, nil); err != nil || all.ID(given) != id {
 				t.Errorf("%s has the id %s, want %s: %v", given, all.ID(given), id, err)

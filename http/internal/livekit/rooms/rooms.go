@@ -67,9 +67,16 @@ type Service interface {
 	room.PeerService
 }
 
+// Defaults apply to a room whose creation has 0 for them. A zero value is LiveKit's default.
+type Defaults struct {
+	MaxParticipants int
+	EmptyTimeout    time.Duration // rounded up to seconds
+}
+
 // Rooms adds LiveKit's way of creating rooms to a Service.
 type Rooms struct {
-	Service Service
+	Service  Service
+	Defaults Defaults
 	// Persistent is that of the rooms which it creates.
 	Persistent bool
 	// Recreates gives the rooms which it creates RecreatedAttribute.
@@ -116,8 +123,10 @@ func (r Rooms) Keep(ctx context.Context, changed room.Room) error {
 func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 	now := time.Now()
 	fixed := &lkpb.Room{
-		Sid: "RM_" + rand.Text()[:12], Name: req.GetName(), CreationTime: now.Unix(), CreationTimeMs: now.UnixMilli(), MaxParticipants: req.GetMaxParticipants(),
-		EmptyTimeout: cmp.Or(req.GetEmptyTimeout(), emptyTimeout), DepartureTimeout: cmp.Or(req.GetDepartureTimeout(), departureTimeout),
+		Sid: "RM_" + rand.Text()[:12], Name: req.GetName(), CreationTime: now.Unix(), CreationTimeMs: now.UnixMilli(),
+		MaxParticipants:  cmp.Or(req.GetMaxParticipants(), uint32(r.Defaults.MaxParticipants)),
+		EmptyTimeout:     cmp.Or(req.GetEmptyTimeout(), uint32(math.Ceil(r.Defaults.EmptyTimeout.Seconds())), emptyTimeout),
+		DepartureTimeout: cmp.Or(req.GetDepartureTimeout(), departureTimeout),
 	}
 	attributes := map[string]string{
 		livekit.RoomAttribute: encode(fixed), livekit.MetadataAttribute: req.GetMetadata(),

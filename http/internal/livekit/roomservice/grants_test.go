@@ -38,7 +38,7 @@ func (w *watchedRooms) Moderate(_ context.Context, id room.ID, _ room.Action) er
 func call(grant *auth.Grant, verb, method, padding string) (status int, reached []room.ID) {
 	keys, watched := auth.Keys{{Name: "key", Secret: "secret"}}, &watchedRooms{}
 	mux := twirp.New(keys.FromRequest, slog.New(slog.DiscardHandler))
-	Register(mux, rooms.Rooms{Service: watched})
+	Register(mux, rooms.Rooms{Service: watched}, Options{})
 	if grant == nil {
 		keys, grant = auth.Keys{{Name: "key", Secret: "other"}}, &auth.Grant{RoomCreate: true, RoomList: true, RoomAdmin: true, Room: "a/b"}
 	}

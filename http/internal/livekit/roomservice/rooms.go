@@ -25,11 +25,20 @@ const (
 	maxLookups = 4
 )
 
-type service struct{ rooms.Rooms }
+// Options configure the methods.
+type Options struct {
+	// RemoteUnmute lets MutePublishedTrack unmute the track of a LiveKit client.
+	RemoteUnmute bool
+}
+
+type service struct {
+	rooms.Rooms
+	options Options
+}
 
 // Register adds the methods to a mux.
-func Register(mux *twirp.Mux[auth.Claims], all rooms.Rooms) {
-	s := service{all}
+func Register(mux *twirp.Mux[auth.Claims], all rooms.Rooms, o Options) {
+	s := service{Rooms: all, options: o}
 	twirp.Handle(mux, prefix+"CreateRoom", s.createRoom)
 	twirp.Handle(mux, prefix+"DeleteRoom", s.deleteRoom)
 	twirp.Handle(mux, prefix+"ListRooms", s.listRooms)

@@ -49,7 +49,7 @@ func post(t *testing.T, method, contentType, body string) (response *httptest.Re
 	mux := twirp.New(func(*http.Request) (auth.Claims, error) {
 		return auth.Claims{Video: auth.Grant{RoomAdmin: true, RoomCreate: true, RoomList: true, Room: "r"}}, nil
 	}, slog.New(slog.DiscardHandler))
-	Register(mux, rooms.Rooms{Service: f})
+	Register(mux, rooms.Rooms{Service: f}, Options{})
 	request := httptest.NewRequest(http.MethodPost, "/twirp/"+prefix, strings.NewReader(body))
 	request.URL.Path += method
 	request.Header.Set("Content-Type", contentType)

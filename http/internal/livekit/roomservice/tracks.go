@@ -26,34 +26,87 @@ func (p participant) track(sid string) (room.Track, error) {
 	return room.Track{}, room.ErrTrackNotFound
 }
 
-// muteTrack never turns on what a participant has turned off. It does lift the server's mute, which
-// is the only kind that other clients can get.
 func (s service) muteTrack(ctx context.Context, id room.ID, req *lkpb.MuteRoomTrackRequest) (*lkpb.MuteRoomTrackResponse, error) {
 	p, err := s.findPeer(ctx, id, req.Identity)
 	if err != nil {
 		return nil, err
 	}
 	track, err := p.track(req.TrackSid)
-	switch profile, own := p.Profile(); {
-	case err != nil:
-	case !req.Muted && track.MutedBy != mutedByServer:
-		err = twirp.Errorf(twirp.FailedPrecondition, "remote unmute not enabled: only the participant can unmute its track")
-	case req.Muted && own && !profile.Hosted:
-		err = s.command(ctx, p, livekit.Command{Mute: &lkpb.MuteTrackRequest{Sid: req.TrackSid, Muted: true}})
+	if err != nil {
+		return nil, err
+	}
+
+	switch {
+	case !req.Muted:
+		track, err = s.unmute(ctx, p, track)
+	case p.mutesItself():
+		track, err = s.askToMute(ctx, p, track, true)
 	default:
-		err = s.do(ctx, id, room.MuteTrack{Peer: p.ID, Track: track.ID, Muted: req.Muted})
+		track, err = s.muteAtServer(ctx, p, track, true)
 	}
 	if err != nil {
 		return nil, err
 	}
-	p, err = s.await(ctx, p, func(p participant) bool {
-		t, gone := p.track(req.TrackSid)
-		return gone != nil || req.Muted && t.MutedBy != "" || !req.Muted && t.MutedBy != mutedByServer
-	}, func(participant) bool { return false })
-	if err == nil {
-		track, err = p.track(req.TrackSid)
+	return &lkpb.MuteRoomTrackResponse{Track: p.Track(track)}, nil
+}
+
+// mutesItself is true for a LiveKit client, which follows the backend's requests. Other clients
+// can only be muted at the server.
+func (p participant) mutesItself() bool {
+	profile, own := p.Profile()
+	return own && !profile.Hosted
+}
+
+// unmute always lifts the server's mute. Only with RemoteUnmute does it turn on what a client has turned off.
+func (s service) unmute(ctx context.Context, p participant, track room.Track) (_ room.Track, err error) {
+	lifts := track.MutedBy == mutedByServer
+	if lifts {
+		if track, err = s.muteAtServer(ctx, p, track, false); err != nil {
+			return track, err
+		}
 	}
-	return &lkpb.MuteRoomTrackResponse{Track: p.Track(track)}, err
+
+	switch {
+	case s.options.RemoteUnmute && p.mutesItself():
+		return s.askToMute(ctx, p, track, false)
+	case lifts, s.options.RemoteUnmute && track.MutedBy == "":
+		return track, nil
+	case s.options.RemoteUnmute:
+		return track, twirp.Errorf(twirp.FailedPrecondition, "the participant does not use a LiveKit SDK, so only it can unmute a track that it has muted")
+	}
+	return track, twirp.Errorf(twirp.FailedPrecondition, "remote unmute not enabled: only the participant can unmute its track, unless FJ_LIVEKIT_ENABLE_REMOTE_UNMUTE is true")
+}
+
+func (s service) askToMute(ctx context.Context, p participant, track room.Track, muted bool) (room.Track, error) {
+	sid := livekit.TrackSID(p.ID, track.ID)
+	if err := s.command(ctx, p, livekit.Command{Mute: &lkpb.MuteTrackRequest{Sid: sid, Muted: muted}}); err != nil {
+		return track, err
+	}
+	return s.awaitTrack(ctx, p, sid, func(t room.Track) bool { return (t.MutedBy != "") == muted })
+}
+
+func (s service) muteAtServer(ctx context.Context, p participant, track room.Track, muted bool) (room.Track, error) {
+	if err := s.do(ctx, p.room.ID, room.MuteTrack{Peer: p.ID, Track: track.ID, Muted: muted}); err != nil {
+		return track, err
+	}
+	return s.awaitTrack(ctx, p, livekit.TrackSID(p.ID, track.ID), func(t room.Track) bool {
+		if muted {
+			return t.MutedBy != ""
+		}
+		return t.MutedBy != mutedByServer
+	})
+}
+
+// awaitTrack reads a track until done, or until it is gone.
+func (s service) awaitTrack(ctx context.Context, p participant, sid string, done func(room.Track) bool) (room.Track, error) {
+	p, err := s.await(ctx, p, func(p participant) bool {
+		t, gone := p.track(sid)
+		return gone != nil || done(t)
+	}, func(participant) bool { return false })
+	if err != nil {
+		return room.Track{}, err
+	}
+	return p.track(sid)
 }
 
 func (s service) updateSubscriptions(ctx context.Context, id room.ID, req *lkpb.UpdateSubscriptionsRequest) (*emptypb.Empty, error) {
