@@ -18,6 +18,7 @@ import (
 func (a *api) entry(routes http.Handler) http.Handler {
 	liveKit := a.liveKitAPI()
 	clients := a.liveKitClients()
+	a.whip.liveKitClients = clients
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if serve := a.Sockets.Handler(r.URL.Path); serve != nil {
 			defer a.Traffic.Socket()()

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/whipframe"
 	"github.com/fjord-media/fjord/room"
 )
@@ -29,6 +30,7 @@ const (
 type offerer struct {
 	peer   room.PeerSession
 	addr   netip.Addr // see room.Client
+	ticket admit.Ticket
 	forget func()
 	once   sync.Once
 	over   chan struct{}
@@ -96,6 +98,9 @@ func (o *offerer) Client() room.Client {
 	return room.Client{Dialect: whipframe.Dialect, OneOffer: o, Addr: o.addr}
 }
 
+// Ticket is read by admit.TicketOf.
+func (o *offerer) Ticket() admit.Ticket { return o.ticket }
+
 // Takes implements room.OneOffer.
 func (o *offerer) Takes(owner string) bool {
 	o.mu.Lock()
@@ -158,7 +163,7 @@ var (
 func (o *offerer) negotiate(ctx context.Context, offer checkedOffer, watch bool) (session *offerSession, answer string, err error) {
 	o.negotiating.Lock()
 	defer o.negotiating.Unlock()
-	session = &offerSession{id: rand.Text(), offer: offer, etag: newETag()}
+	session = &offerSession{id: cmp.Or(offer.session, rand.Text()), offer: offer, etag: newETag()}
 	o.mu.Lock()
 	o.opening = session
 	if o.current == nil {
@@ -174,7 +179,7 @@ func (o *offerer) negotiate(ctx context.Context, offer checkedOffer, watch bool)
 	}()
 	client := map[bool]string{false: clientWHIP, true: clientWHEP}[watch]
 	metadata := json.RawMessage(cmp.Or(string(o.metadata), `{"client":"`+client+`"}`))
-	response, err := o.exchange(ctx, whipframe.Request{SDP: offer.sdp, Tracks: offer.tracks, Metadata: metadata})
+	response, err := o.exchange(ctx, whipframe.Request{SDP: offer.sdp, Tracks: offer.tracks, TrackMetadata: offer.trackMetadata, Metadata: metadata})
 	if err != nil {
 		return session, "", err
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/unexported"
@@ -23,6 +24,8 @@ type whipAPI struct {
 	Offers              *OfferSessions
 	EndOfferElsewhere   func(context.Context, token.Claims) bool
 	EndSessionElsewhere func(ctx context.Context, peer token.Claims, session string) bool
+
+	liveKitClients *rtc.Handler // nil: no LiveKit routes
 
 	followsMerges bool // a room may have merged with one of another node; see invitedRooms
 	warnings      *logx.Repeats
@@ -68,6 +71,10 @@ func (a *whipAPI) serveOffer(w http.ResponseWriter, r *http.Request, watch bool,
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), offerLimit)
 	defer cancel()
+	if a.isForLiveKit(r, watch, path) {
+		a.serveLiveKit(ctx, w, r, path)
+		return
+	}
 	offers := r.Method == http.MethodPost && len(path) == 1
 	if offers && a.Admission != nil && token.IsJoin(bearerToken(r)) {
 		a.takeSignedOffer(ctx, w, r, watch, path)

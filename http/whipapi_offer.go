@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,8 @@ type offerRequest struct {
 	watch   bool // WHEP
 	claims  token.Claims
 	session string // from its URL; "": whichever the peer has
+	// location is the path below which a new session is; "": that of the room and the peer.
+	location string
 }
 
 // offerOptions answers OPTIONS (RFC 9725 §4.2), which CORS sends without a token.
@@ -193,7 +196,8 @@ func (a *whipAPI) answerOffer(ctx context.Context, w http.ResponseWriter, r *htt
 	w.Header().Set("Accept-Patch", fragmentType)
 	// OBS takes a relative URL for the whole path.
 	protocol := map[bool]string{false: "/whip/", true: "/whep/"}[request.watch]
-	w.Header().Set("Location", pathPrefix(a.addresses.Host)+protocol+url.PathEscape(string(id))+"/"+url.PathEscape(request.claims.Peer)+"/"+session.id)
+	location := cmp.Or(request.location, protocol+url.PathEscape(string(id))+"/"+url.PathEscape(request.claims.Peer))
+	w.Header().Set("Location", pathPrefix(a.addresses.Host)+location+"/"+session.id)
 	w.WriteHeader(http.StatusCreated)
 	_, _ = io.WriteString(w, answer)
 }
@@ -268,6 +272,9 @@ type checkedOffer struct {
 	sdp    string
 	tracks map[string]string // ids by mid
 	origin string            // whom a player watches
+
+	session       string                     // the id of its session; "": a random one
+	trackMetadata map[string]json.RawMessage // by mid; may be nil
 }
 
 // readOffer checks an offer, and gives its tracks their ids.

@@ -20,6 +20,8 @@ type Request struct {
 	Restart bool
 	// Tracks has the ids of the tracks that the client publishes, by mid.
 	Tracks map[string]string
+	// TrackMetadata has the metadata of those that have any, by mid.
+	TrackMetadata map[string]json.RawMessage `json:",omitzero"`
 	// Metadata are those of the peer.
 	Metadata json.RawMessage `json:",omitzero"`
 }
@@ -57,7 +59,7 @@ type Server struct {
 
 // Encode returns the frame of a Request or an Event.
 func Encode[T Request | Event](value T) []byte {
-	frame, _ := json.Marshal(value) // only Metadata could fail, and they are a constant of the handler
+	frame, _ := json.Marshal(value) // only metadata could fail, and the handler has encoded them
 	return frame
 }
 

@@ -2,6 +2,7 @@
 package auth
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"errors"
@@ -62,12 +63,29 @@ func (k Keys) Verify(text string) (Claims, error) {
 
 // FromRequest verifies the bearer token of a request, or else its parameter access_token.
 func (k Keys) FromRequest(r *http.Request) (Claims, error) {
-	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		text = r.URL.Query().Get("access_token")
-	}
+	text := tokenOf(r)
 	if text == "" {
 		return Claims{}, errors.New("the request has neither a bearer token nor access_token")
 	}
 	return k.Verify(strings.TrimSpace(text))
+}
+
+func tokenOf(r *http.Request) string {
+	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return r.URL.Query().Get("access_token")
+	}
+	return text
+}
+
+// HasVideoGrant reports whether a request's token looks like one of LiveKit's. It verifies nothing, so it only
+// chooses who verifies the token. It parses no JSON, because the bearer is not authenticated.
+func HasVideoGrant(r *http.Request) bool {
+	text := tokenOf(r)
+	if len(text) > maxToken || strings.Count(text, ".") != 2 {
+		return false
+	}
+
+	claims, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(strings.Split(text, ".")[1], "="))
+	return err == nil && bytes.Contains(claims, []byte(`"video"`))
 }

@@ -122,7 +122,7 @@ func (s service) updateParticipant(ctx context.Context, id room.ID, req *lkpb.Up
 func (s service) updateProfile(ctx context.Context, p participant, req *lkpb.UpdateParticipantRequest) (participant, error) {
 	before, _ := p.Profile()
 	if before.Fixed {
-		return p, twirp.Errorf(twirp.FailedPrecondition, "the participant is an ingress over WHIP, which can only be muted or removed")
+		return p, twirp.Errorf(twirp.FailedPrecondition, "the participant publishes over WHIP, so it can only be muted or removed")
 	}
 	if _, err := before.With(req.Name, req.Metadata, req.Attributes); err != nil {
 		return p, twirp.Errorf(twirp.InvalidArgument, "%v", err)

@@ -37,14 +37,22 @@ type join struct {
 	profile livekit.Profile // without a sid
 }
 
-// readJoin also returns a join with an error, for the log.
-func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
+// readToken also returns a join with an error, for the log.
+func readToken(keys auth.Keys, r *http.Request) (j *join, err error) {
 	j = &join{addr: access.ClientAddr(r)}
 	if j.claims, err = keys.FromRequest(r); err != nil {
 		return j, refusal{http.StatusUnauthorized, err}
 	}
 	if !j.claims.Video.RoomJoin || j.claims.Video.Room == "" {
 		return j, refusal{http.StatusUnauthorized, errors.New("permissions denied: the token needs the grants roomJoin and room")}
+	}
+	return j, nil
+}
+
+// readJoin also returns a join with an error, for the log.
+func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
+	if j, err = readToken(keys, r); err != nil {
+		return j, err
 	}
 	q := r.URL.Query()
 	if j.oneConnection = q.Has("join_request"); !j.oneConnection && strings.Contains(r.URL.Path, "/v1") {
@@ -60,10 +68,15 @@ func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
 	if !j.request.Reconnect && !j.claims.Video.CanUpdateOwnMetadata && (j.request.Metadata != "" || len(j.request.ParticipantAttributes) > 0) {
 		return j, refusal{http.StatusUnauthorized, errors.New("permissions denied: metadata and attributes need the grant canUpdateOwnMetadata")}
 	}
-	if err = cmp.Or(j.readRoom(), j.readPeer(), j.readProfile()); err != nil {
-		return j, refusal{http.StatusBadRequest, err}
+	return j, j.readClaims()
+}
+
+// readClaims needs j.request.
+func (j *join) readClaims() error {
+	if err := cmp.Or(j.readRoom(), j.readPeer(), j.readProfile()); err != nil {
+		return refusal{http.StatusBadRequest, err}
 	}
-	return j, nil
+	return nil
 }
 
 func (j *join) readRoom() error {

@@ -130,7 +130,11 @@ func (r *resource) answer() error {
 	}
 	offer := connection.Offer{SDP: r.request.SDP, Tracks: map[string]connection.OfferedTrack{}}
 	for mid, id := range r.request.Tracks {
-		offer.Tracks[mid] = connection.OfferedTrack{ID: id}
+		track := connection.OfferedTrack{ID: id}
+		if metadata := r.request.TrackMetadata[mid]; metadata != nil {
+			track.Metadata = metadata
+		}
+		offer.Tracks[mid] = track
 	}
 	r.session.Subscriptions().Apply(subscription.Requested{})
 	return dialect.AnswerOnce(r.endpoint.peer, r.session, offer, func(n *connection.Negotiation, a connection.Answer) {
