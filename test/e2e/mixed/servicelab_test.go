@@ -124,7 +124,7 @@ func (l *serviceLab) expect(api *testkit.Fjord, r apiRequest, want int, parts ..
 // twirp is expect for one of LiveKit's methods. To get 401, it leaves out the grants of Egress and Ingress.
 func (l *serviceLab) twirp(n *spanlab.Node, method, body string, want int, parts ...string) string {
 	l.t.Helper()
-	grants := fmt.Sprintf(`{"iss":"key","exp":%d,"video":{"roomRecord":%t,"ingressAdmin":%[2]t,"roomCreate":true,"roomAdmin":true,"room":"talk"}}`,
+	grants := fmt.Sprintf(`{"iss":"key","exp":%d,"video":{"roomRecord":%t,"ingressAdmin":%[2]t,"roomCreate":true,"roomList":true,"roomAdmin":true,"room":"talk"}}`,
 		time.Now().Unix()+600, want != http.StatusUnauthorized)
 	return l.expect(n.As(testkit.SignJWT(sampleSecret, `{"alg":"HS256"}`, grants)), liveKitRequest(method, body), want, parts...)
 }
