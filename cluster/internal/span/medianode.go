@@ -119,7 +119,7 @@ func (s *mediaNode) plan(p *part) (plan, bool) {
 			c.endsBecause(room.Moved)
 		case record.ID != "" && record.Presence.Seat != s.opts.Self:
 			c.endsBecause(room.Replaced)
-			c.Close(closeNormal, room.ErrPeerConnected.Error())
+			c.Close(closeNormal, c.replacementText(record.Presence))
 		case s.replica.Interrupted(p.id, peer):
 			c.endsBecause(room.NodeLost)
 		}
