@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -26,7 +27,9 @@ func startLiveKitBackend(t *testing.T, setup lkSetup) (*lkLab, *lkBackend) {
 	const port = 9400
 	host, _, _ := net.SplitHostPort(spanlab.Balancer)
 	url := fmt.Sprintf("http://%s:%d/hook", host, port)
-	setup.env, setup.control = map[string]string{"FJ_LIVEKIT_WEBHOOK_URL": url}, fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}", lkKey, url)
+	env := map[string]string{"FJ_LIVEKIT_WEBHOOK_URL": url}
+	maps.Copy(env, setup.env)
+	setup.env, setup.control = env, fmt.Sprintf("webhook: {api_key: %s, urls: [%q]}", lkKey, url)
 	l := startLiveKit(t, setup)
 	beside := startBridge(t, "node", lkProcesses, l.Clients) // the participants may be distant
 	t.Cleanup(beside.close)

@@ -48,6 +48,11 @@ const backend = {
       })),
     };
   },
+  joinToken({ options, grant }) {
+    const token = new sdk.AccessToken(...credentials, options);
+    token.addGrant({ roomJoin: true, room: name, ...grant });
+    return token.toJwt();
+  },
   async refusesOtherRoom({ identity }) {
     const token = new sdk.AccessToken(...credentials);
     token.addGrant({ roomAdmin: true, room: "another" });

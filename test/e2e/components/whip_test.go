@@ -29,29 +29,9 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
 
-// foundWHIPFFmpeg keeps the result of whipFFmpeg, because each search starts two programs.
-var foundWHIPFFmpeg atomic.Pointer[string]
-
-// whipFFmpeg is an ffmpeg with the WHIP muxer.
-func whipFFmpeg(t *testing.T) string {
-	t.Helper()
-	if program := foundWHIPFFmpeg.Load(); program != nil {
-		return *program
-	}
-	system, _ := exec.LookPath("ffmpeg")
-	for _, program := range []string{system, filepath.Join(testkit.Cache(t), "tools", "ffmpeg", "bin", "ffmpeg")} {
-		if out, _ := exec.CommandContext(t.Context(), program, "-hide_banner", "-h", "muxer=whip").CombinedOutput(); bytes.Contains(out, []byte("Muxer whip")) {
-			foundWHIPFFmpeg.Store(&program)
-			return program
-		}
-	}
-	testkit.Lacks(t, "ffmpeg 8 or later (see make deps)")
-	return ""
-}
-
 func whipCommand(t *testing.T, url, token, colour, options string) *exec.Cmd {
 	t.Helper()
-	return exec.CommandContext(t.Context(), whipFFmpeg(t), strings.Fields("-v error -nostdin -re -f lavfi -i color="+colour+":size=160x120:rate=25 "+
+	return exec.CommandContext(t.Context(), testkit.WHIPFFmpeg(t), strings.Fields("-v error -nostdin -re -f lavfi -i color="+colour+":size=160x120:rate=25 "+
 		"-f lavfi -i sine -c:v libx264 -bf 0 -tune zerolatency -c:a libopus -ar 48000 -ac 2 -handshake_timeout 30000 "+
 		options+" -f whip -authorization "+token+" "+url)...)
 }
@@ -254,7 +234,7 @@ func TestDocsWHIP(t *testing.T) {
 	testkit.Terminal{}.Serve(t, "fjord", "127.0.0.1:5002")
 	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish with ffmpeg", 2)
 	script := filepath.Join(t.TempDir(), "publish.sh")
-	if err := os.WriteFile(script, []byte("PATH="+filepath.Dir(whipFFmpeg(t))+":$PATH\n"+strings.Join(commands, "\n")), 0o600); err != nil {
+	if err := os.WriteFile(script, []byte("PATH="+filepath.Dir(testkit.WHIPFFmpeg(t))+":$PATH\n"+strings.Join(commands, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Terminal{}.Type(t, "sh -e "+script)

@@ -85,7 +85,7 @@ func TestDocsMediaMTX(t *testing.T) {
 	t.Parallel()
 	n, path := startBehindPath(t)
 	room, folder, rtsp := n.room("stage"), t.TempDir(), "127.0.0.1:"+testkit.FreePortText(t)
-	encoder := whipFFmpeg(t)
+	encoder := testkit.WHIPFFmpeg(t)
 	testkit.Start(t, testkit.Command{Name: "encoder", Path: encoder, Args: strings.Fields("-v warning -nostdin -re -f lavfi -i " + noisyVideo +
 		" -f lavfi -i sine -c:v libx264 -bf 0 -g 25 -sc_threshold 0 -qp 25 -tune zerolatency -threads 1 -c:a libopus -ar 48000 -ac 2" +
 		" -handshake_timeout 30000 -f whip -authorization " + n.person(room).token + " " + n.API + "/whip/stage")})
