@@ -60,7 +60,7 @@ func (a *whipAPI) serveLiveKit(ctx context.Context, w http.ResponseWriter, r *ht
 }
 
 // takeLiveKitOffer responds, or returns an error. It checks the offer and the grants first, so that a refusal
-// for them adds neither a room nor a peer, and replaces nobody.
+// for them adds neither a room nor a peer, and replaces no participant.
 func (a *whipAPI) takeLiveKitOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, e *rtc.Encoder) error {
 	if !hasLiveKitType(w, r, sdpType) {
 		return nil

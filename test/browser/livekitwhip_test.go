@@ -18,7 +18,7 @@ type lkEncoder struct {
 	video, voice lkMedia
 }
 
-// publishWHIP sends a tone and the picture of random/label.js to /whip/v1, with a token of the server SDK.
+// publishWHIP sends a tone and the frames of random/label.js to /whip/v1, with a token of the server SDK.
 func (b *lkBackend) publishWHIP(n *spanlab.Node, name string) lkEncoder {
 	l := b.lab
 	label := l.nextLabel()

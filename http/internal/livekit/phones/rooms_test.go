@@ -44,3 +44,14 @@ func TestReturnedRoomIDMeansTheSameRoom(t *testing.T) {
 		t.Error("a token with the id as its room's name would open the room")
 	}
 }
+
+func TestRoomOfACallTakesTheDefaults(t *testing.T) {
+	created := createdRooms{byID: map[room.ID]room.Room{}}
+	all := Rooms(func() rooms.Rooms { return rooms.Rooms{Service: created, Defaults: rooms.Defaults{MaxParticipants: 3}} })
+	if err := all.Ensure(t.Context(), "call", nil); err != nil {
+		t.Fatal(err)
+	}
+	if limit := created.byID["call"].Config.MaxPeers; limit == nil || *limit != 3 {
+		t.Errorf("the limit is %v", limit)
+	}
+}
