@@ -45,6 +45,8 @@ func TestUnmute(t *testing.T) {
 	other := room.Peer{ID: "a", Status: room.Connected, Identity: room.Identity{Subject: "ana"}}
 	sdk := other
 	sdk.Identity.Attributes, sdk.Metadata = `{"livekitKind":"standard"}`, livekit.Profile{SID: livekit.NewParticipantSID("a")}.Encode()
+	encoder := sdk
+	encoder.Metadata = livekit.Profile{SID: livekit.NewParticipantSID("a"), Hosted: true}.Encode()
 
 	for name, c := range map[string]struct {
 		room           mutedRoom
@@ -56,6 +58,7 @@ func TestUnmute(t *testing.T) {
 		"off, muted by both":        {room: mutedRoom{peer: sdk, byPeer: true, byServer: true}, stays: true},
 		"on":                        {room: mutedRoom{peer: sdk, byPeer: true}, enabled: true},
 		"on, muted by both":         {room: mutedRoom{peer: sdk, byPeer: true, byServer: true}, enabled: true},
+		"an encoder":                {room: mutedRoom{peer: encoder, byPeer: true}, enabled: true, stays: true, refusal: "does not use a LiveKit SDK"},
 		"another client":            {room: mutedRoom{peer: other, byPeer: true}, enabled: true, stays: true, refusal: "does not use a LiveKit SDK"},
 		"another client, not muted": {room: mutedRoom{peer: other}, enabled: true},
 	} {
