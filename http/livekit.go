@@ -73,6 +73,7 @@ func (a *api) liveKitAPI() http.Handler {
 	all := egresses.Rooms
 	all.Egress = egresses
 	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute})
+	roomservice.Mover{Rooms: all, Phones: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate, Warnings: logx.NewRepeats(a.Logger)}.Register(mux)
 	egresses.Register(mux)
 	a.LiveKit.Ingress.Register(mux)

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -21,14 +22,14 @@ import (
 
 const (
 	handsetPitch  = 1000
-	handsetConfig = "sip_listen %s:0\naudio_player aubridge,nowhere\naudio_source aufile,tone.wav\ncons_listen 127.0.0.1:5555\nmodule_path /usr/lib/baresip/modules\n" +
+	handsetConfig = "sip_listen %s:%d\naudio_player aubridge,nowhere\naudio_source aufile,tone.wav\ncons_listen %s\nmodule_path /usr/lib/baresip/modules\n" +
 		"module cons.so\nmodule g711.so\nmodule aubridge.so\nmodule aufile.so\nmodule sndfile.so\nmodule_app account.so\nmodule_app menu.so\n"
 )
 
-// startPhoneLab has two nodes, of which the first takes the calls.
-func startPhoneLab(t *testing.T) *lkLab {
+// startPhoneLab has nodes of which the first takes the calls.
+func startPhoneLab(t *testing.T, nodes int) *lkLab {
 	t.Helper()
-	l := startLiveKit(t, lkSetup{nodes: 2, env: map[string]string{"FJ_COMPONENTS_USED": "sip", "FJ_SIP_IP": "10.77.0.1", "FJ_SIP_DIAL_IN": "true"}})
+	l := startLiveKit(t, lkSetup{nodes: nodes, env: map[string]string{"FJ_COMPONENTS_USED": "sip", "FJ_SIP_DIAL_IN": "true"}})
 	sipService(t, l.node(1), "CreateSIPInboundTrunk", `{"trunk":{"numbers":["+15550100"],"auth_username":"carrier","auth_password":"secret"}}`)
 	return l
 }
@@ -56,49 +57,73 @@ type handset struct {
 // dialIn returns when the first node has answered.
 func (l *lkLab) dialIn(t *testing.T) *handset {
 	t.Helper()
+	server := l.node(0).Host.Addr()
+	h := l.startHandset(t, 5080, handsetPitch, "<sip:+15550111@"+server+">;auth_user=carrier;auth_pass=secret")
+	fmt.Fprintln(h.console, "/dial sip:+15550100@"+server)
+	h.WaitLog(t, workerLimit, "Call established")
+	return h
+}
+
+// startHandset takes SIP at a port of the clients' machine, and uses the next two as well.
+func (l *lkLab) startHandset(t *testing.T, port, pitch int, account string) *handset {
+	t.Helper()
 	testkit.NeedTools(t, "baresip", "ffmpeg")
-	h, server := &handset{folder: t.TempDir()}, l.node(0).Host.Addr()
+	h, console := &handset{folder: t.TempDir()}, fmt.Sprint("127.0.0.1:", port+2)
 	for name, text := range map[string]string{
-		"config": fmt.Sprintf(handsetConfig, l.Clients.Addr()), "contacts": "",
-		"accounts": "<sip:+15550111@" + server + ">;auth_user=carrier;auth_pass=secret;regint=0\n",
+		"config": fmt.Sprintf(handsetConfig, l.Clients.Addr(), port, console), "contacts": "",
+		"accounts": account + ";regint=0\n",
 	} {
 		if err := os.WriteFile(filepath.Join(h.folder, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	tone := fmt.Sprintf("sine=frequency=%d:sample_rate=8000:duration=600", handsetPitch)
+	tone := fmt.Sprintf("sine=frequency=%d:sample_rate=8000:duration=600", pitch)
 	testkit.EncodeClip(t, "-f", "lavfi", "-i", tone, "-bitexact", filepath.Join(h.folder, "tone.wav"))
 	h.Process = testkit.Start(t, testkit.Command{Name: "baresip", Path: "baresip", Dir: h.folder, Host: l.Clients, Args: []string{"-f", h.folder, "-v"}})
 	h.WaitLog(t, spanlab.Limit, "baresip is ready")
 	var err error
-	if h.console, err = l.Clients.Dial(t.Context(), "tcp", "127.0.0.1:5555"); err != nil {
+	if h.console, err = l.Clients.Dial(t.Context(), "tcp", console); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = h.console.Close() })
-	fmt.Fprintln(h.console, "/dial sip:+15550100@"+server)
-	h.WaitLog(t, workerLimit, "Call established")
 	return h
 }
 
 // hears waits for a pitch in the latest 200 ms. A longer time would have losses, which shift the phase.
 func (h *handset) hears(t *testing.T, pitch int) {
 	t.Helper()
-	pcm := make([]int16, telephone.Rate/5)
 	testkit.Within(t, spanlab.Limit, fmt.Sprint("the phone decodes ", pitch, " Hz"), paced(func() bool {
-		names, _ := filepath.Glob(filepath.Join(h.folder, "dump-*-dec.wav"))
-		if len(names) == 0 {
-			return false
-		}
-		data, _ := os.ReadFile(names[0])
-		_, err := binary.Decode(data[max(0, len(data)&^1-2*len(pcm)):], binary.LittleEndian, pcm)
-		return err == nil && telephone.Share(pcm, float64(pitch)) > 0.8
+		return h.share(pitch, 200*time.Millisecond) > 0.8
 	}))
+}
+
+// decoded returns all samples so far.
+func (h *handset) decoded() []int16 {
+	const header = 44 // of a WAV file
+	names, _ := filepath.Glob(filepath.Join(h.folder, "dump-*-dec.wav"))
+	if len(names) == 0 {
+		return nil
+	}
+	data, _ := os.ReadFile(names[0])
+	data = data[min(header, len(data)):]
+	pcm := make([]int16, len(data)/2)
+	_, _ = binary.Decode(data, binary.LittleEndian, pcm) // the sizes match
+	return pcm
+}
+
+// share is that of a pitch in the latest audio, or 0 if there is too little.
+func (h *handset) share(pitch int, latest time.Duration) float64 {
+	pcm, count := h.decoded(), int(latest*telephone.Rate/time.Second)
+	if len(pcm) < count {
+		return 0
+	}
+	return telephone.Share(pcm[len(pcm)-count:], float64(pitch))
 }
 
 //fjord:soak it takes two nodes, baresip and a browser
 func TestSoftphoneDialsInAndTalksAcrossNodes(t *testing.T) {
 	overlap(t, heavy)
-	l := startPhoneLab(t)
+	l := startPhoneLab(t, 2)
 	sipService(t, l.node(1), "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"meeting","pin":"4711"}}}`)
 	ana := l.join(t, lkChromium, "ana", lkJoin{at: l.node(1)})
 	voice := ana.microphone()
@@ -119,10 +144,24 @@ func TestSoftphoneDialsInAndTalksAcrossNodes(t *testing.T) {
 	ana.until("sees the phone leave", func(v lkView) bool { return len(v.Participants) == 0 })
 }
 
+// startScript runs a file of the folder livekit as a worker.
+func (l *lkLab) startScript(t *testing.T, name string, at *spanlab.Node) *testkit.Process {
+	t.Helper()
+	folder := lkAgentExample(t)
+	script, err := os.ReadFile(filepath.Join(testkit.Root(t), "test/browser/livekit", name))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(folder, "echo.js"), script, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l.startWorker(t, folder, func() string { return at.Address })
+}
+
 //fjord:soak a worker starts three processes
 func TestLiveKitAgentTakesPlacesAndTransfersCalls(t *testing.T) {
 	overlap(t, heavy)
-	l := startPhoneLab(t)
+	l := startPhoneLab(t, 2)
 	var provider *telephone.Provider
 	var callee *telephone.Phone
 	if err := l.node(0).Host.Inside(func() error { provider, callee = telephone.NewProvider(t), telephone.NewPhone(t); return nil }); err != nil {
@@ -131,15 +170,7 @@ func TestLiveKitAgentTakesPlacesAndTransfersCalls(t *testing.T) {
 	trunk := sipService(t, l.node(1), "CreateSIPOutboundTrunk", fmt.Sprintf(`{"trunk":{"address":%q,"numbers":["+15550100"],"headers":{"X-Account":"7"}}}`, provider.Address()))
 	sipService(t, l.node(1), "CreateSIPDispatchRule", fmt.Sprintf(
 		`{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"room_prefix":"call"}},"room_config":{"agents":[{"agent_name":"telephonist","metadata":%q}]}}}`, trunk))
-	folder := lkAgentExample(t)
-	script, err := os.ReadFile(filepath.Join(testkit.Root(t), "test/browser/livekit/telephonist.js"))
-	if err == nil {
-		err = os.WriteFile(filepath.Join(folder, "echo.js"), script, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	worker := l.startWorker(t, folder, func() string { return l.node(0).Address })
+	worker := l.startScript(t, "telephonist.js", l.node(0))
 	reports := func(lines ...string) {
 		t.Helper()
 		for _, line := range lines {

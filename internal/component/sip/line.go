@@ -140,16 +140,32 @@ func (l *line) sendDTMF(digits string) error {
 
 // connect publishes the phone's track, and sends it the room's audio until ctx is done.
 func (l *line) connect(ctx context.Context, s *component.Seat, source string) error {
-	feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus", Source: source}, ClockRate: 48000})
+	emit, err := publish(s, source)
 	if err != nil {
 		return err
+	}
+	l.emit.Store(&emit)
+	s.Go("to the phone", func(context.Context) error { return l.mix(ctx, s) })
+	return nil
+}
+
+// mix sends the room's audio to the phone until ctx is done.
+func (l *line) mix(ctx context.Context, s *component.Seat) error {
+	return roommix.Mix(ctx, s, roommix.Phone(l.decoders), l.send)
+}
+
+// publish adds a phone's track to a room, and returns the function that takes its audio.
+func publish(s *component.Seat, source string) (emit func(pcm []int16, timestamp uint32), _ error) {
+	feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus", Source: source}, ClockRate: 48000})
+	if err != nil {
+		return nil, err
 	}
 	encoder, err := sound.NewLiveEncoder(phoneRate)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	voice, samples := component.Voice{Feed: feed}, make([]float32, frameSize)
-	l.emit.Store(new(func(pcm []int16, timestamp uint32) {
+	return func(pcm []int16, timestamp uint32) {
 		timestamp *= sound.Rate / phoneRate
 		voice.NoteLevel(sound.Level(pcm), timestamp)
 		for i, sample := range pcm {
@@ -164,9 +180,7 @@ func (l *line) connect(ctx context.Context, s *component.Seat, source string) er
 		if err != nil {
 			s.Log().Debug("phone audio cannot be encoded", "reason", err)
 		}
-	}))
-	s.Go("to the phone", func(context.Context) error { return roommix.Mix(ctx, s, roommix.Phone(l.decoders), l.send) })
-	return nil
+	}, nil
 }
 
 // listen reads the phone's packets and sends reports, until ctx is done and the line closed.

@@ -45,7 +45,7 @@ type Phone struct {
 	line       *line
 	life       context.Context
 	hangUp     context.CancelFunc
-	stopPrompt func() // guarded by promptMu
+	stopPrompt func() // nil: there is no prompt; guarded by promptMu
 	promptMu   sync.Mutex
 }
 
@@ -56,7 +56,7 @@ func (a *Agent) newPhone() (p *Phone, report func(component.CallStatus), err err
 	}
 	states := make(chan component.CallStatus, 3)
 	l.keys.pressed = make(chan byte, maxKeys)
-	p = &Phone{States: states, Keys: l.keys.pressed, agent: a, line: l, stopPrompt: func() {}}
+	p = &Phone{States: states, Keys: l.keys.pressed, agent: a, line: l}
 	p.life, p.hangUp = context.WithCancel(context.Background())
 	return p, func(s component.CallStatus) { states <- s }, nil
 }
@@ -175,15 +175,25 @@ func (a *Agent) Dial(o Outgoing) (*Phone, error) {
 	return p, nil
 }
 
-// Talk connects the call to a room until ctx is done. It publishes the track at once, so that
-// the room has subscribed by the time of the answer.
-func (p *Phone) Talk(ctx context.Context, s *component.Seat) error {
+// Track is a phone's track in one room. It has audio only during Talk.
+type Track struct {
+	seat *component.Seat
+	emit func(pcm []int16, timestamp uint32)
+}
+
+// Publish adds a Track to a room. It may precede the answer, so that the room has subscribed by then.
+func Publish(s *component.Seat) (Track, error) {
+	emit, err := publish(s, "microphone")
+	return Track{s, emit}, err
+}
+
+// Talk connects the call to the room of a track until ctx is done. After it has returned, it may be
+// called for another room. The phone then gets the same RTP stream.
+func (p *Phone) Talk(ctx context.Context, t Track) error {
 	p.Play(nil)
-	if err := p.line.connect(ctx, s, "microphone"); err != nil {
-		return err
-	}
-	<-ctx.Done()
-	return nil
+	p.line.emit.Store(&t.emit)
+	defer p.line.emit.Store(nil)
+	return p.line.mix(ctx, t.seat)
 }
 
 // CheckDigits returns component.ErrDTMF unless Press takes them.

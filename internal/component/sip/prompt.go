@@ -18,14 +18,21 @@ const piecesPerPitch = 5
 func (p *Phone) Play(prompt Prompt) {
 	p.promptMu.Lock()
 	defer p.promptMu.Unlock()
-	p.stopPrompt()
+	if p.stopPrompt != nil {
+		p.stopPrompt()
+	} else if prompt == nil {
+		return // the mixes of all rooms have the same clock
+	}
 	p.line.mu.Lock()
 	p.line.sender.begun, p.line.sender.talking = false, false // the next audio has another clock
 	p.line.mu.Unlock()
+	if p.stopPrompt = nil; prompt == nil {
+		return
+	}
 	ctx, cancel := context.WithCancel(p.life)
 	stopped := make(chan struct{})
 	p.stopPrompt = func() { cancel(); <-stopped }
-	if prompt == nil || !p.start("prompt", func(context.Context) error {
+	if !p.start("prompt", func(context.Context) error {
 		defer close(stopped)
 		return prompt.play(ctx, p.line)
 	}) {

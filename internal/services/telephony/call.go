@@ -3,14 +3,15 @@ package telephony
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -26,6 +27,8 @@ const (
 
 	statusAttribute = "sip.callStatus"
 )
+
+var errStopping = errors.New("the node is stopping")
 
 // Call is the state of a call. Its JSON goes between nodes, and is that of REST.
 type Call struct {
@@ -56,9 +59,13 @@ type call struct {
 	hangUp  context.CancelFunc
 	settled chan struct{} // closed at the answer or the end
 	settle  func()
+	moves   chan handover
+	moving  atomic.Bool
 
 	// Of its goroutine.
 	member            *participant.Participant // nil: it has no room yet
+	moved             bool
+	attributes        map[string]string // that it has set since its first join
 	mapping           HeaderMapping
 	hide              bool          // the phone's number
 	dtmf              string        // to press after the answer
@@ -67,11 +74,13 @@ type call struct {
 	mu     sync.Mutex
 	phone  *sip.Phone // nil before it is dialed
 	status Call
+	sid    string // of member
 }
 
 func (s *Service) newCall(status Call) *call {
 	status.ID = newID("SCL_")
 	c := &call{service: s, status: status, settled: make(chan struct{}), log: s.options.Logger.With("call_id", status.ID)}
+	c.moves, c.attributes = make(chan handover), map[string]string{}
 	c.settle = sync.OnceFunc(func() { close(c.settled) })
 	c.life, c.hangUp = context.WithCancel(s.options.Group.Context())
 	return c
@@ -102,7 +111,7 @@ func ended(reason, detail string) component.CallStatus {
 // stopped is the status after c.life.
 func (c *call) stopped() component.CallStatus {
 	if c.service.options.Group.Context().Err() != nil {
-		return ended(component.CallRemoved, "the node is stopping")
+		return ended(component.CallRemoved, errStopping.Error())
 	}
 	return ended(component.CallLocalHangup, "")
 }
@@ -191,12 +200,28 @@ func (c *call) attributesOf(headers sip.Headers) map[string]string {
 	return attributes
 }
 
-func (c *call) join(ctx context.Context, o participant.Options) (err error) {
-	o.Kind, o.Activity, o.Listens, o.Packet = "sip", "phone calls", true, c.receive
-	if c.member, err = c.service.options.Participants.Join(ctx, o); err == nil {
-		c.change(func(s *Call) { s.Room, s.Peer, s.Identity = o.Room, c.member.Peer, o.Identity })
+func (c *call) join(ctx context.Context, o participant.Options) error {
+	member, err := c.newMember(ctx, o)
+	if err == nil {
+		c.setMember(member, o.Room, o.Identity)
 	}
 	return err
+}
+
+// newMember may be called from any goroutine.
+func (c *call) newMember(ctx context.Context, o participant.Options) (*participant.Participant, error) {
+	o.Kind, o.Activity, o.Listens = "sip", "phone calls", true
+	o.Packet = func(packet *lkpb.DataPacket) {
+		if current := c.read().Room; current == "" || current == o.Room { // during a move, it has two members
+			c.receive(packet)
+		}
+	}
+	return c.service.options.Participants.Join(ctx, o)
+}
+
+func (c *call) setMember(member *participant.Participant, id room.ID, identity string) {
+	c.member = member
+	c.change(func(s *Call) { s.Room, s.Peer, s.Identity, c.sid = id, member.Peer, identity, member.SID })
 }
 
 // receive presses the keys that a participant sends.
@@ -225,14 +250,8 @@ func (c *call) press(digits string) error {
 
 // talk follows the join, and returns the call's end. before runs first on the participant's endpoint.
 func (c *call) talk(before func(context.Context, *component.Seat)) component.CallStatus {
-	media := make(chan error, 1)
-	c.service.options.Group.GoOwned("phone audio", func(err error) { media <- err }, func(context.Context) error {
-		media <- c.member.Run(endpoint.Func(func(ctx context.Context, s *component.Seat) error {
-			before(ctx, s)
-			return c.phone.Talk(ctx, s)
-		}), nil)
-		return nil
-	})
+	media := c.newAudio(c.member, before)
+	close(media.start)
 	var pressing <-chan time.Time
 	limit := after(c.ringing)
 	if c.read().Answered {
@@ -263,9 +282,14 @@ func (c *call) talk(before func(context.Context, *component.Seat)) component.Cal
 				return ended(component.CallLocalHangup, "the call has reached its time limit")
 			}
 			return ended(component.CallNoAnswer, "not answered within "+c.ringing.String())
-		case err := <-media:
+		case h := <-c.moves:
+			media = c.handOver(h, media)
+		case err := <-media.ended:
 			if c.member.Context().Err() != nil {
 				return ended(component.CallRemoved, err.Error())
+			}
+			if errors.Is(err, errStopping) {
+				return c.stopped()
 			}
 			return ended(component.CallFailed, cmp.Or(err, context.Canceled).Error())
 		case <-c.life.Done():
@@ -278,7 +302,7 @@ func (c *call) talk(before func(context.Context, *component.Seat)) component.Cal
 func (c *call) onAnswer() <-chan time.Time {
 	defer c.settle()
 	if headers := c.phone.Answered(); headers != nil {
-		c.member.SetAttributes(c.attributesOf(headers))
+		c.setAttributes(c.attributesOf(headers))
 	}
 	if c.dtmf != "" {
 		err := c.phone.Press(c.dtmf)
@@ -293,7 +317,12 @@ func (c *call) onAnswer() <-chan time.Time {
 }
 
 func (c *call) setStatus(status string) {
-	c.member.SetAttributes(map[string]string{statusAttribute: status})
+	c.setAttributes(map[string]string{statusAttribute: status})
+}
+
+func (c *call) setAttributes(attributes map[string]string) {
+	maps.Copy(c.attributes, attributes)
+	c.member.SetAttributes(attributes)
 }
 
 func after(d time.Duration) <-chan time.Time {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -56,6 +55,35 @@ type commandResponse struct {
 	Code, Cause string `json:",omitempty"`
 }
 
+// add notes a call, and the result of its command.
+func (r *commandResponse) add(c Call, err error) {
+	if declared, ok := errors.AsType[*roomerr.Error](err); ok {
+		r.Code = declared.Code
+	}
+	if r.Calls = append(r.Calls, c); err != nil {
+		r.Cause = err.Error()
+	}
+}
+
+// err is the error that add has noted, or nil.
+func (r commandResponse) err() error {
+	if declared := roomerr.ByCode(r.Code); declared != nil {
+		return remoteError{r.Cause, declared}
+	} else if r.Cause != "" {
+		return errors.New(r.Cause)
+	}
+	return nil
+}
+
+// remoteError is a declared error with the text that it had on the node of the call.
+type remoteError struct {
+	text     string
+	declared error
+}
+
+func (e remoteError) Error() string { return e.text }
+func (e remoteError) Unwrap() error { return e.declared }
+
 // Calls lists the running calls of the nodes that respond, by id.
 func (s *Service) Calls(ctx context.Context) []Call {
 	calls := append([]Call{}, s.apply(Command{}).Calls...)
@@ -77,10 +105,8 @@ func (s *Service) Do(ctx context.Context, c Command) (Call, error) {
 		responses, silent = s.askOthers(ctx, c)
 	}
 	for _, r := range responses {
-		if declared := roomerr.ByCode(r.Code); declared != nil {
-			return Call{}, fmt.Errorf("%w%s", declared, strings.TrimPrefix(r.Cause, declared.Text))
-		} else if r.Cause != "" {
-			return Call{}, errors.New(r.Cause)
+		if err := r.err(); err != nil {
+			return Call{}, err
 		} else if len(r.Calls) > 0 {
 			return r.Calls[0], nil
 		}
@@ -132,12 +158,7 @@ func (s *Service) apply(command Command) (r commandResponse) {
 		case command.Transfer != nil:
 			err = c.transfer(*command.Transfer)
 		}
-		if declared, ok := errors.AsType[*roomerr.Error](err); ok {
-			r.Code = declared.Code
-		}
-		if r.Calls = append(r.Calls, c.read()); err != nil {
-			r.Cause = err.Error()
-		}
+		r.add(c.read(), err)
 	}
 	return r
 }

@@ -125,6 +125,9 @@ func (c *caller) run(rules []Rule) component.CallStatus {
 		c.waits = false
 		joined := time.Now()
 		status := c.talk(func(ctx context.Context, s *component.Seat) { c.answer(ctx, s, rule) })
+		if c.moved { // its rule names a room that it has left
+			return status
+		}
 		// Two nodes can give one identity to two calls at the same time. The room then keeps only one of them.
 		if status.Reason != component.CallRemoved || !errors.Is(context.Cause(c.member.Context()), room.ErrPeerConnected) || time.Since(joined) > identityRace {
 			return status

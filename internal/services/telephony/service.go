@@ -30,6 +30,8 @@ var (
 	ErrNoRule   = roomerr.New("rule_not_found", 404, "", "requested sip dispatch rule does not exist")
 	ErrNoCall   = roomerr.New("call_not_found", 404, "", "requested sip call does not exist")
 	ErrNotInUse = roomerr.New("call_not_connected", 409, "", "the call is not connected, or is being transferred")
+	ErrMoving   = roomerr.New("call_moving", 0, "", "the call is being moved by another request")
+	ErrNoMoves  = roomerr.New("no_call_moves", 0, "", "the node of the call cannot move it; upgrade that node")
 )
 
 func invalid(format string, args ...any) error {
@@ -88,7 +90,9 @@ func Open(o Options) (s *Service, err error) {
 
 // Handlers serve the requests of other nodes.
 func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){commandRequest: s.serveCommand, claimsRequest: s.registrar.serve}
+	return map[string]func(context.Context, []byte) ([]byte, error){
+		commandRequest: s.serveCommand, moveRequest: s.serveMove, claimsRequest: s.registrar.serve,
+	}
 }
 
 // Start follows the start of the cluster. With Options.DialIn, it opens the SIP port.

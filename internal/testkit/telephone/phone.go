@@ -16,6 +16,7 @@ import (
 	"github.com/pion/rtcp"
 	"github.com/pion/rtp"
 
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 )
@@ -37,7 +38,7 @@ type Phone struct {
 
 	group         *run.Group
 	ip            netip.Addr
-	media, report *net.UDPConn
+	media, report machine.UDPConn
 	hertz         atomic.Int64
 
 	mu      sync.Mutex
@@ -58,8 +59,24 @@ func NewPhone(t testing.TB) *Phone {
 // NewPhoneAt is NewPhone for an address of another network namespace, in which inside runs a function.
 func NewPhoneAt(t testing.TB, ip netip.Addr, inside func(func() error) error) *Phone {
 	t.Helper()
+	return NewPhoneOn(t, ip, func(at netip.AddrPort) (machine.UDPConn, error) {
+		var conn *net.UDPConn
+		err := inside(func() (err error) {
+			conn, err = net.ListenUDP("udp4", net.UDPAddrFromAddrPort(at))
+			return err
+		})
+		if err == nil {
+			_ = conn.SetReadBuffer(1 << 20) // for stalls of the test
+		}
+		return conn, err
+	})
+}
+
+// NewPhoneOn is NewPhone for an address of any machine, which may be simulated.
+func NewPhoneOn(t testing.TB, ip netip.Addr, open func(netip.AddrPort) (machine.UDPConn, error)) *Phone {
+	t.Helper()
 	p := &Phone{group: newGroup(t), ip: ip}
-	p.media = p.listen(t, inside, func(b []byte) {
+	p.media = p.listen(t, open, func(b []byte) {
 		var packet rtp.Packet
 		if packet.Unmarshal(b) == nil {
 			p.packets = append(p.packets, packet)
@@ -68,29 +85,24 @@ func NewPhoneAt(t testing.TB, ip netip.Addr, inside func(func() error) error) *P
 			}
 		}
 	})
-	p.report = p.listen(t, inside, func(b []byte) {
+	p.report = p.listen(t, open, func(b []byte) {
 		packets, _ := rtcp.Unmarshal(b)
 		p.reports = append(p.reports, packets...)
 	})
 	return p
 }
 
-func (p *Phone) listen(t testing.TB, inside func(func() error) error, keep func([]byte)) *net.UDPConn {
+func (p *Phone) listen(t testing.TB, open func(netip.AddrPort) (machine.UDPConn, error), keep func([]byte)) machine.UDPConn {
 	t.Helper()
-	var conn *net.UDPConn
-	err := inside(func() (err error) {
-		conn, err = net.ListenUDP("udp4", &net.UDPAddr{IP: p.ip.AsSlice()})
-		return err
-	})
+	conn, err := open(netip.AddrPortFrom(p.ip, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = conn.SetReadBuffer(1 << 20) // for stalls of the test
 	context.AfterFunc(p.group.Context(), func() { _ = conn.Close() })
 	p.group.Go("read", func(context.Context) error {
 		buffer := make([]byte, 1500)
 		for {
-			n, err := conn.Read(buffer)
+			n, _, err := conn.ReadFromUDPAddrPort(buffer)
 			if err != nil {
 				return nil
 			}
@@ -104,7 +116,7 @@ func (p *Phone) listen(t testing.TB, inside func(func() error) error, keep func(
 
 // SDP describes the phone, with further attributes such as "sendonly".
 func (p *Phone) SDP(attributes ...string) string {
-	port := func(conn *net.UDPConn) int { return conn.LocalAddr().(*net.UDPAddr).Port }
+	port := func(conn machine.UDPConn) int { return conn.LocalAddr().(*net.UDPAddr).Port }
 	text := fmt.Sprintf("v=0\r\no=- 7 %d IN IP4 %s\r\ns=-\r\nc=IN IP4 %[2]s\r\nt=0 0\r\nm=audio %d RTP/AVP %d %d\r\n"+
 		"a=rtpmap:%[5]d telephone-event/8000\r\na=rtcp:%d\r\n", versions.Add(1), p.ip, port(p.media), p.Codec, Event, port(p.report))
 	for _, a := range attributes {

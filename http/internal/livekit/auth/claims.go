@@ -60,6 +60,8 @@ type Grant struct {
 	RoomJoin   bool   `json:"roomJoin,omitempty"`
 	Room       string `json:"room,omitempty"`
 
+	DestinationRoom string `json:"destinationRoom,omitempty"` // of MoveParticipant
+
 	RoomRecord   bool `json:"roomRecord,omitempty"`
 	IngressAdmin bool `json:"ingressAdmin,omitempty"`
 

@@ -70,7 +70,7 @@ func examples() []example {
 	return []example{
 		{"ListRooms", `"future":1`, 503, ""},
 		{"ListRooms", `"names":1`, 400, ""},
-		{"MoveParticipant", `"identity":"b"`, 501, ""},
+		{"ForwardParticipant", `"identity":"b"`, 501, ""},
 		{"CreateRoom", `"name":""`, 400, ""},
 		{"CreateRoom", `"name":"x","egress":{}`, 501, ""},
 		{"UpdateRoomMetadata", `"metadata":""`, 200, `{"livekit.metadata":""}`},

@@ -401,6 +401,66 @@ func (x *RoomParticipantIdentity) GetRevokeTokenTs() int64 {
 	return 0
 }
 
+type MoveParticipantRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Room            string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	Identity        string                 `protobuf:"bytes,2,opt,name=identity,proto3" json:"identity,omitempty"`
+	DestinationRoom string                 `protobuf:"bytes,3,opt,name=destination_room,json=destinationRoom,proto3" json:"destination_room,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *MoveParticipantRequest) Reset() {
+	*x = MoveParticipantRequest{}
+	mi := &file_lkservice_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveParticipantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveParticipantRequest) ProtoMessage() {}
+
+func (x *MoveParticipantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lkservice_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveParticipantRequest.ProtoReflect.Descriptor instead.
+func (*MoveParticipantRequest) Descriptor() ([]byte, []int) {
+	return file_lkservice_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *MoveParticipantRequest) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *MoveParticipantRequest) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *MoveParticipantRequest) GetDestinationRoom() string {
+	if x != nil {
+		return x.DestinationRoom
+	}
+	return ""
+}
+
 type MuteRoomTrackRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          string                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -413,7 +473,7 @@ type MuteRoomTrackRequest struct {
 
 func (x *MuteRoomTrackRequest) Reset() {
 	*x = MuteRoomTrackRequest{}
-	mi := &file_lkservice_proto_msgTypes[7]
+	mi := &file_lkservice_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -425,7 +485,7 @@ func (x *MuteRoomTrackRequest) String() string {
 func (*MuteRoomTrackRequest) ProtoMessage() {}
 
 func (x *MuteRoomTrackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[7]
+	mi := &file_lkservice_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -438,7 +498,7 @@ func (x *MuteRoomTrackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MuteRoomTrackRequest.ProtoReflect.Descriptor instead.
 func (*MuteRoomTrackRequest) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{7}
+	return file_lkservice_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MuteRoomTrackRequest) GetRoom() string {
@@ -478,7 +538,7 @@ type MuteRoomTrackResponse struct {
 
 func (x *MuteRoomTrackResponse) Reset() {
 	*x = MuteRoomTrackResponse{}
-	mi := &file_lkservice_proto_msgTypes[8]
+	mi := &file_lkservice_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +550,7 @@ func (x *MuteRoomTrackResponse) String() string {
 func (*MuteRoomTrackResponse) ProtoMessage() {}
 
 func (x *MuteRoomTrackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[8]
+	mi := &file_lkservice_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +563,7 @@ func (x *MuteRoomTrackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MuteRoomTrackResponse.ProtoReflect.Descriptor instead.
 func (*MuteRoomTrackResponse) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{8}
+	return file_lkservice_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MuteRoomTrackResponse) GetTrack() *TrackInfo {
@@ -527,7 +587,7 @@ type UpdateParticipantRequest struct {
 
 func (x *UpdateParticipantRequest) Reset() {
 	*x = UpdateParticipantRequest{}
-	mi := &file_lkservice_proto_msgTypes[9]
+	mi := &file_lkservice_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -539,7 +599,7 @@ func (x *UpdateParticipantRequest) String() string {
 func (*UpdateParticipantRequest) ProtoMessage() {}
 
 func (x *UpdateParticipantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[9]
+	mi := &file_lkservice_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -552,7 +612,7 @@ func (x *UpdateParticipantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateParticipantRequest.ProtoReflect.Descriptor instead.
 func (*UpdateParticipantRequest) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{9}
+	return file_lkservice_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateParticipantRequest) GetRoom() string {
@@ -610,7 +670,7 @@ type UpdateSubscriptionsRequest struct {
 
 func (x *UpdateSubscriptionsRequest) Reset() {
 	*x = UpdateSubscriptionsRequest{}
-	mi := &file_lkservice_proto_msgTypes[10]
+	mi := &file_lkservice_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +682,7 @@ func (x *UpdateSubscriptionsRequest) String() string {
 func (*UpdateSubscriptionsRequest) ProtoMessage() {}
 
 func (x *UpdateSubscriptionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[10]
+	mi := &file_lkservice_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +695,7 @@ func (x *UpdateSubscriptionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSubscriptionsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSubscriptionsRequest) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{10}
+	return file_lkservice_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *UpdateSubscriptionsRequest) GetRoom() string {
@@ -688,7 +748,7 @@ type SendDataRequest struct {
 
 func (x *SendDataRequest) Reset() {
 	*x = SendDataRequest{}
-	mi := &file_lkservice_proto_msgTypes[11]
+	mi := &file_lkservice_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +760,7 @@ func (x *SendDataRequest) String() string {
 func (*SendDataRequest) ProtoMessage() {}
 
 func (x *SendDataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[11]
+	mi := &file_lkservice_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +773,7 @@ func (x *SendDataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendDataRequest.ProtoReflect.Descriptor instead.
 func (*SendDataRequest) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{11}
+	return file_lkservice_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SendDataRequest) GetRoom() string {
@@ -775,7 +835,7 @@ type UpdateRoomMetadataRequest struct {
 
 func (x *UpdateRoomMetadataRequest) Reset() {
 	*x = UpdateRoomMetadataRequest{}
-	mi := &file_lkservice_proto_msgTypes[12]
+	mi := &file_lkservice_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +847,7 @@ func (x *UpdateRoomMetadataRequest) String() string {
 func (*UpdateRoomMetadataRequest) ProtoMessage() {}
 
 func (x *UpdateRoomMetadataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[12]
+	mi := &file_lkservice_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +860,7 @@ func (x *UpdateRoomMetadataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomMetadataRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoomMetadataRequest) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{12}
+	return file_lkservice_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UpdateRoomMetadataRequest) GetRoom() string {
@@ -833,7 +893,7 @@ type WebhookEvent struct {
 
 func (x *WebhookEvent) Reset() {
 	*x = WebhookEvent{}
-	mi := &file_lkservice_proto_msgTypes[13]
+	mi := &file_lkservice_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +905,7 @@ func (x *WebhookEvent) String() string {
 func (*WebhookEvent) ProtoMessage() {}
 
 func (x *WebhookEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_lkservice_proto_msgTypes[13]
+	mi := &file_lkservice_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +918,7 @@ func (x *WebhookEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookEvent.ProtoReflect.Descriptor instead.
 func (*WebhookEvent) Descriptor() ([]byte, []int) {
-	return file_lkservice_proto_rawDescGZIP(), []int{13}
+	return file_lkservice_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WebhookEvent) GetEvent() string {
@@ -946,7 +1006,11 @@ const file_lkservice_proto_rawDesc = "" +
 	"\x17RoomParticipantIdentity\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12&\n" +
-	"\x0frevoke_token_ts\x18\x03 \x01(\x03R\rrevokeTokenTs\"y\n" +
+	"\x0frevoke_token_ts\x18\x03 \x01(\x03R\rrevokeTokenTs\"s\n" +
+	"\x16MoveParticipantRequest\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1a\n" +
+	"\bidentity\x18\x02 \x01(\tR\bidentity\x12)\n" +
+	"\x10destination_room\x18\x03 \x01(\tR\x0fdestinationRoom\"y\n" +
 	"\x14MuteRoomTrackRequest\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\tR\x04room\x12\x1a\n" +
 	"\bidentity\x18\x02 \x01(\tR\bidentity\x12\x1b\n" +
@@ -1012,7 +1076,7 @@ func file_lkservice_proto_rawDescGZIP() []byte {
 	return file_lkservice_proto_rawDescData
 }
 
-var file_lkservice_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_lkservice_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_lkservice_proto_goTypes = []any{
 	(*CreateRoomRequest)(nil),          // 0: fjord.livekit.CreateRoomRequest
 	(*ListRoomsRequest)(nil),           // 1: fjord.livekit.ListRoomsRequest
@@ -1021,40 +1085,41 @@ var file_lkservice_proto_goTypes = []any{
 	(*ListParticipantsRequest)(nil),    // 4: fjord.livekit.ListParticipantsRequest
 	(*ListParticipantsResponse)(nil),   // 5: fjord.livekit.ListParticipantsResponse
 	(*RoomParticipantIdentity)(nil),    // 6: fjord.livekit.RoomParticipantIdentity
-	(*MuteRoomTrackRequest)(nil),       // 7: fjord.livekit.MuteRoomTrackRequest
-	(*MuteRoomTrackResponse)(nil),      // 8: fjord.livekit.MuteRoomTrackResponse
-	(*UpdateParticipantRequest)(nil),   // 9: fjord.livekit.UpdateParticipantRequest
-	(*UpdateSubscriptionsRequest)(nil), // 10: fjord.livekit.UpdateSubscriptionsRequest
-	(*SendDataRequest)(nil),            // 11: fjord.livekit.SendDataRequest
-	(*UpdateRoomMetadataRequest)(nil),  // 12: fjord.livekit.UpdateRoomMetadataRequest
-	(*WebhookEvent)(nil),               // 13: fjord.livekit.WebhookEvent
-	nil,                                // 14: fjord.livekit.UpdateParticipantRequest.AttributesEntry
-	(*RoomEgress)(nil),                 // 15: fjord.livekit.RoomEgress
-	(*RoomAgentDispatch)(nil),          // 16: fjord.livekit.RoomAgentDispatch
-	(*Room)(nil),                       // 17: fjord.livekit.Room
-	(*ParticipantInfo)(nil),            // 18: fjord.livekit.ParticipantInfo
-	(*TrackInfo)(nil),                  // 19: fjord.livekit.TrackInfo
-	(*ParticipantPermission)(nil),      // 20: fjord.livekit.ParticipantPermission
-	(*ParticipantTracks)(nil),          // 21: fjord.livekit.ParticipantTracks
-	(DataPacket_Kind)(0),               // 22: fjord.livekit.DataPacket.Kind
-	(*EgressInfo)(nil),                 // 23: fjord.livekit.EgressInfo
-	(*IngressInfo)(nil),                // 24: fjord.livekit.IngressInfo
+	(*MoveParticipantRequest)(nil),     // 7: fjord.livekit.MoveParticipantRequest
+	(*MuteRoomTrackRequest)(nil),       // 8: fjord.livekit.MuteRoomTrackRequest
+	(*MuteRoomTrackResponse)(nil),      // 9: fjord.livekit.MuteRoomTrackResponse
+	(*UpdateParticipantRequest)(nil),   // 10: fjord.livekit.UpdateParticipantRequest
+	(*UpdateSubscriptionsRequest)(nil), // 11: fjord.livekit.UpdateSubscriptionsRequest
+	(*SendDataRequest)(nil),            // 12: fjord.livekit.SendDataRequest
+	(*UpdateRoomMetadataRequest)(nil),  // 13: fjord.livekit.UpdateRoomMetadataRequest
+	(*WebhookEvent)(nil),               // 14: fjord.livekit.WebhookEvent
+	nil,                                // 15: fjord.livekit.UpdateParticipantRequest.AttributesEntry
+	(*RoomEgress)(nil),                 // 16: fjord.livekit.RoomEgress
+	(*RoomAgentDispatch)(nil),          // 17: fjord.livekit.RoomAgentDispatch
+	(*Room)(nil),                       // 18: fjord.livekit.Room
+	(*ParticipantInfo)(nil),            // 19: fjord.livekit.ParticipantInfo
+	(*TrackInfo)(nil),                  // 20: fjord.livekit.TrackInfo
+	(*ParticipantPermission)(nil),      // 21: fjord.livekit.ParticipantPermission
+	(*ParticipantTracks)(nil),          // 22: fjord.livekit.ParticipantTracks
+	(DataPacket_Kind)(0),               // 23: fjord.livekit.DataPacket.Kind
+	(*EgressInfo)(nil),                 // 24: fjord.livekit.EgressInfo
+	(*IngressInfo)(nil),                // 25: fjord.livekit.IngressInfo
 }
 var file_lkservice_proto_depIdxs = []int32{
-	15, // 0: fjord.livekit.CreateRoomRequest.egress:type_name -> fjord.livekit.RoomEgress
-	16, // 1: fjord.livekit.CreateRoomRequest.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	17, // 2: fjord.livekit.ListRoomsResponse.rooms:type_name -> fjord.livekit.Room
-	18, // 3: fjord.livekit.ListParticipantsResponse.participants:type_name -> fjord.livekit.ParticipantInfo
-	19, // 4: fjord.livekit.MuteRoomTrackResponse.track:type_name -> fjord.livekit.TrackInfo
-	20, // 5: fjord.livekit.UpdateParticipantRequest.permission:type_name -> fjord.livekit.ParticipantPermission
-	14, // 6: fjord.livekit.UpdateParticipantRequest.attributes:type_name -> fjord.livekit.UpdateParticipantRequest.AttributesEntry
-	21, // 7: fjord.livekit.UpdateSubscriptionsRequest.participant_tracks:type_name -> fjord.livekit.ParticipantTracks
-	22, // 8: fjord.livekit.SendDataRequest.kind:type_name -> fjord.livekit.DataPacket.Kind
-	17, // 9: fjord.livekit.WebhookEvent.room:type_name -> fjord.livekit.Room
-	18, // 10: fjord.livekit.WebhookEvent.participant:type_name -> fjord.livekit.ParticipantInfo
-	19, // 11: fjord.livekit.WebhookEvent.track:type_name -> fjord.livekit.TrackInfo
-	23, // 12: fjord.livekit.WebhookEvent.egress_info:type_name -> fjord.livekit.EgressInfo
-	24, // 13: fjord.livekit.WebhookEvent.ingress_info:type_name -> fjord.livekit.IngressInfo
+	16, // 0: fjord.livekit.CreateRoomRequest.egress:type_name -> fjord.livekit.RoomEgress
+	17, // 1: fjord.livekit.CreateRoomRequest.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	18, // 2: fjord.livekit.ListRoomsResponse.rooms:type_name -> fjord.livekit.Room
+	19, // 3: fjord.livekit.ListParticipantsResponse.participants:type_name -> fjord.livekit.ParticipantInfo
+	20, // 4: fjord.livekit.MuteRoomTrackResponse.track:type_name -> fjord.livekit.TrackInfo
+	21, // 5: fjord.livekit.UpdateParticipantRequest.permission:type_name -> fjord.livekit.ParticipantPermission
+	15, // 6: fjord.livekit.UpdateParticipantRequest.attributes:type_name -> fjord.livekit.UpdateParticipantRequest.AttributesEntry
+	22, // 7: fjord.livekit.UpdateSubscriptionsRequest.participant_tracks:type_name -> fjord.livekit.ParticipantTracks
+	23, // 8: fjord.livekit.SendDataRequest.kind:type_name -> fjord.livekit.DataPacket.Kind
+	18, // 9: fjord.livekit.WebhookEvent.room:type_name -> fjord.livekit.Room
+	19, // 10: fjord.livekit.WebhookEvent.participant:type_name -> fjord.livekit.ParticipantInfo
+	20, // 11: fjord.livekit.WebhookEvent.track:type_name -> fjord.livekit.TrackInfo
+	24, // 12: fjord.livekit.WebhookEvent.egress_info:type_name -> fjord.livekit.EgressInfo
+	25, // 13: fjord.livekit.WebhookEvent.ingress_info:type_name -> fjord.livekit.IngressInfo
 	14, // [14:14] is the sub-list for method output_type
 	14, // [14:14] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
@@ -1070,14 +1135,14 @@ func file_lkservice_proto_init() {
 	file_lkegress_proto_init()
 	file_lkingress_proto_init()
 	file_lkmodels_proto_init()
-	file_lkservice_proto_msgTypes[11].OneofWrappers = []any{}
+	file_lkservice_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkservice_proto_rawDesc), len(file_lkservice_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
