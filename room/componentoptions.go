@@ -113,8 +113,11 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	if !isObject {
 		return nil, roomtype.Invalid("options", "an object", v)
 	}
-	options := map[string]any{}
-	for _, o := range optionsOf(kind) {
+	options, known := map[string]any{}, optionsOf(kind)
+	if _, isEgress := given[component.EgressOption].(string); isEgress && kind == ComponentHLS && given["playlist"] != nil {
+		known = append(known, segmentOptions()...)
+	}
+	for _, o := range known {
 		v, ok := given[o.name]
 		ok = ok && (v != nil || o.notNull || o.required)
 		switch {

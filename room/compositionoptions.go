@@ -28,6 +28,17 @@ func encodingOptions() []option {
 	}
 }
 
+// segmentOptions are those that a component hls has only as an egress.
+func segmentOptions() []option {
+	text := func(name string) option {
+		return option{name: name, sparse: true, check: as[string], allowed: "a string"}
+	}
+	return append(encodingOptions(),
+		text("playlist"), text("livePlaylist"), text("segmentPrefix"),
+		sparseRange("segmentDuration", 1, 60), sparseFlag("timestampSuffix"), sparseFlag("audioOnly"),
+	)
+}
+
 // meetingOptions are those that need meetingFile.
 func meetingOptions() []option {
 	return append(encodingOptions(),

@@ -74,7 +74,7 @@ func (r *roomActor) replacedBy(m addComponent) (list []*seated, _ error) {
 	cfg := m.config
 	for _, c := range r.components {
 		switch yields := roomtype.Yields(c.shown()); {
-		case c.config.Type != cfg.Type:
+		case c.config.Type != cfg.Type, c.config.WritesSegments() != cfg.WritesSegments():
 		case yields && RuleOfComponent(cfg.Type).Single: // also for an egress, which lifts that rule
 			list = append(list, c)
 		case yields && sameJSON(c.config, cfg):

@@ -6,6 +6,9 @@ import "time"
 // means nothing to them.
 const EgressOption = "egress"
 
+// SegmentsProperty is true for a component hls that is an egress. It is not the stream that the room's routes serve.
+const SegmentsProperty = "segments"
+
 // HeadersField is the field of a recording's credentials in which an egress passes store.Headers.
 const HeadersField = "egressHeaders"
 
@@ -46,6 +49,9 @@ type Progress struct {
 	Location string // a URL, or a path on this node
 	Size     int64
 	Duration time.Duration
+	// Of segments, which have the three fields above from Active on. Location is that of their playlist.
+	LiveLocation string
+	Segments     int
 }
 
 // Destination is the state of one server of a stream. Its times are in Unix nanoseconds. Its JSON is

@@ -43,7 +43,10 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentRTSP:
 			kinds[name] = rtsp.Kind{Transcoders: transcoders()}
 		case room.ComponentHLS:
-			kinds[name] = hls.Kind{Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(), Load: f.counts.composers}
+			kinds[name] = hls.Kind{
+				Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
+				Probe: f.encoders.probe, Progress: f.reportProgress, Load: f.counts.composers,
+			}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
 		case room.ComponentSIP:
 			kinds[name] = sip.Kind{Agent: f.phones}
@@ -60,7 +63,7 @@ func (f *frontend) components() map[string]component.Kind {
 	}
 	compositions := component.NewQuota(cfg.MaxCompositions, component.ErrCompositionLimit)
 	for name, counts := range map[string]func(component.Options) bool{
-		room.ComponentRecording: recording.ComposesVideo, room.ComponentRTMP: func(component.Options) bool { return true },
+		room.ComponentRecording: recording.ComposesVideo, room.ComponentHLS: hls.ComposesForEgress, room.ComponentRTMP: func(component.Options) bool { return true },
 	} {
 		if kind := kinds[name]; kind != nil {
 			kinds[name] = compositions.Apply(kind, counts)

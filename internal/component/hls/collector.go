@@ -40,7 +40,8 @@ type collector struct {
 // source is a leftover; node is "" for this node.
 type source struct{ node, id string }
 
-func (c *collector) run(ctx context.Context) {
+// run passes each leftover of the component to take, until that has succeeded.
+func (c *collector) run(ctx context.Context, take func(context.Context, source) error) {
 	failed := map[source]error{}
 	collect := func(node string, ids []string) {
 		for _, id := range ids {
@@ -48,7 +49,7 @@ func (c *collector) run(ctx context.Context) {
 			if errors.Is(failed[from], errConflict) {
 				continue
 			}
-			err := c.collect(ctx, from)
+			err := take(ctx, from)
 			if err == nil {
 				c.log.Info("Collected the earlier segments of a stream", "from", node)
 			} else if failed[from] == nil {
@@ -175,11 +176,15 @@ func (c *collector) collect(ctx context.Context, from source) error {
 			return err
 		}
 	}
+	c.release(ctx, from, copied)
+	return nil
+}
+
+func (c *collector) release(ctx context.Context, from source, copied bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	// A node that stops may leave before it responds. One that still has the leftover lists it again.
 	if _, err := c.ask(ctx, from, leftoverRequest{Release: true, Copied: copied}); err != nil {
 		c.log.Info("A node has not confirmed that it deleted its copy of a stream", "node", from.node, "reason", err)
 	}
-	return nil
 }

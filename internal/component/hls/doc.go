@@ -4,4 +4,7 @@
 // mp4.Segmenter. Its chunks go to the stream that viewers read (stream.go, viewer.go), and from
 // there to the disk (disk.go, archive.go, output.go). Streams keeps serving a stream for a while
 // after its end.
+//
+// A component of LiveKit's Egress has no viewers here. It brings its segments and playlists to a bucket
+// or a folder while it runs: see egress.go.
 package hls

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
@@ -26,6 +27,8 @@ type Kind struct {
 	Load      *roomvideo.Load
 	FFmpeg    string                   // program; "": streams show one picture at a time
 	HasSpace  func(folder string) bool // nil: always
+	Probe     *ffmpeg.Probe
+	Progress  component.Reporter
 }
 
 // RecordingsFolder is where persistent streams are, below the resources.
@@ -36,6 +39,9 @@ const TemporaryFolder = "temporary_hls"
 
 // Check implements component.Kind.
 func (k Kind) Check(o component.Options) (map[string]any, error) {
+	if isEgress(o) {
+		return k.checkEgress(o)
+	}
 	if o.Is("persistent") && k.HasSpace != nil && !k.HasSpace(k.Resources) {
 		return nil, component.ErrNoDiskSpace
 	}
@@ -61,17 +67,25 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 
 // CheckNew is for component.Admit.
 func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
+	if isEgress(o) {
+		return k.checkNewEgress(ctx, o)
+	}
 	return k.Uploads.CheckNew(ctx, "s3", o["s3"])
 }
 
 // Stores reports whether a stream keeps its segments on a disk that is low on space.
-func Stores(o component.Options) bool { return o.Is("persistent") || store.TargetOf(o["s3"]) != nil }
+func Stores(o component.Options) bool {
+	return isEgress(o) || o.Is("persistent") || store.TargetOf(o["s3"]) != nil
+}
 
 // Overlaps implements component.Overlapper.
 func (Kind) Overlaps() {}
 
 // Run implements component.Kind.
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+	if isEgress(o) {
+		return k.runEgress(ctx, s, o)
+	}
 	var previous state
 	if s.Restore(&previous) && previous.Playable {
 		s.Set("playable", true)
@@ -154,7 +168,7 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 		}
 		ctx, cancel := context.WithCancel(ctx)
 		collected := make(chan struct{})
-		if s.Go("collect", func(context.Context) error { defer close(collected); c.run(ctx); return nil }) {
+		if s.Go("collect", func(context.Context) error { defer close(collected); c.run(ctx, c.collect); return nil }) {
 			defer func() { <-collected }()
 		}
 		defer cancel()

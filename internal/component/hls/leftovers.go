@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -34,6 +35,8 @@ type Leftovers struct {
 type leftover struct {
 	room, component, folder string
 	persistent              bool
+	egress                  bool
+	readAt                  atomic.Int64  // when a collector last read it, in Unix nanoseconds
 	upload                  *store.Upload // paused; nil: the files were only for live viewers
 	release                 func()
 	taken                   atomic.Bool
@@ -88,9 +91,29 @@ func (l *Leftovers) Rooms() (rooms []string) {
 	return rooms
 }
 
+// HasStream reports whether a room has one of the stream that its routes serve.
+func (l *Leftovers) HasStream(room string) bool {
+	for _, o := range l.all() {
+		if o.room == room && !o.egress {
+			return true
+		}
+	}
+	return false
+}
+
+// Collecting reports whether a later run is reading the leftover of an egress.
+func (l *Leftovers) Collecting() bool {
+	for _, o := range l.all() {
+		if o.egress && time.Since(time.Unix(0, o.readAt.Load())) < collectEvery {
+			return true
+		}
+	}
+	return false
+}
+
 // Adopt takes the paused upload of a stream that an earlier process did not finish.
 func (l *Leftovers) Adopt(up *store.Upload, e store.Entry) {
-	l.add(&leftover{room: e.Room, component: e.Component, folder: up.Folder(), persistent: e.Keep, upload: up, release: func() {}})
+	l.add(&leftover{room: e.Room, component: e.Component, folder: up.Folder(), persistent: e.Keep, egress: e.Kind == store.KindSegments, upload: up, release: func() {}})
 }
 
 // Find takes the temporary streams without an upload that an earlier process has left.
@@ -116,7 +139,9 @@ func (l *Leftovers) Sweep(tolerance int, abandoned func(room, component string) 
 			due := o.misses > tolerance
 			l.mu.Unlock()
 			if due && !o.taken.Swap(true) {
-				if o.upload != nil {
+				if o.egress {
+					storeAbandoned(o.upload)
+				} else if o.upload != nil {
 					o.upload.Unpause()
 				}
 				o.release()
@@ -145,9 +170,10 @@ func (l *Leftovers) Answer(_ context.Context, args []byte) ([]byte, error) {
 			return nil, o.discard(r.Copied)
 		}
 		return nil, nil
-	case !isMedia && r.Name != mediaName && r.Name != indexName, r.Offset < 0:
+	case !isMedia && r.Name != mediaName && r.Name != indexName && r.Name != manifestName, r.Offset < 0:
 		return nil, fs.ErrInvalid
 	}
+	o.readAt.Store(time.Now().UnixNano())
 	f, err := os.OpenInRoot(o.folder, r.Name)
 	if os.IsNotExist(err) {
 		return nil, nil

@@ -15,11 +15,12 @@ import (
 	"syscall"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 const (
 	// ExportFolder has hard links to meeting files and images under the paths that users have chosen.
-	ExportFolder = "meeting_files"
+	ExportFolder = store.ExportFolder
 	// exportList is a file in a part's directory. Each line has the name of a file, a tab, and its link.
 	exportList = "exports.txt"
 )

@@ -63,8 +63,19 @@ func (c ComponentConfig) Rule() ComponentRule {
 	if c.Type == ComponentRecording && o[component.EgressOption] != nil {
 		rule.Single = false
 	}
+	if c.WritesSegments() {
+		rule.Single, rule.VideoCodec = false, ""
+	}
 	return rule
 }
+
+// WritesSegments reports whether the component is an egress of the type hls.
+func (c ComponentConfig) WritesSegments() bool {
+	return c.Type == ComponentHLS && c.Options[component.EgressOption] != nil
+}
+
+// WritesSegments is ComponentConfig.WritesSegments for a component that runs.
+func WritesSegments(c Component) bool { return c.Properties[component.SegmentsProperty] == true }
 
 // AnyCodecOption lets a camera join a room that enforces no codec, which Fishjam refuses.
 const AnyCodecOption = "anyCodec"
@@ -88,7 +99,7 @@ func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error 
 		return ErrComponentLimit
 	}
 	for _, c := range there {
-		if r.Single && c.Type == kind && !Yields(c) {
+		if r.Single && c.Type == kind && !Yields(c) && !WritesSegments(c) {
 			return ErrComponentLimit
 		}
 	}

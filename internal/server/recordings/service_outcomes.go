@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
 	"github.com/fjord-media/fjord/room"
@@ -12,7 +13,11 @@ import (
 
 // settle takes every outcome of this node's uploads.
 func (s *Service) settle(o store.Outcome) {
-	s.Ledger.Settle(o)
+	if o.Kind == store.KindSegments {
+		hls.ReportOutcome(s.opts.Progress, o)
+	} else {
+		s.Ledger.Settle(o)
+	}
 	s.unreported.drop(o) // the ledger has stored it, if it has not reported it
 }
 

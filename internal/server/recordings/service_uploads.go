@@ -52,6 +52,8 @@ func (s *Service) resumeUploads() {
 		switch {
 		case e.Kind == room.ComponentHLS:
 			return hls.Repair(folder)
+		case e.Kind == store.KindSegments: // its manifest lists only whole files
+			return nil
 		case e.Mirror != "":
 			_ = recording.Repair(filepath.Join(cfg.ResourcesBasePath, e.Mirror)) // it may have been deleted
 		}

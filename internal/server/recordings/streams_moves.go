@@ -71,14 +71,14 @@ func (s *streams) openOnce(ctx context.Context, id, name string, query url.Value
 
 // expected reports whether a room has a stream that is between two runs, or may have one.
 func (s *streams) expected(ctx context.Context, id string) bool {
-	if slices.Contains(s.Leftovers.Rooms(), id) && !s.Serves(id) {
+	if s.Leftovers.HasStream(id) && !s.Serves(id) {
 		return true
 	}
 	if s.opts.Config.RoomRouting != config.RoutingSpanning {
 		return false
 	}
 	r, err := s.opts.Cluster().Hosted().Get(roomtype.WithAttendingPeers(ctx), room.ID(id)) // asks no other node
-	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS })
+	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS && !roomtype.WritesSegments(c) })
 }
 
 // sweep stores or deletes what earlier runs have left of streams that have ended.
@@ -112,7 +112,8 @@ func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {
 	moved := func(id string) bool { _, live := s.locate(ctx, id, streamPoll); return live }
 	for began := time.Now(); time.Since(began) < limit; time.Sleep(streamPoll) {
 		// The next run serves the stream a moment after this node has suspended it.
-		if rooms := s.Leftovers.Rooms(); len(rooms) == 0 || ctx.Err() != nil || time.Since(began) > 2*time.Second && !slices.ContainsFunc(rooms, moved) {
+		rooms := s.Leftovers.Rooms()
+		if len(rooms) == 0 || ctx.Err() != nil || (time.Since(began) > 2*time.Second && !s.Leftovers.Collecting() && !slices.ContainsFunc(rooms, moved)) {
 			return
 		}
 	}

@@ -27,7 +27,8 @@ const (
 // which still rounds to TargetDuration.
 const (
 	segmentUsual = 4000 * millisecond
-	segmentLimit = 6480 * millisecond
+	segmentLimit = TargetDuration*1000*millisecond + overlength
+	overlength   = 480 * millisecond
 	// segmentSlack lets a keyframe that is due count although it is slightly early.
 	segmentSlack = 100 * millisecond
 	// minChunk is what a segment must have left for another chunk to start.
@@ -84,7 +85,18 @@ func (s *Segmenter) segmentTarget(at ticks) ticks {
 	if startup := toTicks(int64(s.Startup)); at < startup-2*segmentSlack {
 		return startup / 4
 	}
-	return segmentUsual
+	if at == 0 && s.First > 0 {
+		return toTicks(int64(s.First))
+	}
+	return cmp.Or(toTicks(int64(s.Duration)), segmentUsual)
+}
+
+// longestSegment is where a segment ends without a keyframe.
+func (s *Segmenter) longestSegment() ticks {
+	if s.Duration > 0 {
+		return toTicks(int64(s.Duration)) + overlength
+	}
+	return segmentLimit
 }
 
 // startsSegment reports whether a frame ends the segment that starts at a time.
@@ -95,7 +107,7 @@ func (s *Segmenter) startsSegment(f frame, segmentAt ticks, independent bool) bo
 	case f.header != nil, age >= s.segmentTarget(segmentAt)-segmentSlack:
 		return true
 	default: // the segment is of no use to a joining player, or the next keyframe will be too late
-		return age >= minChunk && (!independent || age+f.gop > segmentLimit-minChunk)
+		return age >= minChunk && (!independent || age+f.gop > s.longestSegment()-minChunk)
 	}
 }
 
@@ -132,7 +144,7 @@ func (s *Segmenter) nextCut() (end ticks, endsSegment, ready bool) {
 			s.independent = s.frames[0].keyframe
 		}
 	}
-	limit := s.segmentAt + segmentLimit
+	limit := s.segmentAt + s.longestSegment()
 	shortfall := max(0, s.chunkAt+chunkMost-limit)
 	least, most := s.chunkAt+chunkLeast-shortfall, s.chunkAt+chunkMost-shortfall
 	end = s.chunkAt + chunkUsual - shortfall
@@ -160,6 +172,9 @@ func (s *Segmenter) nextCut() (end ticks, endsSegment, ready bool) {
 	}
 	delay := s.now() - end
 	complete := atFrame || s.lastAt > most || delay >= maxDelay+s.overtime && s.now() >= s.waitUntil
+	if s.Duration > 0 { // only the players of chunks need an even pace
+		return end, endsSegment, complete && delay >= 0
+	}
 	return end, endsSegment, complete && delay >= max(0, s.delay-delayDecay)
 }
 
@@ -178,7 +193,7 @@ func (s *Segmenter) awaitsKeyframe(end ticks) bool {
 // beforeShort reports whether the segment is known to end within shortPart after a chunk that does not end it.
 func (s *Segmenter) beforeShort(end ticks) bool {
 	at := end + shortPart
-	return s.segmentAt+segmentLimit-(chunkMost-chunkLeast) < at || s.closed && s.end < at ||
+	return s.segmentAt+s.longestSegment()-(chunkMost-chunkLeast) < at || s.closed && s.end < at ||
 		slices.ContainsFunc(s.frames, func(f frame) bool { return f.at > end && f.at < at && s.startsSegment(f, s.segmentAt, s.independent) })
 }
 
@@ -198,8 +213,8 @@ func (s *Segmenter) emit(end ticks, endsSegment bool) error {
 		return err
 	}
 	c.Independent = !video[0].IsNonSyncSample
-	p := fmp4.Part{SequenceNumber: s.sequence, Tracks: []*fmp4.PartTrack{{ID: videoTrack, BaseTime: uint64(s.chunkAt), Samples: video}}}
-	audio := &fmp4.PartTrack{ID: audioTrack, BaseTime: uint64(s.audioAt)}
+	p := fmp4.Part{SequenceNumber: s.sequence, Tracks: []*fmp4.PartTrack{{ID: videoTrack, BaseTime: uint64(s.chunkAt + toTicks(int64(s.Offset))), Samples: video}}}
+	audio := &fmp4.PartTrack{ID: audioTrack, BaseTime: uint64(s.audioAt + toSamples(s.Offset))}
 	for len(s.audio) > 0 && s.audioAt*videoRate < int64(end)*audioRate {
 		s.audioAt += int64(s.audio[0].Duration)
 		audio.Samples, s.audio = append(audio.Samples, s.audio[0]), s.audio[1:]

@@ -41,6 +41,11 @@ type Segmenter struct {
 	Startup time.Duration
 	// Parts says that players load single chunks. A segment's last chunk is then short only after one with BeforeShort.
 	Parts bool
+	// Duration is the intended length of segments, which no player loads in chunks; 0: it varies, up to TargetDuration.
+	// First is that of the first one, if it differs.
+	Duration, First time.Duration
+	// Offset is added to the timestamps, so that they continue those of an earlier Segmenter.
+	Offset time.Duration
 
 	sets    H264
 	used    []byte // parameter sets of the newest init segment

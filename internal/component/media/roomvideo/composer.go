@@ -71,7 +71,11 @@ type composer struct {
 	// grace is the longest wait for a stalled video after Delay. held is the part of the composer's
 	// lag that such a wait has caused, which is no sign of an overload.
 	grace, held int64
+	advance     time.Duration // see Options
 }
+
+// delay is how long after its timestamp a frame is drawn, unless a video has stalled.
+func (c *composer) delay() int64 { return int64(Delay - c.advance) }
 
 func (d *director) startComposer() *composer {
 	c := &composer{
@@ -79,7 +83,7 @@ func (d *director) startComposer() *composer {
 		group:  run.NewGroup(d.group.Context(), "composer", d.seat.Log()).OwnedBy(d.group.Fail),
 		emit:   func(unit [][]byte, at int64) { _, _ = d.emit(unit, at) },
 		ending: make(chan struct{}), done: make(chan struct{}), err: errExited, begin: never, end: never,
-		pace: pace{full: smallSize(), constantSize: d.ConstantSize}, grace: int64(max(0, d.StallWait-Delay)),
+		pace: pace{full: smallSize(), constantSize: d.ConstantSize}, grace: int64(max(0, d.StallWait-Delay+d.Advance)), advance: d.Advance,
 	}
 	if d.ConstantSize {
 		c.pace.full, c.pace.maxRate = c.format.size, c.format.maxRate
@@ -166,7 +170,7 @@ func (c *composer) problems() (slow, encoder error) {
 
 // run returns an error if it cannot encode at all.
 func (c *composer) run(ctx context.Context) error {
-	for at := c.now() - int64(Delay); ; {
+	for at := c.now() - c.delay(); ; {
 		if !c.awaitTurn(ctx, at) {
 			return nil
 		}
@@ -196,13 +200,13 @@ func (c *composer) settings() (q quality, begin, end int64) {
 // awaitTurn waits until a frame is to be drawn. It reports false if ctx ends first.
 func (c *composer) awaitTurn(ctx context.Context, at int64) bool {
 	for stalled := false; ctx.Err() == nil; {
-		lag := c.now() - at - int64(Delay)
+		lag := c.now() - at - c.delay()
 		wait := time.Duration(-lag)
 		if stalled {
 			c.held = max(c.held, min(lag, c.grace))
 		}
 		c.held = min(c.held, max(lag, 0))
-		c.due.Store(at + int64(Delay) + c.held)
+		c.due.Store(at + c.delay() + c.held)
 		// The first frame does not wait, because a move waits for that frame.
 		stalled = c.encoded != 0 && lag >= 0 && lag < c.grace && c.lacks(at)
 		if stalled {
@@ -237,8 +241,9 @@ func (c *composer) next(planned int64, slow bool) int64 {
 		const speed = int64((Delay+maxLag)/flushTime + 1)
 		return max(planned, c.end-(c.flushed-now)*speed)
 	}
-	earliest := now - c.held - int64(Delay+maxLag)
-	if now-c.held-planned > int64(Delay+maxLag/3) {
+	behind := max(c.delay()+c.held, int64(Delay)) // an advance does not reduce the lag that the CPU may cause
+	earliest := now - behind - int64(maxLag)
+	if now-planned > behind+int64(maxLag/3) {
 		c.pace.postponeRise(now)
 	}
 	c.pace.observe(now, slow || planned < earliest)

@@ -31,9 +31,9 @@ func startEncoder(ctx context.Context, group *run.Group, program string, s size,
 		rateControl, padding = fmt.Sprintf("-b:v %dk", f.bitrate), ":nal-hrd=cbr"
 	}
 	// x264 is given a frame rate for its level and rate control only: frames keep their timestamps.
-	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 %[5]s -maxrate %[2]dk -bufsize %[2]dk
-		-x264-params fps=%[1]d%[6]s -g 1000 -force_key_frames expr:isnan(prev_forced_t)+gte(t,prev_forced_t+%[3]f)+lt(t,%[4]f) -sc_threshold 0
-		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, min(fullRate, cmp.Or(f.maxRate, fullRate)), f.bitrate, f.keyFrameInterval.Seconds()-0.01, f.KeyFramesFor.Seconds(), rateControl, padding)
+	output := fmt.Sprintf(`-c:v libx264 -profile:v baseline -preset superfast -tune zerolatency -threads 2 %[4]s -maxrate %[2]dk -bufsize %[2]dk
+		-x264-params fps=%[1]d%[5]s -g 1000 -force_key_frames %[3]s -sc_threshold 0
+		-flvflags no_duration_filesize -flush_packets 1 -f flv pipe:1`, min(fullRate, cmp.Or(f.maxRate, fullRate)), f.bitrate, f.keyFrameRule(), rateControl, padding)
 	var err error
 	if e.process, err = startProcess(ctx, group, program, "", output, func(r *bufio.Reader) error { return e.read(r, emit) }); err != nil {
 		return nil, err

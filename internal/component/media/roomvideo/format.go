@@ -2,6 +2,8 @@ package roomvideo
 
 import (
 	"cmp"
+	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -19,6 +21,8 @@ const (
 type Format struct {
 	// KeyFramesFor is how long, from the start, every frame is a keyframe.
 	KeyFramesFor time.Duration
+	// Segment, if set, puts a keyframe at each multiple of it from the first frame on, also after a late one.
+	Segment time.Duration
 	// ConstantBitrate pads the video to its bitrate, as streaming services require.
 	ConstantBitrate bool
 
@@ -40,6 +44,18 @@ func FormatOf(o component.Options) Format {
 func (f Format) withDefaults() Format {
 	f.size, f.bitrate, f.keyFrameInterval = cmp.Or(f.size, fullSize()), cmp.Or(f.bitrate, 4000), cmp.Or(f.keyFrameInterval, 2*time.Second)
 	return f
+}
+
+// keyFrameRule is the expression for ffmpeg's option force_key_frames.
+func (f Format) keyFrameRule() string {
+	const slack = 0.01 // seconds by which a rounded timestamp may be early
+
+	due := fmt.Sprintf("gte(t,prev_forced_t+%f)", f.keyFrameInterval.Seconds()-slack)
+	if f.Segment > 0 {
+		perSegment := math.Ceil(f.Segment.Seconds() / f.keyFrameInterval.Seconds())
+		due = fmt.Sprintf("gt(floor((t+%[1]f)*%[2].0f/%[3]f),floor((prev_forced_t+%[1]f)*%[2].0f/%[3]f))", slack, perSegment, f.Segment.Seconds())
+	}
+	return fmt.Sprintf("expr:isnan(prev_forced_t)+%s+lt(t,%f)", due, f.KeyFramesFor.Seconds())
 }
 
 // Limits describe a video of constant size at its full quality.

@@ -38,9 +38,11 @@ type Options struct {
 	Placeholders bool
 	// StallWait replaces Delay, if it is longer, while the frames of a visible video have not arrived.
 	StallWait time.Duration
-	Load      *Load // may be nil
-	Format    Format
-	Stills    Stills
+	// Advance shortens Delay. It needs StallWait, which then still covers retransmissions.
+	Advance time.Duration
+	Load    *Load // may be nil
+	Format  Format
+	Stills  Stills
 	// Emit receives each access unit with its time on the room's clock, in order and one call at
 	// a time. An error says that the unit is unusable. keyFrameDue asks for a keyframe.
 	Emit func(unit [][]byte, at int64) (keyFrameDue bool, err error)

@@ -35,6 +35,10 @@ func (up *Upload) Playlist(name string) string {
 // files lists what is uploaded, in an order that is the same after a restart. The media playlist
 // is first because it claims the prefix. The file that readers start from is last.
 func (up *Upload) files() ([]file, error) {
+	if up.entry.Kind == KindSegments {
+		return up.listedFiles()
+	}
+
 	dir := up.Folder()
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -29,7 +29,7 @@ var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
 // journalVersion is the version of the journal's format: see docs/develop/formats.md.
 // A journal is written in the oldest version that has its fields, so that earlier releases read it.
-const journalVersion = 5
+const journalVersion = 6
 
 // Entry is the content of a journal.
 type Entry struct {
@@ -70,6 +70,8 @@ type secrets struct {
 
 func (e Entry) oldestVersion() int {
 	switch {
+	case e.Kind == KindSegments:
+		return 6
 	case e.inGoogle():
 		return 5
 	case e.Headers != (Headers{}), e.Alternative != "", e.Target != nil && e.Target.address().Path != "":

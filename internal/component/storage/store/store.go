@@ -67,6 +67,7 @@ type Upload struct {
 	release  func()        // see Hold
 
 	retained atomic.Bool // see Retain
+	sender   objectStore // see Send
 
 	// guarded by uploads.mu
 	writing     bool
@@ -194,6 +195,10 @@ func (up *Upload) Finish(failure error) {
 // queue ends a recording that has nothing to upload, and starts the upload of any other.
 func (up *Upload) queue() {
 	u, e := up.uploads, up.entry
+	if up.invalid == nil && e.Kind == KindSegments && e.Local {
+		up.exportListed()
+		return
+	}
 	if up.invalid == nil {
 		files, _ := up.files()
 		up.hadFiles = len(files) > 0
@@ -289,7 +294,7 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 				if err := repair(up.Folder(), up.entry); err != nil {
 					up.log().Warn("Cannot repair an interrupted recording", "reason", err)
 				}
-				if up.entry.Kind == kindHLS && up.entry.Component != "" && u.options.Paused != nil {
+				if isStream := up.entry.Kind == kindHLS || up.entry.Kind == KindSegments; isStream && up.entry.Component != "" && u.options.Paused != nil {
 					u.options.Paused(up, up.entry)
 					return
 				}

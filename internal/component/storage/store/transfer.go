@@ -83,6 +83,9 @@ func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x
 
 func (x *transfer) key(name string) (key string, replace bool) {
 	e := x.upload.entry
+	if e.Kind == KindSegments {
+		return name, true
+	}
 	if x.Second {
 		return x.secondKey(), false
 	}

@@ -1,0 +1,247 @@
+package hls
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+// Each run of an egress writes its segments into a directory of its own (egresswrite.go). From there it brings
+// them to the destination, and then the playlists (egresspublish.go). Only the newest run writes to the
+// destination: it collects what earlier ones have left (egresscollect.go). The last run gives the rest to the
+// node's uploads, which outlast it (egressend.go).
+
+// flushTime is how long a run that ends may still publish. The video takes the rest of component.Grace.
+const flushTime = 500 * time.Millisecond
+
+// egress is one run of a component that has component.EgressOption.
+type egress struct {
+	Kind
+	layout
+	seat     *component.Seat
+	options  component.Options
+	problems *component.Problems
+	upload   *store.Upload
+	local    bool          // the destination is this node's disk
+	wake     chan struct{} // there may be something to publish
+	writing  sync.Mutex    // for the manifest
+
+	mu         sync.Mutex
+	state      egressState // without its series
+	list       entries
+	ownFirst   int       // the number of this run's first segment
+	collected  []int     // the numbers of collected segments, until the publisher has looked at them
+	earlier    string    // state.Problem at the start of the run
+	awaitUntil time.Time // for the files of earlier runs
+	active     bool      // a playlist is stored
+	ended      bool
+	reportedAt time.Time
+}
+
+func isEgress(o component.Options) bool { return o.Text(component.EgressOption) != "" }
+
+// ComposesForEgress reports whether a component is an egress that runs a composer.
+func ComposesForEgress(o component.Options) bool { return isEgress(o) && !o.Is("audioOnly") }
+
+func (k Kind) checkEgress(o component.Options) (map[string]any, error) {
+	switch {
+	case ComposesForEgress(o) && k.FFmpeg == "":
+		return nil, component.ErrNoFFmpeg
+	case k.lowOnSpace():
+		return nil, component.ErrNoDiskSpace
+	}
+	if err := layoutOf(o).check(); err != nil {
+		return nil, fmt.Errorf("%w: %w", component.ErrFilePath, err)
+	}
+	if err := store.HeadersOf(o["s3"]).Check(); err != nil {
+		return nil, err
+	}
+
+	properties := map[string]any{
+		component.SegmentsProperty: true, "subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto"),
+		// Fishjam's SDKs refuse a component of this type without these.
+		"playable": false, "lowLatency": false, "persistent": false, "targetWindowDuration": nil, "s3": nil,
+	}
+	warning, err := store.CheckTarget("s3", k.Uploads.Foreign(o["s3"]), "")
+	if warning != "" {
+		properties["problem"] = warning
+	}
+	return properties, err
+}
+
+func (k Kind) checkNewEgress(ctx context.Context, o component.Options) error {
+	if err := k.Uploads.CheckNew(ctx, "s3", o["s3"]); err != nil || !ComposesForEgress(o) {
+		return err
+	}
+	if err := k.Probe.Faults().Encoder; err != nil {
+		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
+	}
+	return nil
+}
+
+// Overwrites is for component.Overwrites. An egress without credentials may have any bucket, because it can move.
+func (k Kind) Overwrites(_ string, o, other component.Options) bool {
+	mine, theirs := k.Uploads.Foreign(o["s3"]), k.Uploads.Foreign(other["s3"])
+	bucketsDiffer := mine != nil && theirs != nil && mine.Bucket != theirs.Bucket
+	return isEgress(o) && isEgress(other) && !bucketsDiffer && layoutOf(o).sharesKey(layoutOf(other))
+}
+
+func (k Kind) newEgress(s *component.Seat, o component.Options) *egress {
+	return &egress{Kind: k, layout: layoutOf(o), seat: s, options: o, problems: component.NewProblems(s), wake: make(chan struct{}, 1)}
+}
+
+func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Options) error {
+	e := k.newEgress(s, o)
+	k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Starting})
+
+	// The segments begin with the room's first track, as a file does.
+	var previous egressState
+	hasBegun := s.Restore(&previous) && len(previous.Series) > 0
+	preparing, prepared := context.WithTimeout(ctx, component.MaxOverlap-time.Second/2)
+	defer prepared()
+	writer := &segmentWriter{egress: e, origin: time.Now().Add(-time.Duration(s.Now()))}
+	splice := &splicer{audioOnly: o.Is("audioOnly"), duration: e.duration(), ready: prepared}
+	splice.template.Emit = writer.add
+	awaitMux := goAwaited(s, "mux", func() error {
+		if !hasBegun && !awaitTrack(ctx, s) {
+			return nil
+		}
+		return k.muxEgress(ctx, s, o, e.problems, splice)
+	})
+	if s.Overlapping() && hasBegun {
+		<-preparing.Done()
+	}
+
+	orderly := s.TakeOver()
+	if ctx.Err() != nil && s.Suspended() { // the state stays that of the previous run
+		return nil
+	}
+	if err := e.open(orderly); err != nil {
+		k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Ended, Err: err})
+		return err
+	}
+	writer.open(splice, orderly)
+
+	awaitDisk := goAwaited(s, "disk", func() error { return writer.disk.run(ctx) })
+	stopPublishing := e.startPublishing(ctx)
+	s.WatchProblem(func(component.ProblemState) { e.report(true) })
+
+	awaitMux()
+	err := splice.drain()
+	writer.disk.close()
+	awaitDisk()
+	stopPublishing()
+
+	if s.Suspended() {
+		e.leave()
+	} else {
+		e.finish(cmp.Or(err, component.Failure(ctx)))
+	}
+	return err
+}
+
+func awaitTrack(ctx context.Context, s *component.Seat) bool {
+	for {
+		tracks, changed := s.Tracks()
+		if len(tracks) > 0 {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
+	}
+}
+
+// open begins the run's directory, and continues the playlists of the previous run.
+func (e *egress) open(orderly bool) (err error) {
+	s, target := e.seat, e.Uploads.Foreign(e.options["s3"])
+	e.local = target == nil && e.Uploads.Environment() == nil
+	parent, name := filepath.Join(e.Resources, TemporaryFolder, s.Room()), s.ID()+"."+rand.Text()[:8]
+	e.upload, err = e.Uploads.Begin(filepath.Join(parent, name), store.Entry{
+		Room: s.Room(), Component: s.ID(), Kind: store.KindSegments, Target: target, Local: e.local, Headers: store.HeadersOf(e.options["s3"]),
+	})
+	if err != nil {
+		return fmt.Errorf("folder of the segments: %w", err)
+	}
+
+	s.Restore(&e.state)
+	e.list, e.earlier, e.awaitUntil = unpack(e.state.Series), e.state.Problem, time.Now().Add(awaitTime)
+	if !orderly && len(e.list) > 0 {
+		e.state.Next += spareNumbers
+		s.NoteLoss("crash", errInterrupted)
+	}
+
+	// This disk has the stored segments only if the previous run has used it.
+	if _, err := os.Lstat(filepath.Join(parent, e.state.Folder)); e.local && err != nil {
+		e.state.Size = 0
+		for i := range e.list {
+			e.list[i].stored, e.list[i].skipped = false, i < len(e.list)-liveWindow
+		}
+	}
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ownFirst, e.state.Folder, e.state.Series = e.state.Next, name, nil
+	e.save()
+	return nil
+}
+
+// startPublishing also starts the collector. Its result returns when both have ended.
+func (e *egress) startPublishing(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	collecting, stopCollecting := context.WithCancel(ctx)
+	closing := make(chan struct{})
+
+	awaitCollector := func() {}
+	var previous egressState
+	if e.seat.Restore(&previous) {
+		awaitCollector = goAwaited(e.seat, "collect", func() error { e.collect(collecting); return nil })
+	}
+	awaitPublisher := goAwaited(e.seat, "publish", func() error { e.publish(ctx, closing); return nil })
+
+	return func() {
+		defer cancel()
+		defer run.Timer(flushTime, e.seat.Crash, cancel).Stop()
+		close(closing)
+		awaitPublisher()
+		stopCollecting()
+		awaitCollector()
+	}
+}
+
+// save is called with e.mu held.
+func (e *egress) save() {
+	e.state.Problem = component.JoinProblems(e.earlier, e.seat.Problem().Past)
+	st := e.state
+	st.Series = e.list.pack()
+	e.seat.Save(st)
+}
+
+func (e *egress) signal() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
+}
+
+// sizeOf is 0 for a file that is not in the run's directory.
+func (e *egress) sizeOf(name string) int64 { return fileSize(e.upload.Folder(), name) }
+
+func fileSize(folder, name string) int64 {
+	info, err := os.Lstat(filepath.Join(folder, name))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}

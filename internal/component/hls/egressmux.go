@@ -1,0 +1,181 @@
+package hls
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/component/media/roommix"
+	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
+	"github.com/fjord-media/fjord/internal/component/media/sound"
+)
+
+const (
+	// composeAdvance lets a segment leave within a second of its end, while no video is late.
+	composeAdvance = 700 * time.Millisecond
+	// spliceTime is how long every frame is a keyframe after a move, so that the run can begin at any of them.
+	spliceTime = component.MaxOverlap + time.Second
+	// maxHeld bounds the samples that wait for the first keyframe.
+	maxHeld = 10 * time.Second
+	// shortestFirst is the least duration of a run's first segment. A shorter one is added to the second.
+	shortestFirst = 300 * time.Millisecond
+)
+
+// sample is a video frame, or else a unit of audio with the number of its samples.
+type sample struct {
+	at     int64
+	video  [][]byte
+	audio  []byte
+	frames int
+}
+
+type segmenter interface {
+	AddAudio(unit []byte, frames int, sampled int64) error
+	Drain() error
+}
+
+// splicer holds the first samples of a run until it is known where the previous run has ended,
+// and begins its segmenter there. A move then neither repeats nor omits media.
+type splicer struct {
+	audioOnly bool
+	duration  time.Duration // of segments
+	ready     func()        // is called once there is a sample to begin with
+	template  mp4.Segmenter
+
+	mu    sync.Mutex
+	held  []sample
+	first int64 // the first such sample, from which the encoder counts segments; 0: there was none
+	from  int64
+	// begin learns the time of the first sample, and returns its timestamp; nil: the samples are held.
+	begin     func(at int64) time.Duration
+	segmenter segmenter
+}
+
+func (p *splicer) canBeginWith(s sample) bool { return p.audioOnly || h264.IsRandomAccess(s.video) }
+
+// open lets the segments begin, at a time or soon after it.
+func (p *splicer) open(from int64, begin func(at int64) time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.from, p.begin = from, begin
+}
+
+func (p *splicer) add(s sample) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.segmenter != nil {
+		return p.pass(s)
+	}
+
+	if p.first == 0 && p.canBeginWith(s) {
+		p.first = s.at
+		p.ready()
+	}
+	p.held = slices.DeleteFunc(append(p.held, s), func(old sample) bool { return s.at-old.at > int64(maxHeld) })
+	return p.start()
+}
+
+// start passes the held samples on, if it can. p.mu is held.
+func (p *splicer) start() error {
+	from := min(p.from, p.first+int64(spliceTime-100*time.Millisecond))
+	i := slices.IndexFunc(p.held, func(s sample) bool { return s.at >= from && p.canBeginWith(s) })
+	if p.begin == nil || i < 0 {
+		return nil
+	}
+
+	first, m := p.held[i], p.template
+	m.Duration, m.Offset = p.duration, p.begin(first.at)
+	if rest := p.duration - time.Duration(first.at-p.first)%p.duration; rest >= shortestFirst {
+		m.First = rest
+	}
+	p.segmenter = &m
+	if p.audioOnly {
+		p.segmenter = &mp4.AudioSegmenter{Emit: m.Emit, Audio: m.Audio, AudioName: m.AudioName, Duration: m.Duration, Offset: m.Offset}
+	}
+
+	err := p.pass(first)
+	for j, s := range p.held {
+		if err == nil && j != i && s.at >= first.at {
+			err = p.pass(s)
+		}
+	}
+	p.held = nil
+	return err
+}
+
+func (p *splicer) pass(s sample) error {
+	if video, ok := p.segmenter.(*mp4.Segmenter); ok && s.video != nil {
+		_, err := video.AddVideo(s.video, s.at)
+		return err
+	}
+	return p.segmenter.AddAudio(s.audio, s.frames, s.at)
+}
+
+// drain emits what is left as complete segments.
+func (p *splicer) drain() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.segmenter == nil {
+		if err := p.start(); err != nil || p.segmenter == nil {
+			return err
+		}
+	}
+	return p.segmenter.Drain()
+}
+
+// muxEgress gives the composed video and the mixed audio to a splicer, until ctx is done and both have ended.
+func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Options, problems *component.Problems, p *splicer) error {
+	mix, err := roommix.NewEncoded(o, false)
+	if err != nil {
+		return err
+	}
+	p.template.Audio, p.template.AudioName = mix.Codec(), sound.PlayerCodec
+	if p.template.Silence, p.template.SilenceFrames, err = encodeSilence(); err != nil {
+		return err
+	}
+
+	awaitAudio := goAwaited(s, "mixer", func() error {
+		return mix.Run(ctx, s, roommix.Broadcast(roommix.Batched), func(unit []byte, at int64, d time.Duration) error {
+			return p.add(sample{at: at, audio: unit, frames: int((d*sound.Rate + time.Second/2) / time.Second)})
+		})
+	})
+	defer awaitAudio()
+	if p.audioOnly {
+		return nil
+	}
+
+	format := roomvideo.FormatOf(o)
+	format.Segment = p.duration
+	if s.Overlapping() {
+		format.KeyFramesFor = spliceTime
+	}
+	defer goAwaited(s, "video", func() error {
+		return roomvideo.Run(ctx, s, roomvideo.Options{
+			Problems: problems, FFmpeg: k.FFmpeg, Load: k.Load, Format: format,
+			ConstantSize: true, Live: true, Placeholders: true, Advance: composeAdvance, StallWait: roomvideo.Delay,
+			Emit: func(unit [][]byte, at int64) (bool, error) {
+				err := p.add(sample{at: at, video: unit})
+				if err != nil && !errors.Is(err, mp4.ErrDamaged) {
+					s.Crash(err)
+				}
+				return false, err
+			},
+		})
+	})()
+	return nil
+}
+
+// goAwaited is Seat.Go. Its result waits for the goroutine.
+func goAwaited(s *component.Seat, name string, do func() error) (await func()) {
+	done := make(chan struct{})
+	if !s.Go(name, func(context.Context) error { defer close(done); return do() }) {
+		close(done)
+	}
+	return func() { <-done }
+}

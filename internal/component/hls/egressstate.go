@@ -1,0 +1,120 @@
+package hls
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// egressState is what the next run of an egress needs to continue its playlists. Every node gets it
+// once per segment, so equal segments take no space. It is the format segments-1.
+type egressState struct {
+	Next    int      `json:"next"`             // the first unused number
+	Elapsed int64    `json:"elapsed,omitzero"` // the end of the media's timestamps, in milliseconds
+	Size    int64    `json:"size,omitzero"`    // of the stored segments
+	Folder  string   `json:"folder,omitzero"`  // the name of the run's directory
+	Problem string   `json:"problem,omitzero"` // component.ProblemState.Past of all runs
+	Series  []series `json:"series,omitzero"`
+}
+
+// series are consecutive entries that differ only in their numbers and times. Its zero fields say that
+// it continues the previous one.
+type series struct {
+	Count    int   `json:"c"`
+	Duration int64 `json:"d"`
+	Unused   int   `json:"u,omitzero"` // numbers before it
+	Gap      int64 `json:"g,omitzero"` // milliseconds before it; the first counts from 1970
+	Init     int   `json:"i,omitzero"` // is added to the previous one's
+	Unstored bool  `json:"w,omitzero"`
+	Skipped  bool  `json:"x,omitzero"`
+}
+
+func (list entries) pack() (packed []series) {
+	previous := entry{number: -1}
+	for _, e := range list {
+		next := series{
+			Count: 1, Duration: e.duration, Unused: e.number - previous.number - 1, Gap: e.begun - previous.end(),
+			Init: e.init - previous.init, Unstored: !e.stored, Skipped: e.skipped,
+		}
+		repeats := len(packed) > 0 && next == series{Count: 1, Duration: previous.duration, Unstored: !previous.stored, Skipped: previous.skipped}
+		if repeats {
+			packed[len(packed)-1].Count++
+		} else {
+			packed = append(packed, next)
+		}
+		previous = e
+	}
+	return packed
+}
+
+func unpack(packed []series) (list entries) {
+	next := entry{}
+	for _, s := range packed {
+		next = entry{
+			number: next.number + s.Unused, init: next.init + s.Init, begun: next.begun + s.Gap,
+			duration: s.Duration, stored: !s.Unstored, skipped: s.Skipped,
+		}
+		for range s.Count {
+			list = append(list, next)
+			next.number, next.begun = next.number+1, next.end()
+		}
+	}
+	return list
+}
+
+// The tolerance, in milliseconds, is how far the end of a segment may be from where the playlist has it.
+// It doubles with each seriesPerStep series, so that a long overload does not fill component.MaxState.
+const (
+	leastTolerance = 50
+	mostDoublings  = 3
+	seriesPerStep  = 100
+)
+
+// rounded gives a new entry the requested duration if that is within the tolerance. The error does not add up,
+// because the next entry begins where this one is said to end.
+func (list entries) rounded(e entry, target time.Duration) entry {
+	if len(list) == 0 || !e.continues(list[len(list)-1]) {
+		if (time.Duration(e.duration)*time.Millisecond - target).Abs() <= leastTolerance*time.Millisecond {
+			e.duration = target.Milliseconds()
+		}
+		return e
+	}
+
+	end, usual := e.end(), target.Milliseconds()
+	tolerance := int64(leastTolerance) << min(len(list.pack())/seriesPerStep, mostDoublings)
+	if previous := list[len(list)-1].end(); e.begun < previous+usual { // otherwise the process has not run for a while
+		e.begun = previous
+	}
+
+	e.duration = min(max(end-e.begun, 1), usual+499) // it must round to the target duration
+	if max(e.duration-usual, usual-e.duration) <= tolerance {
+		e.duration = usual
+	}
+	return e
+}
+
+// manifestName is the file in a run's directory that lists its segments, each once its file is synced.
+const manifestName = "egress.json"
+
+const manifestVersion = 1
+
+// manifest lets another run, or a sweep, use the directory of a run. It is part of the format segments-1.
+type manifest struct {
+	Version int      `json:"version"`
+	Layout  layout   `json:"layout"`
+	Series  []series `json:"series"`
+}
+
+// readManifest takes an empty text for the manifest of a run without a segment.
+func readManifest(text []byte) (m manifest, err error) {
+	if len(text) == 0 {
+		return m, nil
+	}
+	if err := json.Unmarshal(text, &m); err != nil {
+		return m, fmt.Errorf("%s: %w", manifestName, err)
+	}
+	if m.Version != manifestVersion {
+		return m, errNewer
+	}
+	return m, m.Layout.check()
+}
