@@ -49,7 +49,7 @@ func TestEgressRefusals(t *testing.T) {
 		}{
 			{`"file":{"azure":{"accountName":"a"}}`, "azure", 501},
 			{`"fileOutputs":[{"gcp":{}}],"customBaseUrl":"` + l.hookURL + `"`, "custom_base_url; gcp", 501},
-			{`"segmentOutputs":[{"playlistName":"a"}]`, "segment_outputs", 501},
+			{`"segmentOutputs":[{"playlistName":"../a"}]`, "playlist_name", 400},
 			{`"file":{"fileType":"MP3"}`, "file_type", 501},
 			{`"file":{"fileType":"MCAP"}`, "file_type MCAP", 501},
 			{`"file":{},"preset":"PASSTHROUGH"`, "preset PASSTHROUGH", 501},

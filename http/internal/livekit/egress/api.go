@@ -138,6 +138,8 @@ func refusal(err error, kind string, components int) error {
 		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it; only a node that has started without any ffmpeg needs a restart")
 	case errors.Is(err, room.ErrComponentLimit) && components >= room.MaxComponents:
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has %d components, which is the limit", room.MaxComponents)
+	case errors.Is(err, room.ErrComponentLimit) && kind == roomtype.ComponentHLS:
+		return twirp.Errorf(twirp.FailedPrecondition, "the room already has segments with this playlist_name, live_playlist_name or filename_prefix")
 	case errors.Is(err, room.ErrComponentLimit):
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording with this filepath or filename_prefix")
 	case errors.Is(err, room.ErrCompositionLimit):

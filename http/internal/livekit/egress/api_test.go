@@ -121,8 +121,8 @@ func TestRefusedRequests(t *testing.T) {
 	for name, c := range map[string]struct{ fields, want string }{
 		"custom base URL":      {`"file":{},"customBaseUrl":"http://127.0.0.1/"`, `501.*custom_base_url`},
 		"audio mixing":         {`"file":{},"audioMixing":"DUAL_CHANNEL_ALTERNATE"`, `501.*audio_mixing`},
-		"segments":             {`"fileOutputs":[{}],"segments":{}`, `501.*segments`},
-		"segment outputs":      {`"file":{},"segmentOutputs":[{}]`, `501.*segment_outputs`},
+		"segments":             {`"fileOutputs":[{}],"segments":{"azure":{}}`, `501.*azure`},
+		"segment outputs":      {`"file":{},"segmentOutputs":[{},{}]`, `400.*segment_outputs`},
 		"layout":               {`"file":{},"layout":"tiles"`, `501.*layout`},
 		"file type":            {`"file":{"fileType":"MP3"}`, `501.*file_type MP3`},
 		"preset":               {`"file":{},"preset":"PASSTHROUGH"`, `501.*preset PASSTHROUGH`},

@@ -54,6 +54,9 @@ func (a API) checkReleases(ctx context.Context, in room.Room, r request) error {
 
 // featureOf080 names a part of the request that release 0.7.0 lacks; "": there is none.
 func (r request) featureOf080() string {
+	if r.segments() != nil {
+		return "the request has segment_outputs"
+	}
 	if r.file.GetGcp() != nil {
 		return "the storage is gcp"
 	}

@@ -26,7 +26,7 @@ const (
 	lostStreamWait, lostFileWait = 30 * time.Second, time.Hour
 )
 
-// record is an egress, in the format egress-1. Its times are in Unix nanoseconds.
+// record is an egress, in the format egress-2. Its times are in Unix nanoseconds.
 type record struct {
 	Egress string      `json:"id"`
 	Room   roomtype.ID `json:"room"`
@@ -67,6 +67,10 @@ type output struct {
 	Location string   `json:"location,omitempty"`
 	Size     int64    `json:"size,omitempty"`
 	Duration int64    `json:"duration,omitempty"`
+
+	// Of segments. Location is that of their playlist.
+	LiveLocation string `json:"liveLocation,omitempty"`
+	Segments     int    `json:"segments,omitempty"`
 }
 
 // ID implements sharedrecord.Record.
@@ -112,7 +116,7 @@ func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < componen
 func (r record) alerts(before record) bool {
 	for kind, o := range r.Outputs {
 		was := before.Outputs[kind]
-		fileFails := kind == roomtype.ComponentRecording && o.Error != "" && o.Error != was.Error && !o.NoMedia
+		fileFails := kind != roomtype.ComponentRTMP && o.Error != "" && o.Error != was.Error && !o.NoMedia
 		if fileFails || o.Lasting > was.Lasting || !slices.Equal(o.failedDestinations(), was.failedDestinations()) {
 			return true
 		}
@@ -151,7 +155,7 @@ func (r record) at(kind string, now time.Time) output {
 	if !o.lost() {
 		return o
 	}
-	if kind == roomtype.ComponentRecording {
+	if kind != roomtype.ComponentRTMP {
 		wait = lostFileWait
 	}
 	o.Stage, o.Left, o.Updated, o.Error = component.Ending, cmp.Or(o.Left, o.Missing), o.Missing, "the node that ran the egress has not reported its end"
@@ -198,9 +202,12 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 			failures = append(failures, o.Error)
 		}
 		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
-		if kind == roomtype.ComponentRecording {
+		switch kind {
+		case roomtype.ComponentRecording:
 			o.describeFile(info)
-		} else {
+		case roomtype.ComponentHLS:
+			o.describeSegments(info)
+		default:
 			o.describeStreams(info)
 		}
 	}

@@ -61,7 +61,6 @@ func (r request) check() error {
 	}
 	unsupported := map[string]bool{
 		"custom_base_url": r.CustomBaseUrl != "", "audio_mixing " + r.AudioMixing.String(): r.AudioMixing != 0 && r.AudioMixing != lkpb.AudioMixing_DUAL_CHANNEL_AGENT,
-		"segments": r.GetSegments() != nil, "segment_outputs": len(r.SegmentOutputs) > 0,
 		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
 		"file_type " + r.file.GetFileType().String():           r.file.GetFileType() > lkpb.EncodedFileType_OGG,
 		"preset " + r.GetPreset().String():                     r.GetPreset() > lkpb.EncodingOptionsPreset_PORTRAIT_H264_1080P_60,
@@ -81,18 +80,19 @@ func (r request) check() error {
 	if name := unsupportedGCP(r.file); name != "" {
 		unsupported[name] = true
 	}
+	r.addUnsupportedOfSegments(unsupported)
 	maps.DeleteFunc(unsupported, func(_ string, used bool) bool { return !used })
 	switch {
 	case len(unsupported) > 0:
 		return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement %s", strings.Join(slices.Sorted(maps.Keys(unsupported)), "; "))
-	case r.file == nil && r.stream == nil:
-		return twirp.Errorf(twirp.InvalidArgument, "the request needs file_outputs or stream_outputs")
+	case r.file == nil && r.stream == nil && r.segments() == nil:
+		return twirp.Errorf(twirp.InvalidArgument, "the request needs file_outputs, stream_outputs or segment_outputs")
 	case len(r.FileOutputs) > 1 || len(r.StreamOutputs) > 1:
 		return twirp.Errorf(twirp.InvalidArgument, "file_outputs and stream_outputs may have one entry each")
 	case r.ogg() && (!r.AudioOnly || advanced.GetAudioCodec() == lkpb.AudioCodec_AAC):
 		return twirp.Errorf(twirp.InvalidArgument, "file_type OGG needs audio_only and the audio_codec OPUS")
 	}
-	return nil
+	return r.checkSegments()
 }
 
 // encoding has the options that both components share.
@@ -147,6 +147,13 @@ func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (lis
 		}
 		o["urls"] = urls
 		list = append(list, roomtype.ComponentConfig{Type: roomtype.ComponentRTMP, Options: o})
+	}
+	if r.segments() != nil {
+		config, err := r.segmentComponent(info, names)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, config)
 	}
 	return list, nil
 }

@@ -90,9 +90,9 @@ func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s storage) er
 	case *lkpb.Output_Stream:
 		c.StreamOutputs = append(c.StreamOutputs, config.Stream)
 	case *lkpb.Output_Segments:
-		return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement the output segments")
+		c.SegmentOutputs = append(c.SegmentOutputs, withStorage(config.Segments, s))
 	default:
-		return twirp.Errorf(twirp.InvalidArgument, "each of the outputs needs file, stream or images")
+		return twirp.Errorf(twirp.InvalidArgument, "each of the outputs needs file, stream, segments or images")
 	}
 	return nil
 }

@@ -54,13 +54,13 @@ func TestStartEgressMakesTheComponentsOfTheOlderMethod(t *testing.T) {
 func TestStartEgress(t *testing.T) {
 	const file = `"outputs":[{"file":{"filepath":"a"}}]`
 	for fields, pattern := range map[string]string{
-		`"template":{},` + file:                                        `200.*"egress":.*"template"`,
-		`"web":{"url":"http://127.0.0.1"},` + file:                     `501.*source web`,
-		`"media":{},` + file:                                           `501.*source media`,
-		file:                                                           `400.*template`,
-		`"template":{}`:                                                `400.*outputs`,
-		`"template":{},"outputs":[{}]`:                                 `400.*outputs`,
-		`"template":{},"outputs":[{"segments":{}}]`:                    `501.*segments`,
+		`"template":{},` + file:                    `200.*"egress":.*"template"`,
+		`"web":{"url":"http://127.0.0.1"},` + file: `501.*source web`,
+		`"media":{},` + file:                       `501.*source media`,
+		file:                                       `400.*template`,
+		`"template":{}`:                            `400.*outputs`,
+		`"template":{},"outputs":[{}]`:             `400.*outputs`,
+		`"template":{},"outputs":[{"segments":{"azure":{}}}]`:          `501.*azure`,
 		`"template":{"custom_base_url":"x"},` + file:                   `501.*custom_base_url`,
 		`"template":{},"storage":{"gcp":{}},` + file:                   `501.*storage.gcp`,
 		`"template":{},"outputs":[{"file":{}},{"file":{}}]`:            `400.*one entry`,

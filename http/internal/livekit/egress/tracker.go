@@ -1,5 +1,5 @@
-// Package egress serves LiveKit's Egress service. An egress is a component recording, a component rtmp,
-// or both, and a record that every node has.
+// Package egress serves LiveKit's Egress service. An egress is a component recording, rtmp or hls
+// for each of its outputs, and a record that every node has.
 //
 // Each component carries its egress's first record as an option. The node that runs it can therefore
 // update the record and send the webhooks without any other node, also after a move or a restart.
@@ -78,14 +78,16 @@ func (t *Tracker) Report(p component.Progress) {
 	o := output{
 		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
+		LiveLocation: p.LiveLocation, Segments: p.Segments,
 	}
 	for _, fault := range p.Faults {
 		o.Faults = append(o.Faults, textOf(fault))
 	}
-	if p.Stage == component.Active {
+	if p.Stage == component.Active || p.Segments > 0 { // segments may end before their first playlist
 		// An encoder begins a few milliseconds before its input, which may be before the request.
 		o.Began = max(cmp.Or(p.Began, o.Updated), min(given.Record.Outputs[given.Output].Updated, o.Updated))
-	} else if p.Stage > component.Active {
+	}
+	if p.Stage > component.Active {
 		o.Left = o.Updated
 	}
 	t.tell(given.Record.with(given.Output, o), now)

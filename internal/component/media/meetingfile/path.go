@@ -26,10 +26,15 @@ type Names struct {
 // Path expands the template of a file's path. The result ends with an extension such as ".mp4".
 func (n Names) Path(template, extension string) (string, error) {
 	expanded, err := n.Prefix(template)
-	if own := path.Ext(expanded); slices.Contains([]string{".mp4", ".ogg", ".webm", ".mp3", ".ts", ".m3u8", ".ivf", ".jpeg", ".raw"}, own) {
-		expanded = strings.TrimSuffix(expanded, own)
+	return WithoutExtension(expanded) + extension, err
+}
+
+// WithoutExtension removes the extension of a media file or a playlist, and no other.
+func WithoutExtension(name string) string {
+	if own := path.Ext(name); slices.Contains([]string{".mp4", ".ogg", ".webm", ".mp3", ".ts", ".m3u8", ".ivf", ".jpeg", ".raw"}, own) {
+		return strings.TrimSuffix(name, own)
 	}
-	return expanded + extension, err
+	return name
 }
 
 // Prefix expands a template. The result never leaves the folder that the template names, whatever

@@ -449,6 +449,101 @@ func (ImageFileSuffix) EnumDescriptor() ([]byte, []int) {
 	return file_lkegress_proto_rawDescGZIP(), []int{7}
 }
 
+type SegmentedFileProtocol int32
+
+const (
+	SegmentedFileProtocol_DEFAULT_SEGMENTED_FILE_PROTOCOL SegmentedFileProtocol = 0
+	SegmentedFileProtocol_HLS_PROTOCOL                    SegmentedFileProtocol = 1
+	SegmentedFileProtocol_HLS_FMP4_PROTOCOL               SegmentedFileProtocol = 2
+)
+
+// Enum value maps for SegmentedFileProtocol.
+var (
+	SegmentedFileProtocol_name = map[int32]string{
+		0: "DEFAULT_SEGMENTED_FILE_PROTOCOL",
+		1: "HLS_PROTOCOL",
+		2: "HLS_FMP4_PROTOCOL",
+	}
+	SegmentedFileProtocol_value = map[string]int32{
+		"DEFAULT_SEGMENTED_FILE_PROTOCOL": 0,
+		"HLS_PROTOCOL":                    1,
+		"HLS_FMP4_PROTOCOL":               2,
+	}
+)
+
+func (x SegmentedFileProtocol) Enum() *SegmentedFileProtocol {
+	p := new(SegmentedFileProtocol)
+	*p = x
+	return p
+}
+
+func (x SegmentedFileProtocol) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SegmentedFileProtocol) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkegress_proto_enumTypes[8].Descriptor()
+}
+
+func (SegmentedFileProtocol) Type() protoreflect.EnumType {
+	return &file_lkegress_proto_enumTypes[8]
+}
+
+func (x SegmentedFileProtocol) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SegmentedFileProtocol.Descriptor instead.
+func (SegmentedFileProtocol) EnumDescriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{8}
+}
+
+type SegmentedFileSuffix int32
+
+const (
+	SegmentedFileSuffix_INDEX     SegmentedFileSuffix = 0
+	SegmentedFileSuffix_TIMESTAMP SegmentedFileSuffix = 1
+)
+
+// Enum value maps for SegmentedFileSuffix.
+var (
+	SegmentedFileSuffix_name = map[int32]string{
+		0: "INDEX",
+		1: "TIMESTAMP",
+	}
+	SegmentedFileSuffix_value = map[string]int32{
+		"INDEX":     0,
+		"TIMESTAMP": 1,
+	}
+)
+
+func (x SegmentedFileSuffix) Enum() *SegmentedFileSuffix {
+	p := new(SegmentedFileSuffix)
+	*p = x
+	return p
+}
+
+func (x SegmentedFileSuffix) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SegmentedFileSuffix) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkegress_proto_enumTypes[9].Descriptor()
+}
+
+func (SegmentedFileSuffix) Type() protoreflect.EnumType {
+	return &file_lkegress_proto_enumTypes[9]
+}
+
+func (x SegmentedFileSuffix) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SegmentedFileSuffix.Descriptor instead.
+func (SegmentedFileSuffix) EnumDescriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{9}
+}
+
 type EgressSourceType int32
 
 const (
@@ -479,11 +574,11 @@ func (x EgressSourceType) String() string {
 }
 
 func (EgressSourceType) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[8].Descriptor()
+	return file_lkegress_proto_enumTypes[10].Descriptor()
 }
 
 func (EgressSourceType) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[8]
+	return &file_lkegress_proto_enumTypes[10]
 }
 
 func (x EgressSourceType) Number() protoreflect.EnumNumber {
@@ -492,7 +587,7 @@ func (x EgressSourceType) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EgressSourceType.Descriptor instead.
 func (EgressSourceType) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{8}
+	return file_lkegress_proto_rawDescGZIP(), []int{10}
 }
 
 type EgressStatus int32
@@ -540,11 +635,11 @@ func (x EgressStatus) String() string {
 }
 
 func (EgressStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[9].Descriptor()
+	return file_lkegress_proto_enumTypes[11].Descriptor()
 }
 
 func (EgressStatus) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[9]
+	return &file_lkegress_proto_enumTypes[11]
 }
 
 func (x EgressStatus) Number() protoreflect.EnumNumber {
@@ -553,7 +648,7 @@ func (x EgressStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EgressStatus.Descriptor instead.
 func (EgressStatus) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{9}
+	return file_lkegress_proto_rawDescGZIP(), []int{11}
 }
 
 // This is ParticipantInfo.Kind, whose file imports this one.
@@ -602,11 +697,11 @@ func (x AudioRoute_Kind) String() string {
 }
 
 func (AudioRoute_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[10].Descriptor()
+	return file_lkegress_proto_enumTypes[12].Descriptor()
 }
 
 func (AudioRoute_Kind) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[10]
+	return &file_lkegress_proto_enumTypes[12]
 }
 
 func (x AudioRoute_Kind) Number() protoreflect.EnumNumber {
@@ -651,11 +746,11 @@ func (x StreamInfo_Status) String() string {
 }
 
 func (StreamInfo_Status) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkegress_proto_enumTypes[11].Descriptor()
+	return file_lkegress_proto_enumTypes[13].Descriptor()
 }
 
 func (StreamInfo_Status) Type() protoreflect.EnumType {
-	return &file_lkegress_proto_enumTypes[11]
+	return &file_lkegress_proto_enumTypes[13]
 }
 
 func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
@@ -664,7 +759,7 @@ func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamInfo_Status.Descriptor instead.
 func (StreamInfo_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{35, 0}
+	return file_lkegress_proto_rawDescGZIP(), []int{36, 0}
 }
 
 type RoomCompositeEgressRequest struct {
@@ -3078,7 +3173,21 @@ func (x *S3Upload) GetAssumeRoleArn() string {
 }
 
 type SegmentedFileOutput struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Protocol         SegmentedFileProtocol  `protobuf:"varint,1,opt,name=protocol,proto3,enum=fjord.livekit.SegmentedFileProtocol" json:"protocol,omitempty"`
+	FilenamePrefix   string                 `protobuf:"bytes,2,opt,name=filename_prefix,json=filenamePrefix,proto3" json:"filename_prefix,omitempty"`
+	PlaylistName     string                 `protobuf:"bytes,3,opt,name=playlist_name,json=playlistName,proto3" json:"playlist_name,omitempty"`
+	LivePlaylistName string                 `protobuf:"bytes,11,opt,name=live_playlist_name,json=livePlaylistName,proto3" json:"live_playlist_name,omitempty"`
+	SegmentDuration  uint32                 `protobuf:"varint,4,opt,name=segment_duration,json=segmentDuration,proto3" json:"segment_duration,omitempty"`
+	FilenameSuffix   SegmentedFileSuffix    `protobuf:"varint,10,opt,name=filename_suffix,json=filenameSuffix,proto3,enum=fjord.livekit.SegmentedFileSuffix" json:"filename_suffix,omitempty"`
+	DisableManifest  bool                   `protobuf:"varint,8,opt,name=disable_manifest,json=disableManifest,proto3" json:"disable_manifest,omitempty"`
+	// Types that are valid to be assigned to Output:
+	//
+	//	*SegmentedFileOutput_S3
+	//	*SegmentedFileOutput_Gcp
+	//	*SegmentedFileOutput_Azure
+	//	*SegmentedFileOutput_AliOSS
+	Output        isSegmentedFileOutput_Output `protobuf_oneof:"output"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3112,6 +3221,126 @@ func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
 func (*SegmentedFileOutput) Descriptor() ([]byte, []int) {
 	return file_lkegress_proto_rawDescGZIP(), []int{22}
 }
+
+func (x *SegmentedFileOutput) GetProtocol() SegmentedFileProtocol {
+	if x != nil {
+		return x.Protocol
+	}
+	return SegmentedFileProtocol_DEFAULT_SEGMENTED_FILE_PROTOCOL
+}
+
+func (x *SegmentedFileOutput) GetFilenamePrefix() string {
+	if x != nil {
+		return x.FilenamePrefix
+	}
+	return ""
+}
+
+func (x *SegmentedFileOutput) GetPlaylistName() string {
+	if x != nil {
+		return x.PlaylistName
+	}
+	return ""
+}
+
+func (x *SegmentedFileOutput) GetLivePlaylistName() string {
+	if x != nil {
+		return x.LivePlaylistName
+	}
+	return ""
+}
+
+func (x *SegmentedFileOutput) GetSegmentDuration() uint32 {
+	if x != nil {
+		return x.SegmentDuration
+	}
+	return 0
+}
+
+func (x *SegmentedFileOutput) GetFilenameSuffix() SegmentedFileSuffix {
+	if x != nil {
+		return x.FilenameSuffix
+	}
+	return SegmentedFileSuffix_INDEX
+}
+
+func (x *SegmentedFileOutput) GetDisableManifest() bool {
+	if x != nil {
+		return x.DisableManifest
+	}
+	return false
+}
+
+func (x *SegmentedFileOutput) GetOutput() isSegmentedFileOutput_Output {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *SegmentedFileOutput) GetS3() *S3Upload {
+	if x != nil {
+		if x, ok := x.Output.(*SegmentedFileOutput_S3); ok {
+			return x.S3
+		}
+	}
+	return nil
+}
+
+func (x *SegmentedFileOutput) GetGcp() *GCPUpload {
+	if x != nil {
+		if x, ok := x.Output.(*SegmentedFileOutput_Gcp); ok {
+			return x.Gcp
+		}
+	}
+	return nil
+}
+
+func (x *SegmentedFileOutput) GetAzure() *AzureBlobUpload {
+	if x != nil {
+		if x, ok := x.Output.(*SegmentedFileOutput_Azure); ok {
+			return x.Azure
+		}
+	}
+	return nil
+}
+
+func (x *SegmentedFileOutput) GetAliOSS() *AliOSSUpload {
+	if x != nil {
+		if x, ok := x.Output.(*SegmentedFileOutput_AliOSS); ok {
+			return x.AliOSS
+		}
+	}
+	return nil
+}
+
+type isSegmentedFileOutput_Output interface {
+	isSegmentedFileOutput_Output()
+}
+
+type SegmentedFileOutput_S3 struct {
+	S3 *S3Upload `protobuf:"bytes,5,opt,name=s3,proto3,oneof"`
+}
+
+type SegmentedFileOutput_Gcp struct {
+	Gcp *GCPUpload `protobuf:"bytes,6,opt,name=gcp,proto3,oneof"`
+}
+
+type SegmentedFileOutput_Azure struct {
+	Azure *AzureBlobUpload `protobuf:"bytes,7,opt,name=azure,proto3,oneof"`
+}
+
+type SegmentedFileOutput_AliOSS struct {
+	AliOSS *AliOSSUpload `protobuf:"bytes,9,opt,name=aliOSS,proto3,oneof"`
+}
+
+func (*SegmentedFileOutput_S3) isSegmentedFileOutput_Output() {}
+
+func (*SegmentedFileOutput_Gcp) isSegmentedFileOutput_Output() {}
+
+func (*SegmentedFileOutput_Azure) isSegmentedFileOutput_Output() {}
+
+func (*SegmentedFileOutput_AliOSS) isSegmentedFileOutput_Output() {}
 
 type GCPUpload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3558,19 +3787,21 @@ type EgressInfo struct {
 	//
 	//	*EgressInfo_Stream
 	//	*EgressInfo_File
-	Result        isEgressInfo_Result `protobuf_oneof:"result"`
-	Error         string              `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
-	StartedAt     int64               `protobuf:"varint,10,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
-	EndedAt       int64               `protobuf:"varint,11,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	RoomName      string              `protobuf:"bytes,13,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
-	StreamResults []*StreamInfo       `protobuf:"bytes,15,rep,name=stream_results,json=streamResults,proto3" json:"stream_results,omitempty"`
-	FileResults   []*FileInfo         `protobuf:"bytes,16,rep,name=file_results,json=fileResults,proto3" json:"file_results,omitempty"`
-	UpdatedAt     int64               `protobuf:"varint,18,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
-	Details       string              `protobuf:"bytes,21,opt,name=details,proto3" json:"details,omitempty"`
-	ErrorCode     int32               `protobuf:"varint,22,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
-	SourceType    EgressSourceType    `protobuf:"varint,26,opt,name=source_type,json=sourceType,proto3,enum=fjord.livekit.EgressSourceType" json:"source_type,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	//	*EgressInfo_Segments
+	Result         isEgressInfo_Result `protobuf_oneof:"result"`
+	Error          string              `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
+	StartedAt      int64               `protobuf:"varint,10,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	EndedAt        int64               `protobuf:"varint,11,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	RoomName       string              `protobuf:"bytes,13,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	StreamResults  []*StreamInfo       `protobuf:"bytes,15,rep,name=stream_results,json=streamResults,proto3" json:"stream_results,omitempty"`
+	FileResults    []*FileInfo         `protobuf:"bytes,16,rep,name=file_results,json=fileResults,proto3" json:"file_results,omitempty"`
+	SegmentResults []*SegmentsInfo     `protobuf:"bytes,17,rep,name=segment_results,json=segmentResults,proto3" json:"segment_results,omitempty"`
+	UpdatedAt      int64               `protobuf:"varint,18,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	Details        string              `protobuf:"bytes,21,opt,name=details,proto3" json:"details,omitempty"`
+	ErrorCode      int32               `protobuf:"varint,22,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
+	SourceType     EgressSourceType    `protobuf:"varint,26,opt,name=source_type,json=sourceType,proto3,enum=fjord.livekit.EgressSourceType" json:"source_type,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *EgressInfo) Reset() {
@@ -3701,6 +3932,15 @@ func (x *EgressInfo) GetFile() *FileInfo {
 	return nil
 }
 
+func (x *EgressInfo) GetSegments() *SegmentsInfo {
+	if x != nil {
+		if x, ok := x.Result.(*EgressInfo_Segments); ok {
+			return x.Segments
+		}
+	}
+	return nil
+}
+
 func (x *EgressInfo) GetError() string {
 	if x != nil {
 		return x.Error
@@ -3739,6 +3979,13 @@ func (x *EgressInfo) GetStreamResults() []*StreamInfo {
 func (x *EgressInfo) GetFileResults() []*FileInfo {
 	if x != nil {
 		return x.FileResults
+	}
+	return nil
+}
+
+func (x *EgressInfo) GetSegmentResults() []*SegmentsInfo {
+	if x != nil {
+		return x.SegmentResults
 	}
 	return nil
 }
@@ -3817,9 +4064,123 @@ type EgressInfo_File struct {
 	File *FileInfo `protobuf:"bytes,8,opt,name=file,proto3,oneof"`
 }
 
+type EgressInfo_Segments struct {
+	Segments *SegmentsInfo `protobuf:"bytes,12,opt,name=segments,proto3,oneof"`
+}
+
 func (*EgressInfo_Stream) isEgressInfo_Result() {}
 
 func (*EgressInfo_File) isEgressInfo_Result() {}
+
+func (*EgressInfo_Segments) isEgressInfo_Result() {}
+
+type SegmentsInfo struct {
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	PlaylistName         string                 `protobuf:"bytes,1,opt,name=playlist_name,json=playlistName,proto3" json:"playlist_name,omitempty"`
+	LivePlaylistName     string                 `protobuf:"bytes,8,opt,name=live_playlist_name,json=livePlaylistName,proto3" json:"live_playlist_name,omitempty"`
+	Duration             int64                  `protobuf:"varint,2,opt,name=duration,proto3" json:"duration,omitempty"`
+	Size                 int64                  `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	PlaylistLocation     string                 `protobuf:"bytes,4,opt,name=playlist_location,json=playlistLocation,proto3" json:"playlist_location,omitempty"`
+	LivePlaylistLocation string                 `protobuf:"bytes,9,opt,name=live_playlist_location,json=livePlaylistLocation,proto3" json:"live_playlist_location,omitempty"`
+	SegmentCount         int64                  `protobuf:"varint,5,opt,name=segment_count,json=segmentCount,proto3" json:"segment_count,omitempty"`
+	StartedAt            int64                  `protobuf:"varint,6,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	EndedAt              int64                  `protobuf:"varint,7,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
+}
+
+func (x *SegmentsInfo) Reset() {
+	*x = SegmentsInfo{}
+	mi := &file_lkegress_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SegmentsInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SegmentsInfo) ProtoMessage() {}
+
+func (x *SegmentsInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SegmentsInfo.ProtoReflect.Descriptor instead.
+func (*SegmentsInfo) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *SegmentsInfo) GetPlaylistName() string {
+	if x != nil {
+		return x.PlaylistName
+	}
+	return ""
+}
+
+func (x *SegmentsInfo) GetLivePlaylistName() string {
+	if x != nil {
+		return x.LivePlaylistName
+	}
+	return ""
+}
+
+func (x *SegmentsInfo) GetDuration() int64 {
+	if x != nil {
+		return x.Duration
+	}
+	return 0
+}
+
+func (x *SegmentsInfo) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *SegmentsInfo) GetPlaylistLocation() string {
+	if x != nil {
+		return x.PlaylistLocation
+	}
+	return ""
+}
+
+func (x *SegmentsInfo) GetLivePlaylistLocation() string {
+	if x != nil {
+		return x.LivePlaylistLocation
+	}
+	return ""
+}
+
+func (x *SegmentsInfo) GetSegmentCount() int64 {
+	if x != nil {
+		return x.SegmentCount
+	}
+	return 0
+}
+
+func (x *SegmentsInfo) GetStartedAt() int64 {
+	if x != nil {
+		return x.StartedAt
+	}
+	return 0
+}
+
+func (x *SegmentsInfo) GetEndedAt() int64 {
+	if x != nil {
+		return x.EndedAt
+	}
+	return 0
+}
 
 type FileInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3835,7 +4196,7 @@ type FileInfo struct {
 
 func (x *FileInfo) Reset() {
 	*x = FileInfo{}
-	mi := &file_lkegress_proto_msgTypes[33]
+	mi := &file_lkegress_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3847,7 +4208,7 @@ func (x *FileInfo) String() string {
 func (*FileInfo) ProtoMessage() {}
 
 func (x *FileInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[33]
+	mi := &file_lkegress_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3860,7 +4221,7 @@ func (x *FileInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileInfo.ProtoReflect.Descriptor instead.
 func (*FileInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{33}
+	return file_lkegress_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FileInfo) GetFilename() string {
@@ -3914,7 +4275,7 @@ type StreamInfoList struct {
 
 func (x *StreamInfoList) Reset() {
 	*x = StreamInfoList{}
-	mi := &file_lkegress_proto_msgTypes[34]
+	mi := &file_lkegress_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3926,7 +4287,7 @@ func (x *StreamInfoList) String() string {
 func (*StreamInfoList) ProtoMessage() {}
 
 func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[34]
+	mi := &file_lkegress_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3939,7 +4300,7 @@ func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfoList.ProtoReflect.Descriptor instead.
 func (*StreamInfoList) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{34}
+	return file_lkegress_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StreamInfoList) GetInfo() []*StreamInfo {
@@ -3963,7 +4324,7 @@ type StreamInfo struct {
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_lkegress_proto_msgTypes[35]
+	mi := &file_lkegress_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4336,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[35]
+	mi := &file_lkegress_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4349,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{35}
+	return file_lkegress_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StreamInfo) GetUrl() string {
@@ -4237,8 +4598,21 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x0fassume_role_arn\x18\f \x01(\tR\rassumeRoleArn\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x15\n" +
-	"\x13SegmentedFileOutput\"w\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
+	"\x13SegmentedFileOutput\x12@\n" +
+	"\bprotocol\x18\x01 \x01(\x0e2$.fjord.livekit.SegmentedFileProtocolR\bprotocol\x12'\n" +
+	"\x0ffilename_prefix\x18\x02 \x01(\tR\x0efilenamePrefix\x12#\n" +
+	"\rplaylist_name\x18\x03 \x01(\tR\fplaylistName\x12,\n" +
+	"\x12live_playlist_name\x18\v \x01(\tR\x10livePlaylistName\x12)\n" +
+	"\x10segment_duration\x18\x04 \x01(\rR\x0fsegmentDuration\x12K\n" +
+	"\x0ffilename_suffix\x18\n" +
+	" \x01(\x0e2\".fjord.livekit.SegmentedFileSuffixR\x0efilenameSuffix\x12)\n" +
+	"\x10disable_manifest\x18\b \x01(\bR\x0fdisableManifest\x12)\n" +
+	"\x02s3\x18\x05 \x01(\v2\x17.fjord.livekit.S3UploadH\x00R\x02s3\x12,\n" +
+	"\x03gcp\x18\x06 \x01(\v2\x18.fjord.livekit.GCPUploadH\x00R\x03gcp\x126\n" +
+	"\x05azure\x18\a \x01(\v2\x1e.fjord.livekit.AzureBlobUploadH\x00R\x05azure\x125\n" +
+	"\x06aliOSS\x18\t \x01(\v2\x1b.fjord.livekit.AliOSSUploadH\x00R\x06aliOSSB\b\n" +
+	"\x06output\"w\n" +
 	"\tGCPUpload\x12 \n" +
 	"\vcredentials\x18\x01 \x01(\tR\vcredentials\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\tR\x06bucket\x120\n" +
@@ -4261,7 +4635,7 @@ const file_lkegress_proto_rawDesc = "" +
 	"\tegress_id\x18\x02 \x01(\tR\begressId\x12\x16\n" +
 	"\x06active\x18\x03 \x01(\bR\x06active\"E\n" +
 	"\x12ListEgressResponse\x12/\n" +
-	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\xe9\a\n" +
+	"\x05items\x18\x01 \x03(\v2\x19.fjord.livekit.EgressInfoR\x05items\"\xea\b\n" +
 	"\n" +
 	"EgressInfo\x12\x1b\n" +
 	"\tegress_id\x18\x01 \x01(\tR\begressId\x12\x17\n" +
@@ -4273,7 +4647,8 @@ const file_lkegress_proto_rawDesc = "" +
 	"\vparticipant\x18\x13 \x01(\v2'.fjord.livekit.ParticipantEgressRequestH\x00R\vparticipant\x12;\n" +
 	"\x06egress\x18\x1d \x01(\v2!.fjord.livekit.StartEgressRequestH\x00R\x06egress\x127\n" +
 	"\x06stream\x18\a \x01(\v2\x1d.fjord.livekit.StreamInfoListH\x01R\x06stream\x12-\n" +
-	"\x04file\x18\b \x01(\v2\x17.fjord.livekit.FileInfoH\x01R\x04file\x12\x14\n" +
+	"\x04file\x18\b \x01(\v2\x17.fjord.livekit.FileInfoH\x01R\x04file\x129\n" +
+	"\bsegments\x18\f \x01(\v2\x1b.fjord.livekit.SegmentsInfoH\x01R\bsegments\x12\x14\n" +
 	"\x05error\x18\t \x01(\tR\x05error\x12\x1d\n" +
 	"\n" +
 	"started_at\x18\n" +
@@ -4281,7 +4656,8 @@ const file_lkegress_proto_rawDesc = "" +
 	"\bended_at\x18\v \x01(\x03R\aendedAt\x12\x1b\n" +
 	"\troom_name\x18\r \x01(\tR\broomName\x12@\n" +
 	"\x0estream_results\x18\x0f \x03(\v2\x19.fjord.livekit.StreamInfoR\rstreamResults\x12:\n" +
-	"\ffile_results\x18\x10 \x03(\v2\x17.fjord.livekit.FileInfoR\vfileResults\x12\x1d\n" +
+	"\ffile_results\x18\x10 \x03(\v2\x17.fjord.livekit.FileInfoR\vfileResults\x12D\n" +
+	"\x0fsegment_results\x18\x11 \x03(\v2\x1b.fjord.livekit.SegmentsInfoR\x0esegmentResults\x12\x1d\n" +
 	"\n" +
 	"updated_at\x18\x12 \x01(\x03R\tupdatedAt\x12\x18\n" +
 	"\adetails\x18\x15 \x01(\tR\adetails\x12\x1d\n" +
@@ -4290,7 +4666,18 @@ const file_lkegress_proto_rawDesc = "" +
 	"\vsource_type\x18\x1a \x01(\x0e2\x1f.fjord.livekit.EgressSourceTypeR\n" +
 	"sourceTypeB\t\n" +
 	"\arequestB\b\n" +
-	"\x06result\"\xac\x01\n" +
+	"\x06result\"\xd3\x02\n" +
+	"\fSegmentsInfo\x12#\n" +
+	"\rplaylist_name\x18\x01 \x01(\tR\fplaylistName\x12,\n" +
+	"\x12live_playlist_name\x18\b \x01(\tR\x10livePlaylistName\x12\x1a\n" +
+	"\bduration\x18\x02 \x01(\x03R\bduration\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\x03R\x04size\x12+\n" +
+	"\x11playlist_location\x18\x04 \x01(\tR\x10playlistLocation\x124\n" +
+	"\x16live_playlist_location\x18\t \x01(\tR\x14livePlaylistLocation\x12#\n" +
+	"\rsegment_count\x18\x05 \x01(\x03R\fsegmentCount\x12\x1d\n" +
+	"\n" +
+	"started_at\x18\x06 \x01(\x03R\tstartedAt\x12\x19\n" +
+	"\bended_at\x18\a \x01(\x03R\aendedAt\"\xac\x01\n" +
 	"\bFileInfo\x12\x1a\n" +
 	"\bfilename\x18\x01 \x01(\tR\bfilename\x12\x1d\n" +
 	"\n" +
@@ -4364,7 +4751,14 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x0fImageFileSuffix\x12\x16\n" +
 	"\x12IMAGE_SUFFIX_INDEX\x10\x00\x12\x1a\n" +
 	"\x16IMAGE_SUFFIX_TIMESTAMP\x10\x01\x12\x1f\n" +
-	"\x1bIMAGE_SUFFIX_NONE_OVERWRITE\x10\x02*J\n" +
+	"\x1bIMAGE_SUFFIX_NONE_OVERWRITE\x10\x02*e\n" +
+	"\x15SegmentedFileProtocol\x12#\n" +
+	"\x1fDEFAULT_SEGMENTED_FILE_PROTOCOL\x10\x00\x12\x10\n" +
+	"\fHLS_PROTOCOL\x10\x01\x12\x15\n" +
+	"\x11HLS_FMP4_PROTOCOL\x10\x02*/\n" +
+	"\x13SegmentedFileSuffix\x12\t\n" +
+	"\x05INDEX\x10\x00\x12\r\n" +
+	"\tTIMESTAMP\x10\x01*J\n" +
 	"\x10EgressSourceType\x12\x1a\n" +
 	"\x16EGRESS_SOURCE_TYPE_WEB\x10\x00\x12\x1a\n" +
 	"\x16EGRESS_SOURCE_TYPE_SDK\x10\x01*\x9f\x01\n" +
@@ -4389,8 +4783,8 @@ func file_lkegress_proto_rawDescGZIP() []byte {
 	return file_lkegress_proto_rawDescData
 }
 
-var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
+var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_lkegress_proto_goTypes = []any{
 	(AudioChannel)(0),                   // 0: fjord.livekit.AudioChannel
 	(AudioMixing)(0),                    // 1: fjord.livekit.AudioMixing
@@ -4400,144 +4794,155 @@ var file_lkegress_proto_goTypes = []any{
 	(EncodedFileType)(0),                // 5: fjord.livekit.EncodedFileType
 	(StreamProtocol)(0),                 // 6: fjord.livekit.StreamProtocol
 	(ImageFileSuffix)(0),                // 7: fjord.livekit.ImageFileSuffix
-	(EgressSourceType)(0),               // 8: fjord.livekit.EgressSourceType
-	(EgressStatus)(0),                   // 9: fjord.livekit.EgressStatus
-	(AudioRoute_Kind)(0),                // 10: fjord.livekit.AudioRoute.Kind
-	(StreamInfo_Status)(0),              // 11: fjord.livekit.StreamInfo.Status
-	(*RoomCompositeEgressRequest)(nil),  // 12: fjord.livekit.RoomCompositeEgressRequest
-	(*ParticipantEgressRequest)(nil),    // 13: fjord.livekit.ParticipantEgressRequest
-	(*TrackCompositeEgressRequest)(nil), // 14: fjord.livekit.TrackCompositeEgressRequest
-	(*TrackEgressRequest)(nil),          // 15: fjord.livekit.TrackEgressRequest
-	(*DirectFileOutput)(nil),            // 16: fjord.livekit.DirectFileOutput
-	(*StartEgressRequest)(nil),          // 17: fjord.livekit.StartEgressRequest
-	(*TemplateSource)(nil),              // 18: fjord.livekit.TemplateSource
-	(*WebSource)(nil),                   // 19: fjord.livekit.WebSource
-	(*MediaSource)(nil),                 // 20: fjord.livekit.MediaSource
-	(*VideoConfig)(nil),                 // 21: fjord.livekit.VideoConfig
-	(*DataConfig)(nil),                  // 22: fjord.livekit.DataConfig
-	(*ParticipantVideo)(nil),            // 23: fjord.livekit.ParticipantVideo
-	(*AudioConfig)(nil),                 // 24: fjord.livekit.AudioConfig
-	(*AudioRoute)(nil),                  // 25: fjord.livekit.AudioRoute
-	(*Output)(nil),                      // 26: fjord.livekit.Output
-	(*FileOutput)(nil),                  // 27: fjord.livekit.FileOutput
-	(*StorageConfig)(nil),               // 28: fjord.livekit.StorageConfig
-	(*EncodingOptions)(nil),             // 29: fjord.livekit.EncodingOptions
-	(*EncodedFileOutput)(nil),           // 30: fjord.livekit.EncodedFileOutput
-	(*StreamOutput)(nil),                // 31: fjord.livekit.StreamOutput
-	(*ImageOutput)(nil),                 // 32: fjord.livekit.ImageOutput
-	(*S3Upload)(nil),                    // 33: fjord.livekit.S3Upload
-	(*SegmentedFileOutput)(nil),         // 34: fjord.livekit.SegmentedFileOutput
-	(*GCPUpload)(nil),                   // 35: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),             // 36: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),                // 37: fjord.livekit.AliOSSUpload
-	(*ProxyConfig)(nil),                 // 38: fjord.livekit.ProxyConfig
-	(*WebhookConfig)(nil),               // 39: fjord.livekit.WebhookConfig
-	(*FilterParams)(nil),                // 40: fjord.livekit.FilterParams
-	(*StopEgressRequest)(nil),           // 41: fjord.livekit.StopEgressRequest
-	(*ListEgressRequest)(nil),           // 42: fjord.livekit.ListEgressRequest
-	(*ListEgressResponse)(nil),          // 43: fjord.livekit.ListEgressResponse
-	(*EgressInfo)(nil),                  // 44: fjord.livekit.EgressInfo
-	(*FileInfo)(nil),                    // 45: fjord.livekit.FileInfo
-	(*StreamInfoList)(nil),              // 46: fjord.livekit.StreamInfoList
-	(*StreamInfo)(nil),                  // 47: fjord.livekit.StreamInfo
-	nil,                                 // 48: fjord.livekit.S3Upload.MetadataEntry
+	(SegmentedFileProtocol)(0),          // 8: fjord.livekit.SegmentedFileProtocol
+	(SegmentedFileSuffix)(0),            // 9: fjord.livekit.SegmentedFileSuffix
+	(EgressSourceType)(0),               // 10: fjord.livekit.EgressSourceType
+	(EgressStatus)(0),                   // 11: fjord.livekit.EgressStatus
+	(AudioRoute_Kind)(0),                // 12: fjord.livekit.AudioRoute.Kind
+	(StreamInfo_Status)(0),              // 13: fjord.livekit.StreamInfo.Status
+	(*RoomCompositeEgressRequest)(nil),  // 14: fjord.livekit.RoomCompositeEgressRequest
+	(*ParticipantEgressRequest)(nil),    // 15: fjord.livekit.ParticipantEgressRequest
+	(*TrackCompositeEgressRequest)(nil), // 16: fjord.livekit.TrackCompositeEgressRequest
+	(*TrackEgressRequest)(nil),          // 17: fjord.livekit.TrackEgressRequest
+	(*DirectFileOutput)(nil),            // 18: fjord.livekit.DirectFileOutput
+	(*StartEgressRequest)(nil),          // 19: fjord.livekit.StartEgressRequest
+	(*TemplateSource)(nil),              // 20: fjord.livekit.TemplateSource
+	(*WebSource)(nil),                   // 21: fjord.livekit.WebSource
+	(*MediaSource)(nil),                 // 22: fjord.livekit.MediaSource
+	(*VideoConfig)(nil),                 // 23: fjord.livekit.VideoConfig
+	(*DataConfig)(nil),                  // 24: fjord.livekit.DataConfig
+	(*ParticipantVideo)(nil),            // 25: fjord.livekit.ParticipantVideo
+	(*AudioConfig)(nil),                 // 26: fjord.livekit.AudioConfig
+	(*AudioRoute)(nil),                  // 27: fjord.livekit.AudioRoute
+	(*Output)(nil),                      // 28: fjord.livekit.Output
+	(*FileOutput)(nil),                  // 29: fjord.livekit.FileOutput
+	(*StorageConfig)(nil),               // 30: fjord.livekit.StorageConfig
+	(*EncodingOptions)(nil),             // 31: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),           // 32: fjord.livekit.EncodedFileOutput
+	(*StreamOutput)(nil),                // 33: fjord.livekit.StreamOutput
+	(*ImageOutput)(nil),                 // 34: fjord.livekit.ImageOutput
+	(*S3Upload)(nil),                    // 35: fjord.livekit.S3Upload
+	(*SegmentedFileOutput)(nil),         // 36: fjord.livekit.SegmentedFileOutput
+	(*GCPUpload)(nil),                   // 37: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),             // 38: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),                // 39: fjord.livekit.AliOSSUpload
+	(*ProxyConfig)(nil),                 // 40: fjord.livekit.ProxyConfig
+	(*WebhookConfig)(nil),               // 41: fjord.livekit.WebhookConfig
+	(*FilterParams)(nil),                // 42: fjord.livekit.FilterParams
+	(*StopEgressRequest)(nil),           // 43: fjord.livekit.StopEgressRequest
+	(*ListEgressRequest)(nil),           // 44: fjord.livekit.ListEgressRequest
+	(*ListEgressResponse)(nil),          // 45: fjord.livekit.ListEgressResponse
+	(*EgressInfo)(nil),                  // 46: fjord.livekit.EgressInfo
+	(*SegmentsInfo)(nil),                // 47: fjord.livekit.SegmentsInfo
+	(*FileInfo)(nil),                    // 48: fjord.livekit.FileInfo
+	(*StreamInfoList)(nil),              // 49: fjord.livekit.StreamInfoList
+	(*StreamInfo)(nil),                  // 50: fjord.livekit.StreamInfo
+	nil,                                 // 51: fjord.livekit.S3Upload.MetadataEntry
 }
 var file_lkegress_proto_depIdxs = []int32{
-	30, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
-	31, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	34, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	32, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
+	33, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
+	36, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
 	2,  // 3: fjord.livekit.RoomCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	29, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	30, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	31, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	34, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	32, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	31, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	32, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	33, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	36, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	34, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
 	1,  // 9: fjord.livekit.RoomCompositeEgressRequest.audio_mixing:type_name -> fjord.livekit.AudioMixing
-	39, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	41, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
 	2,  // 11: fjord.livekit.ParticipantEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	29, // 12: fjord.livekit.ParticipantEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	30, // 13: fjord.livekit.ParticipantEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	31, // 14: fjord.livekit.ParticipantEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	34, // 15: fjord.livekit.ParticipantEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	32, // 16: fjord.livekit.ParticipantEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
-	39, // 17: fjord.livekit.ParticipantEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	30, // 18: fjord.livekit.TrackCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
-	31, // 19: fjord.livekit.TrackCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	34, // 20: fjord.livekit.TrackCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	31, // 12: fjord.livekit.ParticipantEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	32, // 13: fjord.livekit.ParticipantEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	33, // 14: fjord.livekit.ParticipantEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	36, // 15: fjord.livekit.ParticipantEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	34, // 16: fjord.livekit.ParticipantEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	41, // 17: fjord.livekit.ParticipantEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	32, // 18: fjord.livekit.TrackCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
+	33, // 19: fjord.livekit.TrackCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
+	36, // 20: fjord.livekit.TrackCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
 	2,  // 21: fjord.livekit.TrackCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	29, // 22: fjord.livekit.TrackCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	30, // 23: fjord.livekit.TrackCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	31, // 24: fjord.livekit.TrackCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	34, // 25: fjord.livekit.TrackCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	32, // 26: fjord.livekit.TrackCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
-	39, // 27: fjord.livekit.TrackCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	16, // 28: fjord.livekit.TrackEgressRequest.file:type_name -> fjord.livekit.DirectFileOutput
-	39, // 29: fjord.livekit.TrackEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	33, // 30: fjord.livekit.DirectFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	35, // 31: fjord.livekit.DirectFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	36, // 32: fjord.livekit.DirectFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	37, // 33: fjord.livekit.DirectFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	18, // 34: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
-	19, // 35: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
-	20, // 36: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
+	31, // 22: fjord.livekit.TrackCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	32, // 23: fjord.livekit.TrackCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	33, // 24: fjord.livekit.TrackCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
+	36, // 25: fjord.livekit.TrackCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	34, // 26: fjord.livekit.TrackCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	41, // 27: fjord.livekit.TrackCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	18, // 28: fjord.livekit.TrackEgressRequest.file:type_name -> fjord.livekit.DirectFileOutput
+	41, // 29: fjord.livekit.TrackEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	35, // 30: fjord.livekit.DirectFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	37, // 31: fjord.livekit.DirectFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	38, // 32: fjord.livekit.DirectFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	39, // 33: fjord.livekit.DirectFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	20, // 34: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
+	21, // 35: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
+	22, // 36: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
 	2,  // 37: fjord.livekit.StartEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	29, // 38: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
-	26, // 39: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
-	28, // 40: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
-	39, // 41: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	23, // 42: fjord.livekit.MediaSource.participant_video:type_name -> fjord.livekit.ParticipantVideo
-	21, // 43: fjord.livekit.MediaSource.videos:type_name -> fjord.livekit.VideoConfig
-	24, // 44: fjord.livekit.MediaSource.audio:type_name -> fjord.livekit.AudioConfig
-	22, // 45: fjord.livekit.MediaSource.data:type_name -> fjord.livekit.DataConfig
-	25, // 46: fjord.livekit.AudioConfig.routes:type_name -> fjord.livekit.AudioRoute
-	10, // 47: fjord.livekit.AudioRoute.participant_kind:type_name -> fjord.livekit.AudioRoute.Kind
+	31, // 38: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
+	28, // 39: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
+	30, // 40: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
+	41, // 41: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	25, // 42: fjord.livekit.MediaSource.participant_video:type_name -> fjord.livekit.ParticipantVideo
+	23, // 43: fjord.livekit.MediaSource.videos:type_name -> fjord.livekit.VideoConfig
+	26, // 44: fjord.livekit.MediaSource.audio:type_name -> fjord.livekit.AudioConfig
+	24, // 45: fjord.livekit.MediaSource.data:type_name -> fjord.livekit.DataConfig
+	27, // 46: fjord.livekit.AudioConfig.routes:type_name -> fjord.livekit.AudioRoute
+	12, // 47: fjord.livekit.AudioRoute.participant_kind:type_name -> fjord.livekit.AudioRoute.Kind
 	0,  // 48: fjord.livekit.AudioRoute.channel:type_name -> fjord.livekit.AudioChannel
-	27, // 49: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
-	31, // 50: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
-	34, // 51: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
-	32, // 52: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
-	28, // 53: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
+	29, // 49: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
+	33, // 50: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
+	36, // 51: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	34, // 52: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
+	30, // 53: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
 	5,  // 54: fjord.livekit.FileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	33, // 55: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
-	35, // 56: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
-	36, // 57: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
-	37, // 58: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	35, // 55: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
+	37, // 56: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
+	38, // 57: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
+	39, // 58: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	3,  // 59: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
 	4,  // 60: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
 	5,  // 61: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	33, // 62: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	35, // 63: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	36, // 64: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	37, // 65: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	35, // 62: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	37, // 63: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	38, // 64: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	39, // 65: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	6,  // 66: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
 	7,  // 67: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
-	33, // 68: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
-	35, // 69: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	36, // 70: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	37, // 71: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	48, // 72: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
-	38, // 73: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
-	38, // 74: fjord.livekit.GCPUpload.proxy:type_name -> fjord.livekit.ProxyConfig
-	40, // 75: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
-	44, // 76: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	9,  // 77: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
-	12, // 78: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	14, // 79: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
-	15, // 80: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
-	13, // 81: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
-	17, // 82: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
-	46, // 83: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
-	45, // 84: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
-	47, // 85: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
-	45, // 86: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
-	8,  // 87: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
-	47, // 88: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
-	11, // 89: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
-	90, // [90:90] is the sub-list for method output_type
-	90, // [90:90] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	35, // 68: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
+	37, // 69: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	38, // 70: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	39, // 71: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	51, // 72: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
+	40, // 73: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
+	8,  // 74: fjord.livekit.SegmentedFileOutput.protocol:type_name -> fjord.livekit.SegmentedFileProtocol
+	9,  // 75: fjord.livekit.SegmentedFileOutput.filename_suffix:type_name -> fjord.livekit.SegmentedFileSuffix
+	35, // 76: fjord.livekit.SegmentedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	37, // 77: fjord.livekit.SegmentedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	38, // 78: fjord.livekit.SegmentedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	39, // 79: fjord.livekit.SegmentedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	40, // 80: fjord.livekit.GCPUpload.proxy:type_name -> fjord.livekit.ProxyConfig
+	42, // 81: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
+	46, // 82: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
+	11, // 83: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
+	14, // 84: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	16, // 85: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
+	17, // 86: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
+	15, // 87: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
+	19, // 88: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
+	49, // 89: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
+	48, // 90: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
+	47, // 91: fjord.livekit.EgressInfo.segments:type_name -> fjord.livekit.SegmentsInfo
+	50, // 92: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
+	48, // 93: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
+	47, // 94: fjord.livekit.EgressInfo.segment_results:type_name -> fjord.livekit.SegmentsInfo
+	10, // 95: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
+	50, // 96: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
+	13, // 97: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
+	98, // [98:98] is the sub-list for method output_type
+	98, // [98:98] is the sub-list for method input_type
+	98, // [98:98] is the sub-list for extension type_name
+	98, // [98:98] is the sub-list for extension extendee
+	0,  // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_lkegress_proto_init() }
@@ -4614,6 +5019,12 @@ func file_lkegress_proto_init() {
 		(*ImageOutput_Azure)(nil),
 		(*ImageOutput_AliOSS)(nil),
 	}
+	file_lkegress_proto_msgTypes[22].OneofWrappers = []any{
+		(*SegmentedFileOutput_S3)(nil),
+		(*SegmentedFileOutput_Gcp)(nil),
+		(*SegmentedFileOutput_Azure)(nil),
+		(*SegmentedFileOutput_AliOSS)(nil),
+	}
 	file_lkegress_proto_msgTypes[32].OneofWrappers = []any{
 		(*EgressInfo_RoomComposite)(nil),
 		(*EgressInfo_TrackComposite)(nil),
@@ -4622,14 +5033,15 @@ func file_lkegress_proto_init() {
 		(*EgressInfo_Egress)(nil),
 		(*EgressInfo_Stream)(nil),
 		(*EgressInfo_File)(nil),
+		(*EgressInfo_Segments)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkegress_proto_rawDesc), len(file_lkegress_proto_rawDesc)),
-			NumEnums:      12,
-			NumMessages:   37,
+			NumEnums:      14,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,165 @@
+package egress
+
+import (
+	"cmp"
+	"path"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
+)
+
+const (
+	playlistExtension = ".m3u8"
+	// maxSegmentDuration, in seconds, keeps a segment small enough to follow a move.
+	maxSegmentDuration = 60
+	// maxKey leaves room for suffixes within S3's limit.
+	maxKey = 960
+)
+
+// segments is nil if the request has no such output.
+func (r request) segments() *lkpb.SegmentedFileOutput {
+	return cmp.Or(first(r.SegmentOutputs), r.GetSegments())
+}
+
+// withStorage gives the segments of StartEgress the storage of their request, unless they have their own.
+func withStorage(segments *lkpb.SegmentedFileOutput, s storage) *lkpb.SegmentedFileOutput {
+	segments = proto.CloneOf(segments)
+	switch {
+	case segments.Output != nil:
+	case s.GetS3() != nil:
+		segments.Output = &lkpb.SegmentedFileOutput_S3{S3: s.GetS3()}
+	case s.GetGcp() != nil:
+		segments.Output = &lkpb.SegmentedFileOutput_Gcp{Gcp: s.GetGcp()}
+	}
+	return segments
+}
+
+// addUnsupportedOfSegments adds the names of what Fjord lacks.
+func (r request) addUnsupportedOfSegments(unsupported map[string]bool) {
+	s := r.segments()
+	for name, used := range map[string]bool{
+		"azure":                         s.GetAzure() != nil,
+		"aliOSS":                        s.GetAliOSS() != nil,
+		"s3.proxy":                      s.GetS3().GetProxy() != nil,
+		"s3.assume_role_arn":            s.GetS3().GetAssumeRoleArn() != "",
+		unsupportedGCP(s):               unsupportedGCP(s) != "",
+		"a segment_duration above 60 s": s.GetSegmentDuration() > maxSegmentDuration,
+	} {
+		if used {
+			unsupported[name] = true
+		}
+	}
+}
+
+// checkSegments refuses a malformed output.
+func (r request) checkSegments() error {
+	s := r.segments()
+	switch {
+	case s == nil:
+	case len(r.SegmentOutputs) > 1:
+		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs may have one entry")
+	case lkpb.SegmentedFileProtocol_name[int32(s.Protocol)] == "":
+		return twirp.Errorf(twirp.InvalidArgument, "the protocol of segment_outputs must be HLS_PROTOCOL or HLS_FMP4_PROTOCOL")
+	case lkpb.SegmentedFileSuffix_name[int32(s.FilenameSuffix)] == "":
+		return twirp.Errorf(twirp.InvalidArgument, "the filename_suffix of segment_outputs must be INDEX or TIMESTAMP")
+	case r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS:
+		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs need the audio_codec AAC")
+	}
+	return nil
+}
+
+// segmentNames are the paths of the playlists, and the prefix of the segments relative to their folder.
+type segmentNames struct{ playlist, live, prefix string }
+
+// expand leaves an empty name empty, also after a folder.
+func expand(names meetingfile.Names, field, template string) (folder, name string, err error) {
+	template = strings.TrimSpace(template)
+	filler := ""
+	if template == "" || strings.HasSuffix(template, "/") {
+		filler = "_"
+	}
+
+	expanded, err := names.Prefix(template + filler)
+	if err != nil {
+		return "", "", twirp.Errorf(twirp.InvalidArgument, "%s %v", field, err)
+	}
+	folder, name = path.Split(strings.TrimSuffix(expanded, filler))
+	return folder, name, nil
+}
+
+// segmentNamesOf follows LiveKit: the playlist and the prefix supply each other's folder and name, and a prefix
+// in another folder is below that of the playlist.
+func segmentNamesOf(s *lkpb.SegmentedFileOutput, names meetingfile.Names) (n segmentNames, _ error) {
+	folder, playlist, playlistErr := expand(names, "playlist_name", s.PlaylistName)
+	liveFolder, live, liveErr := expand(names, "live_playlist_name", s.LivePlaylistName)
+	segmentFolder, prefix, prefixErr := expand(names, "filename_prefix", s.FilenamePrefix)
+	if err := cmp.Or(playlistErr, liveErr, prefixErr); err != nil {
+		return n, err
+	}
+
+	if folder == "" || folder == segmentFolder {
+		folder, segmentFolder = segmentFolder, ""
+	}
+	if liveFolder != "" && liveFolder != folder {
+		return n, twirp.Errorf(twirp.InvalidArgument, "live_playlist_name must be in the same folder as playlist_name")
+	}
+
+	if playlist = cmp.Or(meetingfile.WithoutExtension(playlist), prefix); playlist == "" {
+		names.RoomName = strings.ReplaceAll(names.RoomName, "/", "_")
+		var err error
+		if _, playlist, err = expand(names, "playlist_name", "{room_name}-{time}"); err != nil {
+			return n, err
+		}
+	}
+	n.playlist = path.Join(folder, playlist+playlistExtension)
+	if live = meetingfile.WithoutExtension(live); live != "" {
+		n.live = path.Join(folder, live+playlistExtension)
+	}
+	if n.prefix = cmp.Or(prefix, playlist); meetingfile.Key(segmentFolder) != "" {
+		n.prefix = meetingfile.Key(segmentFolder) + "/" + n.prefix
+	}
+
+	switch {
+	case n.live == n.playlist:
+		return n, twirp.Errorf(twirp.InvalidArgument, "live_playlist_name must differ from playlist_name")
+	case len(folder)+max(len(n.prefix), len(playlist), len(live)) > maxKey:
+		return n, twirp.Errorf(twirp.InvalidArgument, "playlist_name and filename_prefix must make keys of at most %d bytes", maxKey)
+	}
+	return n, nil
+}
+
+// segmentComponent translates the output, and adds its result to the first description of the egress.
+func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names) (roomtype.ComponentConfig, error) {
+	s := r.segments()
+	n, err := segmentNamesOf(s, names)
+	if err != nil {
+		return roomtype.ComponentConfig{}, err
+	}
+	info.SegmentResults = []*lkpb.SegmentsInfo{{PlaylistName: n.playlist, LivePlaylistName: n.live}}
+
+	o := r.encoding()
+	o[component.EgressOption] = "" // only an egress has the following options
+	o["playlist"], o["livePlaylist"], o["segmentPrefix"] = meetingfile.Key(n.playlist), meetingfile.Key(n.live), n.prefix
+	o["timestampSuffix"] = s.FilenameSuffix == lkpb.SegmentedFileSuffix_TIMESTAMP
+	setNumbers(o, map[string]float64{"segmentDuration": float64(s.SegmentDuration)})
+	if credentials := credentialsOf(s); credentials != nil {
+		o["s3"] = credentials
+	}
+	return roomtype.ComponentConfig{Type: roomtype.ComponentHLS, Options: o}, nil
+}
+
+func (o output) describeSegments(info *lkpb.EgressInfo) {
+	for _, s := range info.SegmentResults {
+		s.StartedAt, s.EndedAt, s.Size, s.Duration, s.SegmentCount = o.Began, o.Left, o.Size, o.Duration, int64(o.Segments)
+		s.PlaylistLocation, s.LivePlaylistLocation = o.Location, o.LiveLocation
+		if len(info.FileResults) == 0 && len(info.StreamResults) == 0 {
+			info.Result = &lkpb.EgressInfo_Segments{Segments: s}
+		}
+	}
+}
