@@ -101,7 +101,6 @@ func (k Kind) newEgress(s *component.Seat, o component.Options) *egress {
 
 func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Options) error {
 	e := k.newEgress(s, o)
-	k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Starting})
 
 	// The segments begin with the room's first track, as a file does.
 	var previous egressState
@@ -130,6 +129,7 @@ func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Opti
 		return err
 	}
 	writer.open(splice, orderly)
+	e.report(true)
 
 	awaitDisk := goAwaited(s, "disk", func() error { return writer.disk.run(ctx) })
 	stopPublishing := e.startPublishing(ctx)

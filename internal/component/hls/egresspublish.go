@@ -218,10 +218,10 @@ func (e *egress) report(changed bool) {
 	}
 	e.reportedAt = time.Now()
 
-	p := component.Progress{Component: e.seat.ID(), Stage: component.Starting}
+	p := e.result(component.Starting, nil, 0) // another output may make the egress active
 	hasPlaylist := e.active || slices.ContainsFunc(e.list, func(s entry) bool { return s.stored && s.number < e.ownFirst })
-	if stored := e.list.only(func(s entry) bool { return s.stored }); hasPlaylist {
-		p = e.result(component.Active, stored, e.state.Size)
+	if hasPlaylist {
+		p = e.result(component.Active, e.list.only(func(s entry) bool { return s.stored }), e.state.Size)
 	}
 	problem := e.seat.Problem()
 	p.Problem, p.Lasting = problem.Current, len(problem.Lasting)
@@ -232,9 +232,12 @@ func (e *egress) report(changed bool) {
 func (e *egress) result(stage component.Stage, list entries, size int64) component.Progress {
 	p := component.Progress{Component: e.seat.ID(), Stage: stage, Segments: len(list), Size: size, Duration: list.duration()}
 	if len(list) > 0 {
-		p.Began, p.Location = time.UnixMilli(list[0].begun).UnixNano(), e.upload.Location(e.Playlist)
+		p.Began = time.UnixMilli(list[0].begun).UnixNano()
+	} else if stage == component.Ending { // there will be no playlist
+		return p
 	}
-	if len(list) > 0 && e.Live != "" {
+
+	if p.Location = e.upload.Location(e.Playlist); e.Live != "" {
 		p.LiveLocation = e.upload.Location(e.Live)
 	}
 	return p

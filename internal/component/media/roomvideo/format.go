@@ -53,7 +53,7 @@ func (f Format) keyFrameRule() string {
 	due := fmt.Sprintf("gte(t,prev_forced_t+%f)", f.keyFrameInterval.Seconds()-slack)
 	if f.Segment > 0 {
 		perSegment := math.Ceil(f.Segment.Seconds() / f.keyFrameInterval.Seconds())
-		due = fmt.Sprintf("gt(floor((t+%[1]f)*%[2].0f/%[3]f),floor((prev_forced_t+%[1]f)*%[2].0f/%[3]f))", slack, perSegment, f.Segment.Seconds())
+		due = fmt.Sprintf("gt(floor((t+%[1]f)*%[2]g/%[3]f),floor((prev_forced_t+%[1]f)*%[2]g/%[3]f))", slack, perSegment, f.Segment.Seconds())
 	}
 	return fmt.Sprintf("expr:isnan(prev_forced_t)+%s+lt(t,%f)", due, f.KeyFramesFor.Seconds())
 }
