@@ -18,6 +18,9 @@ type audio struct {
 	ended     chan error // gets one value, after the last audio
 }
 
+// atOnce is the argument of newAudio for a phone that has nothing to wait for.
+func atOnce(context.Context, *component.Seat) {}
+
 // newAudio runs before on the member's endpoint, and then publishes. It ends at stop, or with the member.
 func (c *call) newAudio(member *participant.Participant, before func(context.Context, *component.Seat)) *audio {
 	stopped, stop := context.WithCancel(member.Context())

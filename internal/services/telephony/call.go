@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -64,7 +65,8 @@ type call struct {
 
 	// Of its goroutine.
 	member            *participant.Participant // nil: it has no room yet
-	moved             bool
+	lastMove          Move
+	movedAt           time.Time         // zero: it has not moved
 	attributes        map[string]string // that it has set since its first join
 	mapping           HeaderMapping
 	hide              bool          // the phone's number
@@ -224,6 +226,15 @@ func (c *call) setMember(member *participant.Participant, id room.ID, identity s
 	c.change(func(s *Call) { s.Room, s.Peer, s.Identity, c.sid = id, member.Peer, identity, member.SID })
 }
 
+// lostIdentity reports whether the room has ended a recent join for another one. Two nodes can give one
+// identity to two calls at the same time, and the room then keeps only one of them.
+func (c *call) lostIdentity(joined time.Time) bool {
+	return time.Since(joined) <= identityRace && errors.Is(context.Cause(c.member.Context()), room.ErrPeerConnected)
+}
+
+// withSuffix is the identity of a phone that has met others with the same one.
+func withSuffix(identity string, namesakes int) string { return fmt.Sprint(identity, "_", namesakes+1) }
+
 // receive presses the keys that a participant sends.
 func (c *call) receive(packet *lkpb.DataPacket) {
 	key := packet.GetSipDtmf()
@@ -285,6 +296,11 @@ func (c *call) talk(before func(context.Context, *component.Seat)) component.Cal
 		case h := <-c.moves:
 			media = c.handOver(h, media)
 		case err := <-media.ended:
+			if c.lostIdentity(c.movedAt) {
+				if media, err = c.rejoin(); err == nil {
+					continue
+				}
+			}
 			if c.member.Context().Err() != nil {
 				return ended(component.CallRemoved, err.Error())
 			}

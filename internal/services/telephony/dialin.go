@@ -125,11 +125,8 @@ func (c *caller) run(rules []Rule) component.CallStatus {
 		c.waits = false
 		joined := time.Now()
 		status := c.talk(func(ctx context.Context, s *component.Seat) { c.answer(ctx, s, rule) })
-		if c.moved { // its rule names a room that it has left
-			return status
-		}
-		// Two nodes can give one identity to two calls at the same time. The room then keeps only one of them.
-		if status.Reason != component.CallRemoved || !errors.Is(context.Cause(c.member.Context()), room.ErrPeerConnected) || time.Since(joined) > identityRace {
+		moved := !c.movedAt.IsZero() // its rule names a room that it has left
+		if status.Reason != component.CallRemoved || moved || !c.lostIdentity(joined) {
 			return status
 		}
 		c.member.Leave(lkpb.DisconnectReason_DUPLICATE_IDENTITY)
@@ -207,7 +204,7 @@ func (c *caller) joinRoom(rule Rule) (end *component.CallStatus) {
 	identity, limit, waits := o.Identity, time.Now().Add(waitingLimit), false
 	for err == nil {
 		if c.namesakes > 0 {
-			o.Identity = fmt.Sprint(identity, "_", c.namesakes+1)
+			o.Identity = withSuffix(identity, c.namesakes)
 		}
 		if c.read().Answered {
 			o.Profile.Attributes[statusAttribute] = "active"

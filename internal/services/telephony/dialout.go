@@ -140,6 +140,6 @@ func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
 	c.log = c.log.With("sip_call_id", phone.CallID())
 	c.setAttributes(c.attributesOf(sip.Headers{"call-id": phone.CallID()}))
 	dialed := Dialed{c.change(func(*Call) { c.phone = phone }), c.member.SID, c}
-	c.start(func() component.CallStatus { return c.talk(func(context.Context, *component.Seat) {}) })
+	c.start(func() component.CallStatus { return c.talk(atOnce) })
 	return dialed, nil
 }

@@ -36,6 +36,10 @@ type Move struct {
 	Attributes               map[string]string
 }
 
+func (m Move) joinAs(identity string) participant.Options {
+	return participant.Options{Room: m.To, Identity: identity, Profile: livekit.Profile{Name: m.Name, Metadata: m.Metadata, Attributes: m.Attributes}}
+}
+
 // handover is a move whose phone has joined the new room and published there. The call's goroutine completes it.
 type handover struct {
 	Move
@@ -141,8 +145,7 @@ func (c *call) move(ctx context.Context, m Move) error {
 
 	ctx, cancel := context.WithTimeout(ctx, moveLimit)
 	defer cancel()
-	profile := livekit.Profile{Name: m.Name, Metadata: m.Metadata, Attributes: m.Attributes}
-	member, err := c.newMember(ctx, participant.Options{Room: m.To, Identity: m.Identity, Profile: profile})
+	member, err := c.newMember(ctx, m.joinAs(m.Identity))
 	if err == nil {
 		if err = c.offer(ctx, m, member); err != nil {
 			c.leaveLater(member, lkpb.DisconnectReason_JOIN_FAILURE)
@@ -161,7 +164,7 @@ func (c *call) move(ctx context.Context, m Move) error {
 
 // offer publishes in the new room, and passes the member to the call's goroutine.
 func (c *call) offer(ctx context.Context, m Move, member *participant.Participant) error {
-	h := handover{m, member, c.newAudio(member, func(context.Context, *component.Seat) {}), make(chan error, 1)}
+	h := handover{m, member, c.newAudio(member, atOnce), make(chan error, 1)}
 	published := h.audio.published
 	var moves chan handover // nil until it has published
 
@@ -196,23 +199,52 @@ func (c *call) handOver(h handover, current *audio) *audio {
 	// With CLIENT_INITIATED, an agent in the old room would close its session while it waits for the response.
 	c.leaveLater(c.member, lkpb.DisconnectReason_MIGRATION)
 	c.setMember(h.member, h.To, h.Identity)
-	c.moved = true
-
-	// The request may have read the old room before the call's latest changes arrived there.
-	missing := maps.Clone(c.attributes)
-	maps.DeleteFunc(missing, func(name, value string) bool {
-		shown, known := h.Attributes[name]
-		return shown == value || (known && name != statusAttribute)
-	})
-	if len(missing) > 0 {
-		c.member.SetAttributes(missing)
-	}
+	c.lastMove, c.movedAt = h.Move, time.Now()
+	c.completeAttributes()
 
 	if c.read().Direction == Inbound { // it may have rung for an agent of the old room
 		c.phone.Answer()
 	}
 	c.log.Info("phone call has moved", "room_id", h.To, "source", h.From)
 	return h.audio
+}
+
+// completeAttributes is needed because the request may have read the old room before the call's latest changes arrived there.
+func (c *call) completeAttributes() {
+	missing := maps.Clone(c.attributes)
+	maps.DeleteFunc(missing, func(name, value string) bool {
+		shown, known := c.lastMove.Attributes[name]
+		return shown == value || (known && name != statusAttribute)
+	})
+	if len(missing) > 0 {
+		c.member.SetAttributes(missing)
+	}
+}
+
+// rejoin follows a move that has lost its identity. Like a caller, the phone stays in the room with a
+// suffix, because the request has succeeded and the old room may be gone.
+func (c *call) rejoin() (*audio, error) {
+	ctx, cancel := context.WithTimeout(c.life, moveLimit)
+	defer cancel()
+
+	for namesakes := 1; ; namesakes++ {
+		o := c.lastMove.joinAs(withSuffix(c.lastMove.Identity, namesakes))
+		member, err := c.newMember(ctx, o)
+		if errors.Is(err, room.ErrPeerConnected) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+
+		c.log.Warn("another phone has entered the room with the same identity, so the moved one gets a suffix", "room_id", o.Room)
+		c.leaveLater(c.member, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
+		c.setMember(member, o.Room, o.Identity)
+		c.completeAttributes()
+
+		media := c.newAudio(member, atOnce)
+		close(media.start)
+		return media, nil
+	}
 }
 
 // leaveLater does not wait for the member's room, whose node may be slow.

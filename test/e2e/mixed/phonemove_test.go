@@ -236,10 +236,11 @@ func TestCallChangesDuringItsMove(t *testing.T) {
 	})
 }
 
-// A caller who is replaced soon after its join otherwise joins the room of its rule again.
-func TestReplacedPhoneDoesNotReturnToItsOldRoom(t *testing.T) {
+// In its first 10 s in a spanning room, a phone takes a replacement for a simultaneous join, as a caller does.
+func TestMovedPhoneIsReplacedByALaterCall(t *testing.T) {
 	inEachPhoneMode(t, func(l *phoneLab, p, _ *tonePhone) {
 		l.move(0, p, "new", 200)
+		time.Sleep(11 * time.Second)
 		l.dialOut(2, p.identity, "new")
 		p.caller.AwaitBye()
 	})
@@ -265,6 +266,22 @@ func TestDrainFollowsAMovedPhone(t *testing.T) {
 			l.node(0).WaitExit(l.t, 3*spanlab.Limit)
 		})
 	}
+}
+
+func TestMovedPhoneOutlastsTheNodesOfBothRooms(t *testing.T) {
+	withPhones(t, 3, "spanning", nil, func(l *phoneLab) {
+		l.addRoom("old", 1, "")
+		l.addRoom("new", 2, "")
+		p := l.dialIn(0, "10", "old")
+		l.dialIn(0, "11", "new")
+		l.move(2, p, "new", 200)
+
+		for _, n := range l.Nodes[1:] {
+			l.restart(n, l.mode)
+			l.expectAudio()
+		}
+		l.expectOneStream(p)
+	})
 }
 
 func TestMoveWithSlowNodes(t *testing.T) {
@@ -307,7 +324,7 @@ func TestMoveBetweenDistantNodes(t *testing.T) {
 		began := time.Now()
 		done := make(chan struct{})
 		go func() { defer close(done); l.expect(l.backend(0, "old", "new"), moveRequest(p, "new"), 200) }()
-		testkit.Within(l.t, 3*time.Second, "the phone hears the new room", func() bool { return slices.Max(append(p.Heard(), 0)) > 500 })
+		testkit.Within(l.t, 2*time.Second, "the phone hears the new room", func() bool { return slices.Max(append(p.Heard(), 0)) > 500 })
 		l.t.Logf("%s, with 250 ms of RTT: the phone hears the new room after %s", l.mode, time.Since(began))
 		<-done
 		p.room = "new"
@@ -353,4 +370,36 @@ func TestRandomMovesOfPhones(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Every warm transfer of the agent frameworks uses the same identity.
+func TestSimultaneousMovesOfOneIdentity(t *testing.T) {
+	inEachPhoneMode(t, func(l *phoneLab, _, _ *tonePhone) {
+		l.addRoom("other", 2, "")
+		phones := []*tonePhone{l.dialOut(0, "colleague", "old"), l.dialOut(2, "colleague", "other")}
+		l.expectAudio()
+		l.SetLinks(netem.Shape{Delay: 10})
+
+		statuses := make(chan int, len(phones))
+		for i, p := range phones {
+			go func() {
+				r := moveRequest(p, "new")
+				status, _, _ := l.backend(2*i, p.room, "new").Do(r.method, r.path, r.body)
+				if status == http.StatusOK {
+					p.room = "new"
+				}
+				statuses <- status
+			}()
+		}
+		second, suffix := http.StatusPreconditionFailed, "!colleague_2"
+		if l.mode == "spanning" { // each node admits its own phone
+			second, suffix = http.StatusOK, "colleague_2"
+		}
+		if a, b := <-statuses, <-statuses; min(a, b) != http.StatusOK || max(a, b) != second {
+			l.t.Errorf("the moves get %d and %d", a, b)
+		}
+		time.Sleep(2 * time.Second)
+		l.expectAudio()
+		l.expect(l.backend(1, "new", ""), liveKitRequest("RoomService/ListParticipants", `{"room":"new"}`), 200, `"colleague"`, suffix)
+	})
 }
