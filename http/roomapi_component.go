@@ -64,6 +64,7 @@ func (a *roomAPI) addComponent(c *gin.Context) {
 		return
 	}
 	delete(options, component.EgressOption)
+	delete(options, component.SelectionOption)
 	cfg := room.ComponentConfig{Type: kind, Options: options}
 	if refuseTooLarge(c, cfg.CheckLimits()) {
 		return

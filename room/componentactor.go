@@ -109,6 +109,7 @@ func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 		Call: func(status CallStatus) {
 			e.local.callChanged(CallStateChanged{ID: e.id, Component: m.id, CallStatus: status, Webhook: webhook})
 		},
+		Selection: component.SelectionOf(m.config.Options), Restored: request.restored,
 		Previous: request.previous, Predecessor: request.takeOver(),
 		Changed: func() { _ = e.local.system.Send(e.actor(), componentSaved{}) },
 		Logger:  e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),

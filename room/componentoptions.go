@@ -138,6 +138,9 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	if text, ok := given[component.EgressOption].(string); ok {
 		options[component.EgressOption] = text
 	}
+	if text, ok := given[component.SelectionOption].(string); ok {
+		options[component.SelectionOption] = text
+	}
 	if kind == ComponentRecording {
 		if err := completeMeetingOptions(options); err != nil {
 			return nil, err

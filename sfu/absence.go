@@ -87,7 +87,7 @@ func (m *Member) retireLocked() {
 		if o.keepsAbsent() {
 			o.endpoint.Notify(endpointAbsent{m.info})
 		} else {
-			o.endpoint.Notify(EndpointRemoved{ID: id, Tracks: tracks})
+			o.endpoint.Notify(EndpointRemoved{ID: id, Tracks: tracks, absent: true})
 		}
 	}
 	for _, t := range tracks {

@@ -64,6 +64,7 @@ type EndpointRemoved struct {
 	ID     string
 	Tracks []*Track
 	reason string // see Peer.SetLeaveReason
+	absent bool   // see Member.Retire
 }
 
 // EndpointUpdated says that an endpoint (possibly the receiver itself) has

@@ -1,6 +1,9 @@
 package sfu
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // The reasons that the SFU determines itself, spelled as in room.Disconnect.
 const (
@@ -8,6 +11,15 @@ const (
 	reasonConnectionLost = "connection_lost"
 	reasonNodeLost       = "node_lost"
 )
+
+// Interrupted reports whether the endpoint is likely to return, because it changes its connection or
+// the server has failed it.
+func (e EndpointRemoved) Interrupted() bool {
+	return e.absent || slices.Contains([]string{
+		reasonCrashed, reasonNodeLost, "replaced", "unknown",
+		"SERVER_SHUTDOWN", "STATE_MISMATCH", "DUPLICATE_IDENTITY", "MIGRATION", // of LiveKit's dialect
+	}, e.reason)
+}
 
 // SetLeaveReason says why the peer's session is about to end, for the clients whose protocol reports
 // that. The first reason counts. Without one, the peer has left by its own choice.

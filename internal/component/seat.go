@@ -29,6 +29,9 @@ type SeatOptions struct {
 	// Webhook is what Seat.Webhook returns.
 	Webhook string
 
+	Selection *Selection // replaces Manual; nil: there is none
+	Restored  bool       // the component has run before, also if it has saved nothing
+
 	Previous Saved  // of the component's previous run
 	Changed  func() // Seat.Saved has changed
 	// Predecessor suspends the previous run, and returns what it saved last; nil: it has ended.
@@ -37,6 +40,8 @@ type SeatOptions struct {
 
 // Seat is a component's place in a room.
 type Seat struct {
+	Selector *Selector // nil without a Selection; it never changes
+
 	options SeatOptions
 	log     *slog.Logger
 	group   *run.Group
@@ -76,6 +81,7 @@ func NewSeat(o SeatOptions) *Seat {
 		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, others: map[string]sfu.EndpointInfo{}, clocks: map[clockKey]*sharedClock{},
 		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
 		published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
+		Selector: newSelector(o.Selection, o.Restored),
 	}
 	s.Subscribe(o.Previous.Origins)
 	return s
@@ -98,6 +104,9 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	}
 	if err := room.AddEndpoint(s); err != nil {
 		return err
+	}
+	if c := s.Selector; c != nil && (c.Participant != "" || c.EndsWithTracks) {
+		s.Go("source", func(ctx context.Context) error { return c.endWithSource(ctx, s) })
 	}
 	s.Go("run", func(ctx context.Context) error {
 		err := k.Run(ctx, s, o)
@@ -241,7 +250,11 @@ func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tracks {
-		if (!s.options.Manual || s.origins[t.Owner()]) && s.rules.allows(t) {
+		wanted := !s.options.Manual || s.origins[t.Owner()]
+		if s.Selector != nil {
+			_, wanted = s.Selector.lookUp(t)
+		}
+		if wanted && s.rules.allows(t) {
 			now = append(now, t)
 		}
 	}
@@ -331,8 +344,9 @@ func (s *Seat) Notify(n sfu.Notice) {
 	case sfu.EndpointAdded:
 		s.others[n.Endpoint.ID] = n.Endpoint
 	case sfu.EndpointUpdated:
-		s.others[n.Endpoint.ID] = n.Endpoint
-		return
+		if s.others[n.Endpoint.ID] = n.Endpoint; s.Selector == nil {
+			return
+		}
 	case sfu.TracksPublished:
 		s.tracks = append(s.tracks, n.Tracks...)
 		delete(s.withheld, n.Endpoint)
@@ -347,6 +361,9 @@ func (s *Seat) Notify(n sfu.Notice) {
 	case sfu.TrackUpdated, sfu.AudienceChanged:
 	default:
 		return
+	}
+	if s.Selector != nil {
+		s.Selector.update(n, s.tracks, s.others)
 	}
 	s.change()
 }

@@ -22,6 +22,9 @@ func (f *frontend) openEgress() (err error) {
 func (f *frontend) startEgress() {
 	if f.egress != nil {
 		f.group.GoRestarting("egress", func(ctx context.Context) error { return f.egress.Run(ctx, f.cluster().Anywhere()) })
+		f.group.GoRestarting("egress policies", func(ctx context.Context) error {
+			return f.egress.ApplyPolicies(ctx, f.cluster().Anywhere(), f.cluster().Owns)
+		})
 	}
 }
 

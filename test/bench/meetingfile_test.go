@@ -90,8 +90,11 @@ func (r recorder) meet(t *testing.T, media meetingMedia, cameras int) *recordedM
 }
 
 type roomResponse struct {
-	ID, Token  string
-	Peers      []struct{ Tracks []any }
+	ID, Token string
+	Peers     []struct {
+		ID     string
+		Tracks []any
+	}
 	Components []struct{ Properties struct{ Problem string } }
 }
 

@@ -20,15 +20,25 @@ import (
 // startApplications runs livekit/applications.mjs beside a node that records to a bucket.
 func startApplications(t *testing.T) (*page, *testkit.Bucket) {
 	t.Helper()
+	_, backend, bucket := startRecordingBackend(t, "livekit/applications.mjs", 1)
+	return backend, bucket
+}
+
+func startRecordingBackend(t *testing.T, program string, nodes int) (*lkLab, *page, *testkit.Bucket) {
+	t.Helper()
 	testkit.NeedTools(t, "ffmpeg")
 	bucket := testkit.StartBucket(t)
 	host, _, _ := net.SplitHostPort(spanlab.Balancer)
 	store, hooks := host+":9500", "http://"+host+":9400"
-	l := startLiveKit(t, lkSetup{env: map[string]string{
-		"FJ_COMPONENTS_USED": "recording", "FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_MIN_FREE_DISK": "0", "FJ_LIVEKIT_WEBHOOK_URL": hooks + "/all",
+	env := map[string]string{
+		"FJ_COMPONENTS_USED": "recording", "FJ_MIN_FREE_DISK": "0", "FJ_LIVEKIT_WEBHOOK_URL": hooks + "/all",
 		"FJ_S3_ENDPOINT": "http://" + store, "FJ_S3_BUCKET": testkit.BucketName, "FJ_S3_REGION": "us-east-1", "FJ_S3_PATH_PREFIX": "not-for-egress",
 		"FJ_S3_ACCESS_KEY_ID": testkit.BucketKey, "FJ_S3_SECRET_ACCESS_KEY": testkit.BucketSecret,
-	}})
+	}
+	if nodes == 1 { // for a restart
+		env["FJ_RESOURCES_BASE_PATH"] = t.TempDir()
+	}
+	l := startLiveKit(t, lkSetup{nodes: nodes, env: env})
 	listener, err := l.Clients.Listen("tcp", store)
 	if err != nil {
 		t.Fatal(err)
@@ -38,12 +48,12 @@ func startApplications(t *testing.T) (*page, *testkit.Bucket) {
 	})
 	processes := startBridge(t, "node", lkProcesses, l.Clients)
 	t.Cleanup(processes.close)
-	backend := processes.openProgram(t, "livekit/applications.mjs", "livekit-server-sdk", "applications")
+	backend := processes.openProgram(t, program, "livekit-server-sdk", "applications")
 	backend.call("listen", map[string]any{
 		"url": "http://" + l.Nodes[0].Address, "credentials": []string{lkKey, lkSecret}, "hookOrigin": hooks,
 		"bucket": map[string]string{"endpoint": "http://" + store, "accessKey": testkit.BucketKey, "secret": testkit.BucketSecret, "region": "us-east-1", "bucket": testkit.BucketName},
 	}, nil)
-	return backend, bucket
+	return l, backend, bucket
 }
 
 func TestLiveKitStartEgressRecords(t *testing.T) {

@@ -63,7 +63,7 @@ type composedSample struct {
 
 // ComposesVideo reports whether a recording with these options runs a composer.
 func ComposesVideo(o component.Options) bool {
-	return (o.Is("compose") || o.Is("meetingFile")) && !o.Is("audioOnly")
+	return (o.Is("compose") || o.Is("meetingFile")) && !o.Is("audioOnly") && !component.CopiesTrack(o)
 }
 
 // compose writes the file until ctx is done. Call close after all writers have ended.

@@ -110,18 +110,22 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 	d, f := readOrder(job.Order), j.Library.begin(job.Room, job.Part, j.Logger)
 	defer j.Library.end(job.Room, job.Part)
 	defer f.removeIfEmpty()
-	name := filepath.Join(f.path, d.name())
-	defer os.Remove(name + unfinishedSuffix)
-	result, err := j.write(ctx, job, in, name+unfinishedSuffix)
+	draft := filepath.Join(f.path, d.name()+unfinishedSuffix)
+	defer os.Remove(draft)
+	result, err := j.write(ctx, job, in, draft)
 	if err != nil {
 		return r, err
+	}
+	if result.WebM {
+		job.Order = asWebM(job.Order)
+		d = readOrder(job.Order)
 	}
 	r.Joined = in.noteFaults(result)
 	if r.Duration = result.Duration; r.Duration == 0 {
 		return r, nil
 	}
-	info, err := os.Stat(name + unfinishedSuffix)
-	if err = cmp.Or(err, durable.Rename(name+unfinishedSuffix, name)); err != nil {
+	info, err := os.Stat(draft)
+	if err = cmp.Or(err, durable.Rename(draft, filepath.Join(f.path, d.name()))); err != nil {
 		return r, err
 	}
 	if f.link(d.name()); j.target(d) == nil && key(job) != "" {
@@ -139,11 +143,10 @@ func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, name strin
 	o := readOrder(job.Order).Options
 	_ = os.Remove(name) // a crash may have left a link to the composed file
 	if spare, free := j.Space(); spare < uint64(max(in.size, 0)) {
-		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) {
+		r, err = meetingfile.Describe(in.sources[0])
+		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) || r.WebM {
 			return r, fmt.Errorf("the disk lacks the space for %d MiB", in.size>>20+1)
 		}
-		r.Faults = []error{nil}
-		r.Duration, err = meetingfile.Duration(in.sources[0])
 		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(name), composedName), name))
 	}
 	file, err := os.Create(name)
@@ -181,8 +184,12 @@ func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
 
 // Deliver implements ledger.Joiner.
 func (j Joiner) Deliver(job ledger.Job) {
-	d, f := readOrder(job.Order), j.Library.begin(job.Room, job.Part, j.Logger)
+	f := j.Library.begin(job.Room, job.Part, j.Logger)
 	j.Library.end(job.Room, job.Part)
+	if _, err := os.Stat(filepath.Join(f.path, webmName)); err == nil {
+		job.Order = asWebM(job.Order)
+	}
+	d := readOrder(job.Order)
 	prefix := path.Join(d.Prefix, job.Room, job.Part)
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
@@ -206,6 +213,9 @@ func (j Joiner) Release(room, part string) {
 
 // Notified implements ledger.Joiner.
 func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
+	if path.Base(o.Location) == webmName {
+		text = asWebM(text)
+	}
 	d := readOrder(text)
 	p := component.Progress{Component: o.Component, Stage: component.Ended, Err: o.Err, NoMedia: errors.Is(o.Err, store.ErrNoMedia), Size: r.Size, Duration: r.Duration}
 	p.Problem = o.Problem

@@ -20,6 +20,8 @@ type mediaFile struct {
 	stem      string // of its name
 	unlisted  bool   // it has no entry in the report
 	person    string // whose it is, for the report
+	// began, if set, learns the time of the first sample, in Unix nanoseconds.
+	began func(int64)
 
 	mu     sync.Mutex
 	writer *mediafile.Writer
@@ -91,6 +93,9 @@ func (f *mediaFile) add(in *component.Input, frame component.Frame) error {
 	describe := func(first **track) {
 		if *first == nil {
 			*first = new(newTrack(f.recording.seat, t, frame.Timestamp, frame.At))
+			if f.began != nil {
+				f.began((*first).Wallclock)
+			}
 		}
 	}
 	if t.Kind() == sfu.Audio {

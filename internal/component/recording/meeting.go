@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -18,6 +20,7 @@ import (
 const (
 	composedName = composedStem + ".mp4"
 	meetingStem  = "meeting"
+	webmName     = meetingStem + ".webm"
 	stillStem    = "image"
 )
 
@@ -27,6 +30,7 @@ type order struct {
 	Prefix      string            `json:"prefix,omitempty"`      // of the parts in the bucket
 	Path        string            `json:"path,omitempty"`        // the key of the file; "": beside the last part's files
 	ImagePrefix string            `json:"imagePrefix,omitempty"` // likewise
+	WebM        bool              `json:"webm,omitempty"`        // see asWebM
 }
 
 // newOrder expands the paths. prefix is that of the node.
@@ -59,7 +63,29 @@ func (d order) name() string {
 	if isOgg(d.Options) {
 		return meetingStem + ".ogg"
 	}
+	if d.WebM {
+		return webmName
+	}
 	return meetingStem + ".mp4"
+}
+
+// asWebM changes an order whose parts have turned out to need that container. The result is never stored.
+func asWebM(text string) string {
+	d := readOrder(text)
+	if d.WebM = true; d.Path != "" {
+		d.Path = strings.TrimSuffix(d.Path, ".mp4") + ".webm"
+	}
+	changed, _ := json.Marshal(d) // it has come from JSON
+	return string(changed)
+}
+
+// newCopy makes the file of a track that is not transcoded. It takes the place of the composed file,
+// so that its parts are joined and delivered in the same way.
+func newCopy(r *recording) *mediaFile {
+	f := newMediaFile(r, composedStem, mediafile.Options{AlwaysMP4: true})
+	f.unlisted = true
+	f.began = func(at int64) { r.sequence.progress.report(component.Progress{Stage: component.Active, Began: at}) }
+	return f
 }
 
 // prepareMeeting precedes the first part of a run.

@@ -24,6 +24,8 @@ const returnWait = 10 * time.Minute
 type participants struct {
 	recording *recording
 	webm      bool // the container of a file without video
+	// only, if set, takes every track. The seat has one at a time.
+	only *mediaFile
 
 	mu    sync.Mutex
 	files []*participant
@@ -83,20 +85,31 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track) *sfu.Tap {
 func (ps *participants) assign(t *sfu.Track, tap *sfu.Tap) (p *participant, w, previous *trackWriter) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	i := slices.IndexFunc(ps.files, func(p *participant) bool { return p.takes(t) })
+	i := slices.IndexFunc(ps.files, func(p *participant) bool { return ps.only != nil || p.takes(t) })
 	if i < 0 {
-		ps.count++
-		file := newMediaFile(ps.recording, fmt.Sprintf("%s_%d_1", t.Owner(), ps.count), mediafile.Options{WebM: ps.webm})
-		if ps.recording.sequence.options.Is("meetingFile") {
-			file.person = ps.recording.seat.Name(t.Owner())
-			file.stem = personalStem(time.Now(), ps.count, cmp.Or(file.person, t.Owner()), t.Screen())
-		}
-		i, ps.files = len(ps.files), append(ps.files, &participant{mediaFile: file, origin: t.Owner(), screen: t.Screen(), writers: map[sfu.Kind]*trackWriter{}})
+		i, ps.files = len(ps.files), append(ps.files, &participant{mediaFile: ps.newFile(t), origin: t.Owner(), screen: t.Screen(), writers: map[sfu.Kind]*trackWriter{}})
 	}
 	p, w = ps.files[i], &trackWriter{tap: tap, done: make(chan struct{})}
 	previous = p.writers[t.Kind()]
+	if ps.only != nil && previous != nil && previous.tap != nil {
+		previous.tap.Ended() // a client's former session keeps its tracks for some seconds
+	}
 	p.writers[t.Kind()], p.running = w, p.running+1
 	return p, w, previous
+}
+
+// newFile is called with ps.mu held.
+func (ps *participants) newFile(t *sfu.Track) *mediaFile {
+	if ps.only != nil {
+		return ps.only
+	}
+	ps.count++
+	file := newMediaFile(ps.recording, fmt.Sprintf("%s_%d_1", t.Owner(), ps.count), mediafile.Options{WebM: ps.webm})
+	if ps.recording.sequence.options.Is("meetingFile") {
+		file.person = ps.recording.seat.Name(t.Owner())
+		file.stem = personalStem(time.Now(), ps.count, cmp.Or(file.person, t.Owner()), t.Screen())
+	}
+	return file
 }
 
 // run flushes the files until ctx is done, and closes those of participants who have not returned.

@@ -57,6 +57,9 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.Duration == 0 {
 		return "", in.failure()
 	}
+	if result.WebM {
+		job.Order = asWebM(job.Order)
+	}
 	d, to := readOrder(job.Order), cmp.Or(alternativeKey(job), bucketKey(job))
 	if err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), to, name); err != nil {
 		return "", fmt.Errorf("cannot upload %s: %w", to, err)

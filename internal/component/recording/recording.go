@@ -47,7 +47,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 		return nil, component.ErrTwoPrefixes
 	case !given && !k.Environment && !playable(o):
 		return nil, component.ErrNoCredentials
-	case o.Is("compose") && k.FFmpeg == "":
+	case ComposesVideo(o) && k.FFmpeg == "":
 		return nil, component.ErrNoFFmpeg
 	case k.HasSpace != nil && !k.HasSpace(k.Library.Root):
 		return nil, component.ErrNoDiskSpace
@@ -84,7 +84,7 @@ func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
 	if err := k.Uploads.CheckNew(ctx, "credentials", o["credentials"]); err != nil {
 		return err
 	}
-	if o.Text(component.EgressOption) == "" || o.Is("audioOnly") {
+	if o.Text(component.EgressOption) == "" || !ComposesVideo(o) {
 		return nil
 	}
 	if err := k.Probe.Faults().Encoder; err != nil {
@@ -163,7 +163,7 @@ func (r *recording) record(stop context.Context) {
 	}
 	var emptied, end int64 // when the last track left; the same once no publisher has returned
 	var file *composed
-	if o := r.sequence.options; o.Is("compose") || o.Is("meetingFile") {
+	if o := r.sequence.options; (o.Is("compose") || o.Is("meetingFile")) && !component.CopiesTrack(o) {
 		var err error
 		if file, err = r.compose(ctx); err != nil {
 			r.fail(err)
@@ -208,7 +208,8 @@ func (r *recording) record(stop context.Context) {
 		case <-stop.Done():
 			// The mix is behind the room's clock, so without lingering a meeting file would lack its last words.
 			if <-followed; (r.continues() || r.sequence.options.Is("meetingFile")) && r.hasTakenOver() {
-				r.boundary.linger(ctx, func() bool { return len(tracks) == 0 || file.complete() })
+				justEnded := r.seat.Selector != nil && recorded // it ends right after its last track
+				r.boundary.linger(ctx, func() bool { return (len(tracks) == 0 && !justEnded) || file.complete() })
 			}
 			return
 		case <-gaveUp:

@@ -127,7 +127,9 @@ func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, 
 		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
 	})
 	r.folder = k.Library.begin(s.Room(), r.name, s.Log())
-	if playable(o) && o["participantFiles"] != false {
+	if component.CopiesTrack(o) {
+		r.participants = &participants{recording: r, only: newCopy(r)}
+	} else if playable(o) && o["participantFiles"] != false {
 		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
 	}
 	target := k.Uploads.Foreign(o["credentials"])

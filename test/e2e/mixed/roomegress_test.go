@@ -162,7 +162,8 @@ func TestEgressOfANewRoomFailsVisibly(t *testing.T) {
 			l.twirp(n, "RoomService/CreateRoom", `{"name":"talk","egress":`+egress+`}`, status, parts...)
 		}
 		for egress, status := range map[string]int{
-			`{"tracks":{}}`: 501, `{"room":{"file":{}},"participant":{}}`: 501, `{"room":{"file":{"gcp":{}}}}`: 501, `{"room":{}}`: 400, `{"room":{"file":{"filepath":"../a"}}}`: 400,
+			`{"tracks":{"azure":{}}}`: 501, `{"room":{"file":{}},"participant":{}}`: 400, `{"tracks":{"filepath":"../a"}}`: 400,
+			`{"room":{"file":{"gcp":{}}}}`: 501, `{"room":{}}`: 400, `{"room":{"file":{"filepath":"../a"}}}`: 400,
 		} {
 			create(egress, status)
 			l.expect(n.As(tokenWithEgress("ana", egress)), apiRequest{http.MethodGet, "/rtc/validate", ""}, http.StatusBadRequest, "roomConfig: egress")

@@ -16,7 +16,6 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -42,10 +41,11 @@ func (a API) Register(mux *twirp.Mux[auth.Claims]) {
 		})
 		return
 	}
-	handle(mux, "StartEgress", a.startEgress)
-	handle(mux, "StartRoomCompositeEgress", func(ctx context.Context, req *lkpb.RoomCompositeEgressRequest) (*lkpb.EgressInfo, error) {
-		return a.start(ctx, readRequest(req))
-	})
+	handleStart(a, mux, "StartEgress", translate)
+	handleStart(a, mux, "StartRoomCompositeEgress", func(req *lkpb.RoomCompositeEgressRequest) (request, error) { return readRequest(req), nil })
+	handleStart(a, mux, "StartParticipantEgress", readParticipant)
+	handleStart(a, mux, "StartTrackCompositeEgress", readTrackComposite)
+	handleStart(a, mux, "StartTrackEgress", readTrack)
 	handle(mux, "StopEgress", a.stop)
 	handle(mux, "ListEgress", a.list)
 }
@@ -59,12 +59,22 @@ func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, c
 	})
 }
 
+func handleStart[In proto.Message](a API, mux *twirp.Mux[auth.Claims], method string, read func(In) (request, error)) {
+	handle(mux, method, func(ctx context.Context, in In) (*lkpb.EgressInfo, error) {
+		r, err := read(in)
+		if err != nil {
+			return nil, err
+		}
+		return a.start(ctx, r)
+	})
+}
+
 func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
 	own, err := a.hooksOf(ctx, r.Webhooks)
 	if err = cmp.Or(rooms.CheckName(r.RoomName), r.check(), err); err != nil {
 		return nil, err
 	}
-	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
+	in, err := a.awaitSource(ctx, &r)
 	if err != nil {
 		return nil, err
 	}
@@ -78,20 +88,30 @@ func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
 // plan returns the first record of an egress, and its components.
 func (r request) plan(roomSID string, hooks []hook) (first record, configs []roomtype.ComponentConfig, err error) {
 	now := time.Now()
-	info := &lkpb.EgressInfo{EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano()}
-	repeatRequest(info, r.original)
-	if configs, err = r.components(info, meetingfile.Names{RoomName: r.RoomName, RoomID: roomSID, Time: now}); err != nil {
+	info := r.newInfo(roomSID, now)
+	if configs, err = r.components(info, r.names(roomSID, now)); err != nil {
 		return first, nil, err
 	}
 	first = record{Egress: info.EgressId, Room: rooms.ID(r.RoomName), Hooks: hooks, Outputs: map[string]output{}}
 	for i, c := range configs {
 		first.Outputs[c.Type] = output{Stage: component.Starting, Updated: now.UnixNano()}
+		r.source.limit(c.Options)
 		if configs[i].Options, err = room.ReadComponentOptions(c.Type, c.Options); err != nil {
 			return first, nil, twirp.Errorf(twirp.InvalidArgument, "%v", err)
 		}
 	}
 	first.Info, err = proto.Marshal(info)
 	return first, configs, err
+}
+
+// newInfo has no results yet.
+func (r request) newInfo(roomSID string, now time.Time) *lkpb.EgressInfo {
+	info := &lkpb.EgressInfo{EgressId: "EG_" + rand.Text()[:12], RoomId: roomSID, RoomName: r.RoomName, StartedAt: now.UnixNano()}
+	if r.source != nil {
+		info.SourceType = lkpb.EgressSourceType_EGRESS_SOURCE_TYPE_SDK
+	}
+	repeatRequest(info, r.original)
+	return info
 }
 
 func (a API) launch(ctx context.Context, in room.Room, r request, first record, configs []roomtype.ComponentConfig) error {
@@ -101,11 +121,11 @@ func (a API) launch(ctx context.Context, in room.Room, r request, first record, 
 	if err := a.Rooms.Keep(ctx, in); err != nil {
 		return err
 	}
-	return a.add(ctx, first, configs, len(in.Components))
+	return a.add(ctx, first, configs)
 }
 
-// add adds all components of an egress, or none. The room has a number of others.
-func (a API) add(ctx context.Context, first record, configs []roomtype.ComponentConfig, others int) error {
+// add adds all components of an egress, or none.
+func (a API) add(ctx context.Context, first record, configs []roomtype.ComponentConfig) error {
 	r := first
 	for i, c := range configs {
 		text, _ := json.Marshal(tag{first, c.Type}) // plain data
@@ -118,7 +138,7 @@ func (a API) add(ctx context.Context, first record, configs []roomtype.Component
 		if err == nil {
 			continue
 		}
-		if err = refusal(err, c.Type, others+i); i > 0 { // the earlier component has reported the egress
+		if err = refusal(err, c.Type, a.isFull(ctx, r.Room, err)); i > 0 { // the earlier component has reported the egress
 			a.Tracker.records.Put(r.with(c.Type, output{Stage: component.Ended, Updated: time.Now().UnixNano(), Error: err.Error()}))
 			a.Tracker.Flush(ctx)
 		}
@@ -129,14 +149,24 @@ func (a API) add(ctx context.Context, first record, configs []roomtype.Component
 	return nil
 }
 
+// isFull tells the two causes of room.ErrComponentLimit apart. It reads the room again, because
+// simultaneous requests may have filled it.
+func (a API) isFull(ctx context.Context, id room.ID, cause error) bool {
+	if !errors.Is(cause, room.ErrComponentLimit) {
+		return false
+	}
+	in, _ := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), id)
+	return len(in.Components) >= room.MaxComponents
+}
+
 // refusal says in LiveKit's codes why a room has not taken a component.
-func refusal(err error, kind string, components int) error {
+func refusal(err error, kind string, full bool) error {
 	switch {
 	case errors.Is(err, room.ErrComponentsDisabled):
 		return twirp.Errorf(twirp.FailedPrecondition, "add %s to FJ_COMPONENTS_USED on every node, and restart them", kind)
 	case errors.Is(err, room.ErrNoFFmpeg):
 		return twirp.Errorf(twirp.FailedPrecondition, "video needs ffmpeg with libx264 on the room's node (see fjord check): install it; only a node that has started without any ffmpeg needs a restart")
-	case errors.Is(err, room.ErrComponentLimit) && components >= room.MaxComponents:
+	case errors.Is(err, room.ErrComponentLimit) && full:
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has %d components, which is the limit", room.MaxComponents)
 	case errors.Is(err, room.ErrComponentLimit) && kind == roomtype.ComponentHLS:
 		return twirp.Errorf(twirp.FailedPrecondition, "the room already has segments with this playlist_name, live_playlist_name or filename_prefix")
@@ -180,10 +210,14 @@ func (a API) stop(ctx context.Context, req *lkpb.StopEgressRequest) (*lkpb.Egres
 	if r.stage(now) == component.Ended {
 		return nil, twirp.Errorf(twirp.FailedPrecondition, "egress with status %s cannot be stopped", r.describe(now).Status)
 	}
+	r.Stopped = cmp.Or(r.Stopped, now.UnixNano())
+	if r.Subject != "" { // otherwise the room's owner would see an egress that has ended by itself, and start another
+		a.Tracker.records.Put(r)
+		a.Tracker.Flush(ctx)
+	}
 	if err := remove(ctx, a.Components, r); err != nil {
 		return nil, err
 	}
-	r.Stopped = cmp.Or(r.Stopped, now.UnixNano())
 	a.Tracker.records.Put(r)
 	a.Tracker.Flush(ctx)
 	return r.describe(now), nil

@@ -178,7 +178,7 @@ func TestMethodsNeedTheGrant(t *testing.T) {
 }
 
 func TestFullRoomIsNotBlamedOnTheFilepath(t *testing.T) {
-	if text := refusal(room.ErrComponentLimit, "recording", room.MaxComponents).Error(); !strings.Contains(text, "256 components") || strings.Contains(text, "filepath") {
+	if text := refusal(room.ErrComponentLimit, "recording", true).Error(); !strings.Contains(text, "256 components") || strings.Contains(text, "filepath") {
 		t.Error(text)
 	}
 }

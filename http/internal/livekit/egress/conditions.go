@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -22,14 +23,15 @@ func hasRecording(in room.Room) bool {
 // checkRepetition refuses a file without a filepath while another egress writes one of the same type. Its
 // name would have the time, so the room could not recognize a repeated request by its path.
 func (a API) checkRepetition(ctx context.Context, in room.Room, r request) error {
-	if r.file == nil || r.file.Filepath != "" || !hasRecording(in) {
+	if r.source != nil || r.file == nil || r.file.Filepath != "" || !hasRecording(in) {
 		return nil
 	}
 	running := slices.DeleteFunc(slices.Clone(in.Components), roomtype.Yields)
 	others, _ := a.Tracker.records.Fetch(ctx, sharedrecord.Selection{Group: string(in.ID)}) // this node has what a silent one has sent before
 	for _, other := range others {
-		name := first(other.describe(time.Now()).FileResults).GetFilename()
-		if other.Outputs[roomtype.ComponentRecording].isAmong(running) && strings.HasSuffix(name, ".ogg") == r.ogg() {
+		info := other.describe(time.Now())
+		name, wholeRoom := first(info.FileResults).GetFilename(), info.SourceType != lkpb.EgressSourceType_EGRESS_SOURCE_TYPE_SDK
+		if wholeRoom && other.Outputs[roomtype.ComponentRecording].isAmong(running) && strings.HasSuffix(name, ".ogg") == r.ogg() {
 			return twirp.Errorf(twirp.FailedPrecondition, "the room already has a recording of this type: a further one needs a filepath")
 		}
 	}
@@ -59,6 +61,9 @@ func (r request) featureOf080() string {
 	}
 	if r.file.GetGcp() != nil {
 		return "the storage is gcp"
+	}
+	if r.source != nil {
+		return "the egress is of a participant or of tracks"
 	}
 	return ""
 }

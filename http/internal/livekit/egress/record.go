@@ -32,6 +32,8 @@ type record struct {
 	Room   roomtype.ID `json:"room"`
 	Info   []byte      `json:"info"` // the EgressInfo of the first response, as protobuf
 	Hooks  []hook      `json:"hooks,omitempty"`
+	// Subject names the participant or the track for which the room's policy has started it. It is new in egress-2.
+	Subject string `json:"subject,omitempty"`
 
 	Outputs map[string]output `json:"outputs"` // by the type of their component
 	Stopped int64             `json:"stopped,omitempty"`
@@ -82,6 +84,7 @@ func (r record) Group() string { return string(r.Room) }
 // Merged implements sharedrecord.Record.
 func (r record) Merged(other record) record {
 	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
+	r.Subject = max(r.Subject, other.Subject) // release 0.7.0 drops it
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
@@ -221,6 +224,9 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	case failures != nil && !delivered: // applications discard the file of a failed egress
 		info.Status, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, http.StatusInternalServerError
 		info.Error, info.Details = strings.Join(failures, "; "), component.JoinProblems(problems...)
+		if text := sourceNotFound.FindString(failures[0]); text != "" {
+			info.Error, info.ErrorCode = text, http.StatusNotFound
+		}
 	case noMedia:
 		info.Status, info.Error, info.ErrorCode = lkpb.EgressStatus_EGRESS_ABORTED, "the egress has ended before it had media", http.StatusPreconditionFailed
 	default:
@@ -230,11 +236,18 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	return info
 }
 
+// sourceNotFound matches the failure of a component whose participant or track has never appeared.
+var sourceNotFound = regexp.MustCompile(`\b(participant|track) .+ not found$`)
+
 // timeSuffix ends the name of a file that must not replace an earlier one.
 var timeSuffix = regexp.MustCompile(`_[0-9]{14}(\.[a-z0-9]+)$`)
 
-// deliveredName adds the suffix of a location to the requested name.
+// deliveredName adds the suffix of a location to the requested name. It also takes the container of a
+// copied video from there, which the request may not have known.
 func deliveredName(requested, location string) string {
+	if extension := path.Ext(location); extension == ".webm" || extension == ".mp4" {
+		requested = strings.TrimSuffix(requested, path.Ext(requested)) + extension
+	}
 	folder, name := path.Split(requested)
 	unescaped, _ := url.PathUnescape(path.Base(location)) // that of a bucket is a URL, and a local one a path
 	for _, delivered := range []string{path.Base(location), unescaped} {

@@ -23,6 +23,7 @@ type request struct {
 	images *lkpb.ImageOutput
 	// original is what the application has sent, and what responses repeat.
 	original proto.Message
+	source   *source // nil: the whole room
 }
 
 func readRequest(req *lkpb.RoomCompositeEgressRequest) request {
@@ -47,6 +48,9 @@ func (r request) layout() string {
 
 // ogg is LiveKit's default for audio without video.
 func (r request) ogg() bool {
+	if r.source != nil && r.source.Copies {
+		return r.AudioOnly
+	}
 	kind := r.file.GetFileType()
 	isDefault := kind == lkpb.EncodedFileType_DEFAULT_FILETYPE && r.AudioOnly
 	return kind == lkpb.EncodedFileType_OGG || isDefault && !strings.HasSuffix(r.file.GetFilepath(), ".mp4") && r.GetAdvanced().GetAudioCodec() != lkpb.AudioCodec_AAC
@@ -163,7 +167,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 	if r.ogg() {
 		container = "ogg"
 	}
-	if filename, err = names.Path(r.file.Filepath, "."+container); err != nil {
+	if filename, err = names.Path(r.file.Filepath, r.source.extension(container)); err != nil {
 		return nil, "", twirp.Errorf(twirp.InvalidArgument, "filepath %v", err)
 	}
 	maps.Copy(o, map[string]any{"meetingFile": true, "participantFiles": false, "stopWhenEmpty": false, "container": container, "filePath": meetingfile.Literal(filename)})

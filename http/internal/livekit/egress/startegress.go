@@ -2,7 +2,6 @@ package egress
 
 import (
 	"cmp"
-	"context"
 
 	"google.golang.org/protobuf/proto"
 
@@ -10,43 +9,37 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
-func (a API) startEgress(ctx context.Context, req *lkpb.StartEgressRequest) (*lkpb.EgressInfo, error) {
-	r, err := translate(req)
-	if err != nil {
-		return nil, err
-	}
-	return a.start(ctx, r)
-}
-
 // translate reads a request of StartEgress as one of StartRoomCompositeEgress, whose checks then apply.
-func translate(req *lkpb.StartEgressRequest) (request, error) {
-	source := req.GetTemplate()
-	switch {
+func translate(req *lkpb.StartEgressRequest) (_ request, err error) {
+	c := composite(req)
+	var s *source
+	switch template := req.GetTemplate(); {
 	case req.GetWeb() != nil:
-		return request{}, twirp.Errorf(twirp.Unimplemented, "Fjord does not implement the source web; use template")
+		err = twirp.Errorf(twirp.Unimplemented, "Fjord does not implement the source web; use template")
 	case req.GetMedia() != nil:
-		return request{}, twirp.Errorf(twirp.Unimplemented, "Fjord does not implement the source media; use template")
-	case source == nil:
-		return request{}, twirp.Errorf(twirp.InvalidArgument, "the request needs the source template")
-	case len(req.Outputs) == 0:
-		return request{}, twirp.Errorf(twirp.InvalidArgument, "the request needs outputs")
+		s, err = readMedia(c, req.GetMedia())
+	case template != nil:
+		c.Layout, c.AudioOnly, c.VideoOnly, c.CustomBaseUrl = template.Layout, template.AudioOnly, template.VideoOnly, template.CustomBaseUrl
+	default:
+		err = twirp.Errorf(twirp.InvalidArgument, "the request needs the source template or media")
 	}
-	c := &lkpb.RoomCompositeEgressRequest{
-		RoomName: req.RoomName, Layout: source.Layout, AudioOnly: source.AudioOnly, VideoOnly: source.VideoOnly, CustomBaseUrl: source.CustomBaseUrl,
-		Options: &lkpb.RoomCompositeEgressRequest_Preset{Preset: req.GetPreset()}, Webhooks: req.Webhooks,
+	if err == nil && req.GetPreset() == lkpb.EncodingOptionsPreset_PASSTHROUGH {
+		s, err = passthrough(c, s, req.Outputs)
 	}
-	if req.GetAdvanced() != nil {
-		c.Options = &lkpb.RoomCompositeEgressRequest_Advanced{Advanced: req.GetAdvanced()}
+	if err == nil && len(req.Outputs) == 0 {
+		err = twirp.Errorf(twirp.InvalidArgument, "the request needs outputs")
 	}
+	if err != nil {
+		return request{}, err
+	}
+
 	for _, o := range req.Outputs {
 		// An unused storage is checked too, because responses repeat it, and only the secrets of s3 can be hidden.
 		if err := cmp.Or(checkStorage(req.Storage), checkStorage(o.Storage), addOutput(c, o, storageOf(o, req))); err != nil {
 			return request{}, err
 		}
 	}
-	r := readRequest(c)
-	r.original = req
-	return r, nil
+	return withSource(c, req, s), nil
 }
 
 func storageOf(o *lkpb.Output, req *lkpb.StartEgressRequest) storage {

@@ -56,7 +56,7 @@ func TestStartEgress(t *testing.T) {
 	for fields, pattern := range map[string]string{
 		`"template":{},` + file:                    `200.*"egress":.*"template"`,
 		`"web":{"url":"http://127.0.0.1"},` + file: `501.*source web`,
-		`"media":{},` + file:                       `501.*source media`,
+		`"media":{},` + file:                       `400.*media.audio or media.video`,
 		file:                                       `400.*template`,
 		`"template":{}`:                            `400.*outputs`,
 		`"template":{},"outputs":[{}]`:             `400.*outputs`,

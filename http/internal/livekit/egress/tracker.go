@@ -49,10 +49,11 @@ type Rooms interface {
 
 // Tracker keeps the records of egresses, and sends their webhooks.
 type Tracker struct {
-	options Options
-	records *sharedrecord.Set[record]
-	changed chan struct{}
-	telling sync.Mutex // keeps webhooks in the order of their stages
+	options  Options
+	records  *sharedrecord.Set[record]
+	policies *policies
+	changed  chan struct{}
+	telling  sync.Mutex // keeps webhooks in the order of their stages
 }
 
 // tag is the text of component.EgressOption.
@@ -64,7 +65,8 @@ type tag struct {
 // Open reads the stored records.
 func Open(o Options) (*Tracker, error) {
 	records, err := sharedrecord.Open[record]("egress", o.Records)
-	return &Tracker{options: o, records: records, changed: make(chan struct{}, 1)}, err
+	policies, failure := openPolicies(o.Records)
+	return &Tracker{options: o, records: records, policies: policies, changed: make(chan struct{}, 1)}, cmp.Or(err, failure)
 }
 
 // Report is a component.Reporter.
@@ -91,6 +93,9 @@ func (t *Tracker) Report(p component.Progress) {
 		o.Left = o.Updated
 	}
 	t.tell(given.Record.with(given.Output, o), now)
+	if p.Stage >= component.Ending && given.Record.Subject != "" {
+		t.policies.revisit(given.Record.Room, false) // its participant may have returned just now
+	}
 }
 
 func textOf(err error) string {

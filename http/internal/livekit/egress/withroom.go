@@ -1,12 +1,15 @@
 package egress
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -28,48 +31,86 @@ func requestOfRoom(req *lkpb.CreateRoomRequest) (request, error) {
 	return readRequest(e.Room), nil
 }
 
+func hasComposite(e *lkpb.RoomEgress) bool { return e.Room != nil || e.RoomEgress != nil }
+
 // Check implements rooms.Egress.
 func (a API) Check(req *lkpb.CreateRoomRequest) error {
 	if a.Tracker == nil {
 		return twirp.Errorf(twirp.Unimplemented, "this server has no Egress service")
 	}
-	r, err := requestOfRoom(req)
-	if err == nil {
-		err = r.check()
+
+	requests := examplesOfPolicy(req)
+	if hasComposite(req.Egress) {
+		r, err := requestOfRoom(req)
+		if err != nil {
+			return err
+		}
+		if r.source != nil && slices.ContainsFunc(r.source.Rules, func(rule component.TrackRule) bool { return rule.SID != "" }) {
+			return twirp.Errorf(twirp.InvalidArgument, "room_egress cannot name a track, because a new room has none")
+		}
+		requests = append(requests, r)
 	}
-	if err != nil {
-		return err
+
+	for _, r := range requests {
+		if err := r.check(); err != nil {
+			return err
+		}
+		if _, _, err := r.plan("RM_check", nil); err != nil {
+			return err
+		}
 	}
-	_, _, err = r.plan("RM_check", nil)
-	return err
+	return nil
 }
 
-// StartWithRoom implements rooms.Egress. A joining client has no way to tell the application of a
-// failure, so the list, the webhooks and the log have it.
+// StartWithRoom implements rooms.Egress.
 func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.CreateRoomRequest) error {
+	failure := a.storePolicy(ctx, roomSID, req)
+	if !hasComposite(req.Egress) {
+		return failure
+	}
+
 	r, err := requestOfRoom(req)
 	if err != nil {
 		return err
 	}
-	own, failure := a.hooksOf(ctx, r.Webhooks)
-	first, configs, err := r.plan(roomSID, own)
-	if err != nil { // Check has passed, so only the room's sid can have made a path too long
-		a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a new room", "room_name", req.Name, "reason", err)
-		return err
+	own, err := a.hooksOf(ctx, r.Webhooks)
+	return cmp.Or(failure, a.startUnattended(ctx, r, record{Hooks: own}, roomSID, func(first record, configs []roomtype.ComponentConfig) error {
+		if err != nil {
+			return err
+		}
+		return a.launchInNewRoom(ctx, r, first, configs)
+	}))
+}
+
+// startUnattended starts an egress for which no application may be waiting, so the list, the webhooks
+// and the log have its failure. Its record has the Hooks and the Subject of base.
+func (a API) startUnattended(ctx context.Context, r request, base record, roomSID string, launch func(record, []roomtype.ComponentConfig) error) error {
+	first, configs, failure := r.plan(roomSID, base.Hooks)
+	if failure != nil { // Check has passed, so a sid or an identity has made a path too long
+		first = r.unplanned(roomSID, base.Hooks)
 	}
-	if failure == nil {
-		failure = a.launchInNewRoom(ctx, r, first, configs)
+	if first.Subject = base.Subject; failure == nil {
+		failure = launch(first, configs)
 	}
-	if failure == nil {
+	if failure == nil || (first.Subject != "" && errors.Is(failure, room.ErrNotFound)) { // a room that has ended lacks nothing
 		return nil
 	}
-	a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a new room", "room_id", first.Room, "egress_id", first.Egress, "reason", failure)
+
+	a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a room's configuration", "room_id", first.Room, "egress_id", first.Egress, "reason", failure)
 	if !errors.Is(failure, room.ErrUnreachable) && ctx.Err() == nil { // after a timeout it may run, and the sweep ends it if it does not
 		first = first.failed(failure, time.Now())
 	}
 	a.Tracker.tell(first, time.Now())
 	a.Tracker.Flush(ctx)
 	return failure
+}
+
+// unplanned is the record of a request that has no components.
+func (r request) unplanned(roomSID string, hooks []hook) record {
+	info := r.newInfo(roomSID, time.Now())
+	encoded, _ := proto.Marshal(info) // its texts have come from protobuf
+	outputs := map[string]output{roomtype.ComponentRecording: {Stage: component.Starting, Updated: info.StartedAt}}
+	return record{Egress: info.EgressId, Room: rooms.ID(r.RoomName), Info: encoded, Hooks: hooks, Outputs: outputs}
 }
 
 // SkipWithRoom implements rooms.Egress.
@@ -80,7 +121,7 @@ func (a API) SkipWithRoom(ctx context.Context, req *lkpb.CreateRoomRequest) {
 
 func (r record) failed(cause error, now time.Time) record {
 	for kind := range r.Outputs {
-		r = r.with(kind, output{Stage: component.Ended, Updated: now.UnixNano(), Error: textOf(cause)})
+		r = r.with(kind, output{Stage: component.Ended, Updated: now.UnixNano(), Left: now.UnixNano(), Error: textOf(cause)})
 	}
 	return r
 }

@@ -33,11 +33,12 @@ func (e *EgressError) Unwrap() error { return e.error }
 // CheckEgress returns a Twirp error for the egress of a request if it cannot start in any room.
 func (r Rooms) CheckEgress(req *lkpb.CreateRoomRequest) error {
 	e := req.GetEgress()
+	isEmpty := e.GetRoom() == nil && e.GetRoomEgress() == nil && e.GetParticipant() == nil && e.GetTracks() == nil
 	switch {
 	case e == nil:
 		return nil
-	case e.Room == nil && e.RoomEgress == nil || e.Tracks != nil || e.Participant != nil || e.TrackEgress != nil || e.ParticipantEgress != nil || r.Egress == nil:
-		return twirp.Errorf(twirp.Unimplemented, "of a room's egress, Fjord implements only egress.room and egress.room_egress")
+	case isEmpty || e.TrackEgress != nil || e.ParticipantEgress != nil || r.Egress == nil:
+		return twirp.Errorf(twirp.Unimplemented, "of a room's egress, Fjord implements only egress.room, egress.room_egress, egress.participant and egress.tracks")
 	}
 	return r.Egress.Check(req)
 }

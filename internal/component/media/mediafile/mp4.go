@@ -61,6 +61,9 @@ func (m *mp4File) makeInit() error {
 	}
 	const mehd = "\x00\x00\x00\x14mehd\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 	init := b.Bytes()
+	if m.video != nil && m.video.webmID == webmVP8 { // the library lacks VP8, whose sample entry differs from VP9's only in its name
+		init = bytes.Replace(init, []byte("vp09"), []byte("vp08"), 1)
+	}
 	moov, mvex := bytes.Index(init, []byte("moov"))-4, bytes.LastIndex(init, []byte("mvex"))-4
 	if moov < 0 || mvex < 0 {
 		return errors.New("no mvex box")

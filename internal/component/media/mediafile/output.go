@@ -49,8 +49,12 @@ func (o *output) queueAudio(s sample) {
 
 // create makes the file with its header, and calls fill.
 func (o *output) create(options Options, fill func() error) error {
-	if o.video != nil && o.video.mp4 == nil || o.video == nil && options.WebM {
-		o.container = &webmFile{video: o.video}
+	webm := options.WebM
+	if o.video != nil {
+		webm = o.video.webmID != "" && !options.AlwaysMP4
+	}
+	if webm {
+		o.container = &webmFile{video: o.video, noAudio: options.NoAudio}
 	} else {
 		o.container = &mp4File{video: o.video, audioCodec: options.Audio}
 	}

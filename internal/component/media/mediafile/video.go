@@ -17,12 +17,14 @@ import (
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
+const webmVP8 = "V_VP8"
+
 // videoInfo is what a header says of a video. Later keyframes may have another size, so each
 // carries its own parameters.
 type videoInfo struct {
 	width, height int
-	mp4           codecs.Codec // nil: the container is WebM
-	webmID        string
+	mp4           codecs.Codec
+	webmID        string // "": WebM does not have the codec
 	webmPrivate   []byte
 	black         func() []byte // makes a black keyframe; nil: not for this codec
 }
@@ -126,7 +128,8 @@ func describeVP8(frame []byte) (*videoInfo, error) {
 		return nil, errors.New("no VP8 start code")
 	}
 	side := func(at int) int { return int(binary.LittleEndian.Uint16(frame[at:]) & 0x3fff) }
-	return &videoInfo{width: side(6), height: side(8), webmID: "V_VP8"}, nil
+	codec := &codecs.VP9{Width: side(6), Height: side(8), BitDepth: 8} // see mp4File.makeInit
+	return &videoInfo{width: codec.Width, height: codec.Height, mp4: codec, webmID: webmVP8}, nil
 }
 
 func describeVP9(frame []byte) (*videoInfo, error) {
@@ -134,7 +137,11 @@ func describeVP9(frame []byte) (*videoInfo, error) {
 	if err := header.Unmarshal(frame); err != nil {
 		return nil, fmt.Errorf("VP9 header: %w", err)
 	}
-	return &videoInfo{width: header.Width(), height: header.Height(), webmID: "V_VP9"}, nil
+	codec := &codecs.VP9{Width: header.Width(), Height: header.Height(), Profile: header.Profile}
+	if color := header.ColorConfig; color != nil {
+		codec.BitDepth, codec.ChromaSubsampling, codec.ColorRange = color.BitDepth, header.ChromaSubsampling(), color.ColorRange
+	}
+	return &videoInfo{width: codec.Width, height: codec.Height, mp4: codec, webmID: "V_VP9"}, nil
 }
 
 // describeAV1 makes the record of the AV1 ISOBMFF binding §2.3, which WebM uses too.
@@ -156,7 +163,7 @@ func describeAV1(frame []byte) (*videoInfo, error) {
 		}
 		sized, err := av1.Bitstream{unit}.Marshal()
 		private := append([]byte{0x81, h.SeqProfile<<5 | h.SeqLevelIdx[0], flags, 0}, sized...)
-		return &videoInfo{width: h.Width(), height: h.Height(), webmID: "V_AV1", webmPrivate: private}, err
+		return &videoInfo{width: h.Width(), height: h.Height(), mp4: &codecs.AV1{SequenceHeader: unit}, webmID: "V_AV1", webmPrivate: private}, err
 	}
 	return nil, errors.New("no AV1 sequence header")
 }

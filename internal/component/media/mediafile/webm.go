@@ -30,7 +30,8 @@ const opusHead = "OpusHead\x01\x02\x00\x00\x80\xbb\x00\x00\x00\x00\x00"
 
 // webmFile is WebM with times in milliseconds, and one cluster for each fragment.
 type webmFile struct {
-	video *videoInfo
+	video   *videoInfo
+	noAudio bool
 
 	segmentAt, headerSize int64         // segmentAt is where the segment's content begins
 	cueAt                 time.Duration // of the newest cue
@@ -91,10 +92,14 @@ func (w *webmFile) tracks() []webm.TrackEntry {
 	if w.video == nil {
 		return []webm.TrackEntry{audio}
 	}
-	return []webm.TrackEntry{{
+	video := webm.TrackEntry{
 		TrackNumber: videoID, TrackUID: videoID, TrackType: typeVideo, CodecID: w.video.webmID, CodecPrivate: w.video.webmPrivate,
 		Video: &webm.Video{PixelWidth: uint64(w.video.width), PixelHeight: uint64(w.video.height)},
-	}, audio}
+	}
+	if w.noAudio {
+		return []webm.TrackEntry{video}
+	}
+	return []webm.TrackEntry{video, audio}
 }
 
 // cuePeriod is the distance between the cues of a file without video.

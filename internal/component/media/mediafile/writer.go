@@ -67,6 +67,10 @@ type Options struct {
 	Storage Storage
 	WebM    bool         // is the container until the video decides it
 	Audio   codecs.Codec // of 48 kHz; nil: Opus. Gaps in any other are not filled.
+	// AlwaysMP4 keeps that container also for VP8, VP9 and AV1, which fewer players open in it.
+	AlwaysMP4 bool
+	// NoAudio leaves the audio track out of a WebM file.
+	NoAudio bool
 }
 
 // sample is a video frame or an audio packet, at a time since the start of the file.
@@ -216,6 +220,9 @@ func (w *Writer) fill(from, gap time.Duration) {
 }
 
 func (w *Writer) fillUntil(at time.Duration) {
+	if w.options.NoAudio {
+		return
+	}
 	from := time.Duration(w.placed.End)
 	w.fill(from, w.placed.Fill(int64(at)))
 }

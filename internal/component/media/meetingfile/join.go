@@ -18,6 +18,7 @@ type Options struct {
 // Result describes the file.
 type Result struct {
 	Duration time.Duration // 0: no source had media
+	WebM     bool          // and not MP4, because the video is VP8, VP9 or AV1
 	// Faults has, for each source, why some or all of it is not in the file, or nil.
 	Faults []error
 }
@@ -46,6 +47,8 @@ func Join(ctx context.Context, out *os.File, sources []Source, o Options) (resul
 			return result, err
 		case whole.audio != nil && h.opus != whole.opus, o.Ogg && !h.opus:
 			result.Faults[i] = errors.New("it has another audio codec")
+		case whole.video != nil && h.video != nil && h.videoEntry() != whole.videoEntry():
+			result.Faults[i] = errors.New("it has another video codec")
 		default:
 			headers[i] = &h
 			whole.extend(h, o)
@@ -54,8 +57,13 @@ func Join(ctx context.Context, out *os.File, sources []Source, o Options) (resul
 	if whole.audio == nil || o.NoAudio && whole.video == nil {
 		return result, nil
 	}
-	var c container = newOgg(out)
-	if !o.Ogg {
+	var c container
+	switch codec := webmCodec(whole); {
+	case o.Ogg:
+		c = newOgg(out)
+	case codec != "":
+		c, result.WebM = newWebM(out, codec), true
+	default:
 		m, err := newMP4(out, whole, o.NoAudio)
 		if err != nil {
 			return result, err
@@ -69,6 +77,9 @@ func Join(ctx context.Context, out *os.File, sources []Source, o Options) (resul
 			continue
 		}
 		offset := audioEnd - h.audioStart
+		if o.NoAudio { // after a crash, the silence beside a copied video is shorter than that
+			offset = max(audioEnd, videoEnd*audioRate/videoRate) - h.audioStart
+		}
 		err := copySource(ctx, sources[i], func(video, audio []sample) error {
 			if whole.video == nil {
 				video = nil
@@ -131,11 +142,11 @@ func ticks(n, rate int64) time.Duration {
 	return time.Duration(n/rate)*time.Second + time.Duration(n%rate)*time.Second/time.Duration(rate)
 }
 
-// Duration is what a source says of itself, and 0 for one without media.
-func Duration(s Source) (time.Duration, error) {
+// Describe is the result of a join of one source, by what that says of itself.
+func Describe(s Source) (Result, error) {
 	h, err := probe(s)
 	if errors.Is(err, io.EOF) {
-		return 0, nil
+		err = nil
 	}
-	return h.duration, err
+	return Result{Duration: h.duration, WebM: webmCodec(h) != "", Faults: []error{nil}}, err
 }

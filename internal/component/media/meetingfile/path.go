@@ -1,6 +1,7 @@
 package meetingfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -21,6 +22,10 @@ const (
 type Names struct {
 	RoomName, RoomID string
 	Time             time.Time
+	// An empty one of these leaves its placeholder in the path, as LiveKit does.
+	Identity, TrackID, TrackType, TrackSource string
+	// Default is the template of a name that is left out; "": the room's name and the time.
+	Default string
 }
 
 // Path expands the template of a file's path. The result ends with an extension such as ".mp4".
@@ -38,10 +43,10 @@ func WithoutExtension(name string) string {
 }
 
 // Prefix expands a template. The result never leaves the folder that the template names, whatever
-// the room's name is. "{{" stands for "{".
+// the room's name or an identity is. "{{" stands for "{".
 func (n Names) Prefix(template string) (string, error) {
 	if template = strings.TrimSpace(template); template == "" || strings.HasSuffix(template, "/") {
-		template += "{room_name}-{time}"
+		template += cmp.Or(n.Default, "{room_name}-{time}")
 	}
 	if slices.Contains(strings.FieldsFunc(template, isSeparator), "..") {
 		return "", errors.New("must not contain '..' as a folder")
@@ -50,6 +55,8 @@ func (n Names) Prefix(template string) (string, error) {
 	expanded := strings.NewReplacer(
 		"{{", "{", "{room_name}", printable(n.RoomName), "{room_id}", n.RoomID, "{time}", at.Format("2006-01-02T150405"),
 		"{utc}", fmt.Sprintf("%s%03d", at.Format("20060102150405"), at.Nanosecond()/1e6),
+		"{publisher_identity}", cmp.Or(printable(n.Identity), "{publisher_identity}"), "{track_id}", cmp.Or(n.TrackID, "{track_id}"),
+		"{track_type}", cmp.Or(n.TrackType, "{track_type}"), "{track_source}", cmp.Or(n.TrackSource, "{track_source}"),
 	).Replace(strings.TrimPrefix(template, "./"))
 	names := strings.Split(expanded, "/")
 	for i, name := range names {

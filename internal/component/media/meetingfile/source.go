@@ -30,7 +30,7 @@ const (
 // ErrDamaged says that a source is not a whole composed file. Other errors are those of reading it.
 var ErrDamaged = errors.New("the file is damaged")
 
-// Source is the composed file of one part: fragmented MP4 with audio, and optionally H.264.
+// Source is the composed file of one part: fragmented MP4 with audio, and optionally video.
 type Source func() (io.ReadSeekCloser, error)
 
 // sample has its times in the ticks of its track.
@@ -47,6 +47,15 @@ type header struct {
 	opus         bool
 	duration     time.Duration
 	audioStart   int64
+}
+
+// videoEntry is the type of the video's sample entry, such as "avc1"; "": there is no video.
+func (h *header) videoEntry() string {
+	const at = 20 // after the stsd box's header, version and count, and the entry's size
+	if len(h.video) < at+4 {
+		return ""
+	}
+	return string(h.video[at : at+4])
 }
 
 // reader reads the fragments of a source in order.

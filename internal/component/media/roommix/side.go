@@ -2,6 +2,7 @@ package roommix
 
 import (
 	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -20,6 +21,10 @@ func sideOf(owner sfu.Identity) side {
 		return left
 	}
 	return right
+}
+
+func sideOfChannel(c lkpb.AudioChannel) side {
+	return map[lkpb.AudioChannel]side{lkpb.AudioChannel_AUDIO_CHANNEL_LEFT: left, lkpb.AudioChannel_AUDIO_CHANNEL_RIGHT: right}[c]
 }
 
 // pan moves stereo samples to the side.

@@ -105,7 +105,7 @@ func (s *sources) newSource(t *sfu.Track) (source, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := voice{decoder: decoder, mixer: s.mixer}
+	v := voice{decoder: decoder, mixer: s.mixer, side: sideOfChannel(s.seat.Selector.Channel(t))}
 	if s.output.dualChannel {
 		v.side = sideOf(s.seat.Identity(t.Owner()))
 	}

@@ -236,7 +236,7 @@ func (d *director) plan() <-chan struct{} {
 	if d.ConstantSize {
 		needed = d.firstTrack != 0 || d.Live
 	}
-	if d.Placeholders {
+	if d.Placeholders && d.seat.Selector == nil { // the video of one participant is black while it has no camera
 		d.attendees.follow(tracks, d.seat.IsParticipant, now)
 	}
 	d.spotlight.follow(slices.Concat(videos, d.attendees.speakersWithout(videos)), tracks, now)

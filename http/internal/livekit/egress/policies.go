@@ -1,0 +1,196 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/base/run"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/room"
+)
+
+const (
+	// policyPeriod is how often a node checks its rooms without an event, which it lacks after a takeover.
+	policyPeriod = 3 * time.Second
+	// confirmPeriod is how often the owner of a room renews policy.Seen.
+	confirmPeriod = time.Hour
+	// startLimit bounds the start of one egress.
+	startLimit = 10 * time.Second
+	// maxStarting bounds the egresses that a node starts at once. Others wait for the next check.
+	maxStarting = 256
+)
+
+// policies has those of all rooms. Only the owner of a room applies its policy.
+type policies struct {
+	records *sharedrecord.Set[policy]
+	wake    chan struct{}
+
+	mu       sync.Mutex
+	due      map[room.ID]bool // true: the room has reported its end
+	starting map[string]bool  // by record.Subject, until the record exists
+}
+
+func openPolicies(o sharedrecord.Options) (*policies, error) {
+	records, err := sharedrecord.Open[policy]("egress_policy", o)
+	return &policies{records: records, wake: make(chan struct{}, 1), due: map[room.ID]bool{}, starting: map[string]bool{}}, err
+}
+
+// Notify takes the events of all rooms. It does not block.
+func (t *Tracker) Notify(e room.Event) {
+	switch e.(type) {
+	case room.TrackAdded:
+		t.policies.revisit(e.Room(), false)
+	case room.RoomDeleted:
+		t.policies.revisit(e.Room(), true)
+	}
+}
+
+func (ps *policies) revisit(id room.ID, ended bool) {
+	if len(ps.records.Local(sharedrecord.Selection{Group: string(id)})) == 0 {
+		return
+	}
+
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.due[id] = ps.due[id] || ended
+	select {
+	case ps.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (ps *policies) takeDue() map[room.ID]bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	due := ps.due
+	ps.due = map[room.ID]bool{}
+	return due
+}
+
+// PolicyRooms are those of all nodes.
+type PolicyRooms interface {
+	rooms.Service
+	room.ComponentService
+}
+
+// ApplyPolicies starts the egresses of participants and tracks in the rooms that this node owns, until ctx is done.
+func (t *Tracker) ApplyPolicies(ctx context.Context, all PolicyRooms, owns func(room.ID) bool) error {
+	e := enforcer{Tracker: t, rooms: all, group: run.NewGroup(ctx, "egress policies", t.options.Records.Logger)}
+	defer func() { _ = e.group.StopAndWait(context.WithoutCancel(ctx)) }()
+	tick := time.NewTicker(policyPeriod)
+	defer tick.Stop()
+
+	for {
+		var list []policy
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			list = t.policies.records.Local(sharedrecord.Selection{})
+		case <-t.policies.wake:
+		}
+
+		due := t.policies.takeDue()
+		for id := range due {
+			list = append(list, t.policies.records.Local(sharedrecord.Selection{Group: string(id)})...)
+		}
+		for _, p := range list {
+			switch {
+			case p.Request == nil:
+			case due[p.Room]:
+				e.do(func(ctx context.Context) { e.forget(ctx, p) })
+			case owns(p.Room):
+				_ = run.Item("egress policy", p.SID, func() { e.apply(ctx, p) })
+			}
+		}
+	}
+}
+
+// enforcer is one run of ApplyPolicies.
+type enforcer struct {
+	*Tracker
+	rooms PolicyRooms
+	group *run.Group
+}
+
+// do keeps what may wait for a bucket or for other nodes from delaying other rooms.
+func (e enforcer) do(work func(context.Context)) {
+	e.group.GoOwned("request", nil, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, startLimit)
+		defer cancel()
+		work(ctx)
+		return nil
+	})
+}
+
+// read returns room.ErrNotFound also if another room has taken the name.
+func (e enforcer) read(ctx context.Context, p policy) (room.Room, error) {
+	in, err := e.rooms.Get(roomtype.WithAttendingPeers(ctx), p.Room)
+	if err == nil && livekit.Room(string(in.ID), in.Attributes).Sid != p.SID {
+		err = room.ErrNotFound
+	}
+	return in, err
+}
+
+// forget erases the keys of a room that has ended.
+func (e enforcer) forget(ctx context.Context, p policy) {
+	if _, err := e.read(ctx, p); errors.Is(err, room.ErrNotFound) {
+		e.policies.records.Put(policy{SID: p.SID, Room: p.Room, Seen: time.Now().UnixNano()})
+		e.policies.records.Send(ctx)
+	}
+}
+
+func (e enforcer) apply(ctx context.Context, p policy) {
+	ps := e.policies
+	ps.mu.Lock()
+	starting := maps.Clone(ps.starting) // before the records, so that an egress is in one of the two
+	ps.mu.Unlock()
+	known := e.records.Local(sharedrecord.Selection{Group: string(p.Room)}) // before the room, which then lacks the source of any that has ended
+
+	in, err := e.read(ctx, p)
+	if err != nil {
+		return
+	}
+	if time.Since(time.Unix(0, p.Seen)) > confirmPeriod {
+		p.Seen = time.Now().UnixNano()
+		ps.records.Put(p)
+		e.do(ps.records.Send)
+	}
+
+	for _, w := range p.missing(in, known) {
+		if !starting[w.subject] && ps.begin(w.subject) {
+			e.do(func(ctx context.Context) { e.start(ctx, p, w) })
+		}
+	}
+}
+
+func (ps *policies) begin(subject string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if len(ps.starting) >= maxStarting {
+		return false
+	}
+	ps.starting[subject] = true
+	return true
+}
+
+// start does not ask other nodes for their releases, because a silent one would delay the recording.
+// The room's creation has done that.
+func (e enforcer) start(ctx context.Context, p policy, w wanted) {
+	defer func() {
+		e.policies.mu.Lock()
+		defer e.policies.mu.Unlock()
+		delete(e.policies.starting, w.subject)
+	}()
+
+	a := API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}, Components: e.rooms}
+	_ = a.startUnattended(ctx, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []roomtype.ComponentConfig) error { // it reports a failure
+		return a.add(ctx, first, configs)
+	})
+}

@@ -1,0 +1,56 @@
+package egress
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+)
+
+func TestEachTrackGetsItsOwnPath(t *testing.T) {
+	for path, want := range map[string]string{
+		"": "", "a/": "a/", "{track_id}.x": "{track_id}.x", "a": "a-{track_id}", " a.b.mp4 ": "a-{track_id}.b.mp4",
+		"./a.ogg": "./a-{track_id}.ogg", "../a": "../a-{track_id}",
+	} {
+		if got := withTrackID(path); got != want {
+			t.Errorf("%q gives %q, want %q", path, got, want)
+		}
+	}
+}
+
+func TestWhenASubjectNeedsAnotherEgress(t *testing.T) {
+	const before, joined, after = 1, 2, 3
+	for name, c := range map[string]struct {
+		output
+		stopped int64
+		covers  bool
+	}{
+		"runs":                    {output{Stage: component.Active}, 0, true},
+		"ends with its source":    {output{Stage: component.Ending, Left: after}, 0, false},
+		"had no media":            {output{Stage: component.Ended, Left: after, Error: "no media", NoMedia: true}, 0, false},
+		"has failed":              {output{Stage: component.Ended, Left: after, Error: "full"}, 0, true},
+		"failed before the join":  {output{Stage: component.Ended, Left: before, Error: "full"}, 0, false},
+		"was stopped":             {output{Stage: component.Ended}, after, true},
+		"stopped before the join": {output{Stage: component.Ended}, before, false},
+	} {
+		r := newRecord(roomtype.ComponentRecording).with(roomtype.ComponentRecording, c.output)
+		if r.Stopped = c.stopped; r.covers(time.Unix(0, joined)) != c.covers {
+			t.Errorf("an egress that %s: want %t", name, c.covers)
+		}
+	}
+}
+
+func TestEndedPolicyLosesItsKeysAndExpires(t *testing.T) {
+	live, ended := policy{Request: []byte("keys"), Seen: 2}, policy{Seen: 1}
+	for _, p := range []policy{live.Merged(ended), ended.Merged(live)} {
+		if p.Request != nil || p.Seen != 2 {
+			t.Errorf("%+v", p)
+		}
+	}
+
+	soon, later := time.Unix(0, 0).Add(2*retention), time.Unix(0, 0).Add(2*policyLife)
+	if live.Merged(live).Request == nil || live.Expired(soon) || !live.Expired(later) || !ended.Expired(soon) || ended.Expired(time.Unix(1, 0)) {
+		t.Error("a policy is kept for the wrong time")
+	}
+}
