@@ -94,7 +94,9 @@ func TestLiveKitWHIPSession(t *testing.T) {
 				// Go's client drops the header Authorization in a redirect to another host.
 				with := func(r apiRequest) apiRequest { r.path += "?access_token=" + token; return r }
 				lists := func(what string, holds func(string) bool) {
-					testkit.Within(t, spanlab.Limit, what, func() bool { return holds(l.twirp(a, "RoomService/ListParticipants", `{"room":"talk"}`, http.StatusOK)) })
+					testkit.Within(t, spanlab.Limit, what, func() bool {
+						return holds(l.twirp(a, "RoomService/ListParticipants", `{"room":"talk"}`, http.StatusOK))
+					})
 				}
 				publish := func(n *spanlab.Node) string {
 					h := l.sendWHIP(n, token, with(liveKitOffer()), http.StatusCreated, "a=recvonly")
