@@ -147,7 +147,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_MAX_COMPOSITIONS", Ancestor: noAncestor, Type: "number", Default: "0: no limit",
-			Doc:  "How many recordings and RTMP streams with [composed video](components.md#when-the-cpu-is-too-slow) the node may run. It refuses a further one with 503.",
+			Doc:  "How many recordings, RTMP streams and segment egresses with [composed video](components.md#when-the-cpu-is-too-slow) the node may run. It refuses a further one with 503.",
 			read: number(0, 1<<10, func(c *Config) *int { return &c.MaxCompositions }),
 			show: func(c Config) string { return strconv.Itoa(c.MaxCompositions) },
 		},

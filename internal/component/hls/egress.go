@@ -175,10 +175,12 @@ func (e *egress) open(orderly bool) (err error) {
 		return fmt.Errorf("folder of the segments: %w", err)
 	}
 
-	s.Restore(&e.state)
+	crashed := s.Restore(&e.state) && !orderly
 	e.list, e.earlier, e.awaitUntil = unpack(e.state.Series), e.state.Problem, time.Now().Add(awaitTime)
-	if !orderly && len(e.list) > 0 {
+	if crashed {
 		e.state.Next += spareNumbers
+	}
+	if crashed && len(e.list) > 0 {
 		s.NoteLoss("crash", errInterrupted)
 	}
 

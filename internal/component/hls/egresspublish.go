@@ -19,6 +19,9 @@ const (
 	firstRetry, longestRetry = 100 * time.Millisecond, 2 * time.Second
 	// reportPeriod is how often the growing result is reported. Every node stores each report.
 	reportPeriod = 10 * time.Second
+	// A playlist with more entries than longPlaylist takes at most one part in fullShare of the publisher's
+	// time, so that it does not hold up the live one.
+	longPlaylist, fullShare = 2000, 5
 )
 
 // The names of the playlists in a run's directory.
@@ -33,6 +36,7 @@ type publisher struct {
 	storedInit int       // the init segment that this run has stored last; -1: none
 	outdated   bool      // the playlists lack a stored segment
 	listedAt   time.Time // when they were written
+	fullDue    time.Time // see fullShare
 }
 
 // publish stores segments and playlists. It returns when ctx is done, or when closing is closed and it is idle or fails.
@@ -161,7 +165,11 @@ func (p *publisher) storePlaylists(ctx context.Context) error {
 	listed := p.list.listed()
 	p.mu.Unlock()
 
-	objects, err := p.writePlaylists(p.upload.Folder(), listed, listed, false)
+	all, began := listed, time.Now()
+	if p.Live != "" && len(listed) > longPlaylist && began.Before(p.fullDue) {
+		all = nil
+	}
+	objects, err := p.writePlaylists(p.upload.Folder(), all, listed, false)
 	for _, o := range objects {
 		if err == nil {
 			err = p.upload.Send(ctx, o)
@@ -172,6 +180,9 @@ func (p *publisher) storePlaylists(ctx context.Context) error {
 	}
 
 	p.outdated, p.listedAt = false, time.Now()
+	if all != nil {
+		p.fullDue = began.Add(fullShare * time.Since(began))
+	}
 	if len(listed) > 0 {
 		p.report(p.activate())
 	}

@@ -14,6 +14,9 @@ import (
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
+// audioOverhang is how far the last unit of a run's audio may pass its video. ffmpeg refuses timestamps that overlap.
+const audioOverhang = 22 * time.Millisecond
+
 // segmentWriter makes files of the chunks of an egress, and adds them to its list.
 type segmentWriter struct {
 	*egress
@@ -31,7 +34,7 @@ type segmentWriter struct {
 // open lets the segments begin where those of the previous run have ended.
 func (w *segmentWriter) open(p *splicer, orderly bool) {
 	w.disk, w.next = newDisk(archive{folder: w.upload.Folder()}, func(error) {}), w.state.Next // end has the errors
-	elapsed := time.Duration(w.state.Elapsed) * time.Millisecond
+	elapsed := time.Duration(w.state.Elapsed)*time.Millisecond + audioOverhang
 	if len(w.list) == 0 {
 		p.open(0, func(at int64) time.Duration { w.zero = at; return 0 })
 		return

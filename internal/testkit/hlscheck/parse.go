@@ -23,7 +23,7 @@ type Playlist struct {
 
 	Target, Sequence, Discontinuities, Skipped int
 	PartTarget, PartHoldBack, SkipUntil        float64
-	Blocks, Ended                              bool
+	Blocks, Ended, Event                       bool
 	Segments                                   []Segment // the last one may be incomplete
 	Hint                                       string    // URI of the next part
 }
@@ -144,6 +144,9 @@ func (p *parser) playlistTag(name, value string) {
 	case "EXT-X-DISCONTINUITY-SEQUENCE":
 		p.Discontinuities = p.integer(value)
 		p.unless(early, "4.4.3.3", "%s follows a segment or a discontinuity", name)
+	case "EXT-X-PLAYLIST-TYPE":
+		p.Event = true
+		p.unless(value == "EVENT", "4.4.3.5", "cannot check the type %s", value)
 	case "EXT-X-ENDLIST":
 		p.Ended = true
 	case "EXT-X-PART-INF":

@@ -75,6 +75,7 @@ func (p *Playlist) Follows(before *Playlist) error {
 		p.Blocks == before.Blocks && p.Independent == before.Independent, "6.2.1", "a playlist tag has changed")
 	f.unless(p.Version == before.Version || p.Skipped+before.Skipped > 0, "6.2.1", "the version has changed")
 	f.unless(p.Sequence >= before.Sequence, "6.2.2", "the media sequence fell from %d to %d", before.Sequence, p.Sequence)
+	f.unless(p.Event == before.Event && (!p.Event || p.Sequence == before.Sequence), "6.2.1", "a playlist of the type EVENT has changed")
 	f.unless(p.Discontinuities >= before.Discontinuities, "6.2.2", "the discontinuity sequence fell")
 	f.unless(p.end() >= before.end(), "6.2.1", "segments were removed from the end")
 	f.unless(!before.Ended || p.Ended && p.end() == before.end(), "6.2.1", "the playlist continues after EXT-X-ENDLIST")
