@@ -30,15 +30,18 @@ type receipt struct {
 	Began        int64  `json:"began,omitzero"`    // Unix nanoseconds
 }
 
-// leave keeps the files that the next run needs.
-func (e *egress) leave() {
+// suspend saves the last state, and reports whether the next run needs files of this one.
+func (e *egress) suspend() (needed bool) {
 	e.mu.Lock()
+	defer e.mu.Unlock()
 	e.ended = true
 	e.save()
-	needed := e.local || slices.ContainsFunc(e.list, func(s entry) bool { return !s.stored && e.hasFiles(s) })
-	e.mu.Unlock()
+	return e.local || slices.ContainsFunc(e.list, func(s entry) bool { return !s.stored && e.hasFiles(s) })
+}
 
-	if !needed {
+// leave keeps the files that the next run needs.
+func (e *egress) leave() {
+	if needed := e.suspend(); !needed {
 		if err := e.upload.Supersede(); err != nil {
 			e.seat.Log().Warn("Cannot delete the directory of an egress", "reason", err)
 		}

@@ -158,13 +158,16 @@ func (p *publisher) noteStored(number int, size int64) {
 	}
 }
 
-// storePlaylists saves first, so that the run after a crash continues what players have seen.
-func (p *publisher) storePlaylists(ctx context.Context) error {
+// saveListed precedes each playlist, so that the run after a crash continues what players have seen.
+func (p *publisher) saveListed() entries {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.save()
-	listed := p.list.listed()
-	p.mu.Unlock()
+	return p.list.listed()
+}
 
+func (p *publisher) storePlaylists(ctx context.Context) error {
+	listed := p.saveListed()
 	all, began := listed, time.Now()
 	if p.Live != "" && len(listed) > longPlaylist && began.Before(p.fullDue) {
 		all = nil

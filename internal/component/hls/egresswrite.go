@@ -90,28 +90,33 @@ func (w *segmentWriter) end(done entry, elapsed int64) {
 		return
 	}
 
+	w.note(done, elapsed)
+	w.signal()
+	w.problems.Report("write", w.writeManifest())
+}
+
+func (w *segmentWriter) note(done entry, elapsed int64) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	isBehind := slices.ContainsFunc(w.list, entry.waits)
 	w.list = append(w.list, w.list.rounded(done, w.duration()))
 	w.state.Next, w.state.Elapsed = done.number+1, elapsed
 	if isBehind { // otherwise the publisher saves in a moment
 		w.save()
 	}
-	w.mu.Unlock()
+}
 
-	w.signal()
-	w.problems.Report("write", w.writeManifest())
+func (e *egress) manifest() manifest {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return manifest{Version: manifestVersion, Layout: e.layout, Series: e.list.pack()}
 }
 
 func (e *egress) writeManifest() error {
 	e.writing.Lock()
 	defer e.writing.Unlock()
 
-	e.mu.Lock()
-	m := manifest{Version: manifestVersion, Layout: e.layout, Series: e.list.pack()}
-	e.mu.Unlock()
-
-	text, _ := json.Marshal(m) // plain data
+	text, _ := json.Marshal(e.manifest()) // plain data
 	if err := durable.WriteFile(filepath.Join(e.upload.Folder(), manifestName), text, 0o644); err != nil {
 		return fmt.Errorf("the list of segments cannot be written: %w", err)
 	}

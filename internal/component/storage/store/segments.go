@@ -157,7 +157,7 @@ func (up *Upload) exportListed() {
 		}
 	}
 	if err != nil {
-		up.log().Error("Cannot store the segments of an egress under their names. The next start tries again", "reason", err)
+		up.log().Error("Cannot store the segments of an egress under their names. The next start retries", "reason", err)
 		up.end(up.outcome(err))
 		return
 	}
