@@ -193,7 +193,9 @@ func (c *call) handOver(h handover, current *audio) *audio {
 	}
 
 	current.stop()
-	<-current.ended
+	if err := <-current.ended; err != nil {
+		c.log.Debug("the old room of a phone has ended its audio during the move", "reason", err)
+	}
 	close(h.audio.start)
 
 	// With CLIENT_INITIATED, an agent in the old room would close its session while it waits for the response.
