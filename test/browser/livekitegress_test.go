@@ -31,7 +31,7 @@ func startRecordingBackend(t *testing.T, program string, nodes int) (*lkLab, *pa
 	host, _, _ := net.SplitHostPort(spanlab.Balancer)
 	store, hooks := host+":9500", "http://"+host+":9400"
 	env := map[string]string{
-		"FJ_COMPONENTS_USED": "recording", "FJ_MIN_FREE_DISK": "0", "FJ_LIVEKIT_WEBHOOK_URL": hooks + "/all",
+		"FJ_COMPONENTS_USED": "recording hls", "FJ_MIN_FREE_DISK": "0", "FJ_LIVEKIT_WEBHOOK_URL": hooks + "/all",
 		"FJ_S3_ENDPOINT": "http://" + store, "FJ_S3_BUCKET": testkit.BucketName, "FJ_S3_REGION": "us-east-1", "FJ_S3_PATH_PREFIX": "not-for-egress",
 		"FJ_S3_ACCESS_KEY_ID": testkit.BucketKey, "FJ_S3_SECRET_ACCESS_KEY": testkit.BucketSecret,
 	}

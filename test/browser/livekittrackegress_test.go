@@ -23,7 +23,7 @@ func content(t *testing.T, name string) string {
 	if len(m.Errors) > 0 {
 		t.Errorf("%s: %q", name, m.Errors)
 	}
-	found := strings.Fields(probeCodecs(t, name))
+	found := probeCodecs(t, name)
 
 	for _, hertz := range []float64{500, 900} {
 		var heard int // tenths of a second
@@ -50,13 +50,18 @@ func content(t *testing.T, name string) string {
 	return strings.Join(found, " ")
 }
 
-func probeCodecs(t *testing.T, name string) string {
+func probeCodecs(t *testing.T, name string) (codecs []string) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "ffprobe", "-v", "error", "-show_entries", "stream=codec_name", "-of", "csv=p=0", name).Output()
 	if err != nil {
 		t.Fatal(name, err)
 	}
-	return string(out)
+	for codec := range strings.FieldsSeq(string(out)) {
+		if !slices.Contains(codecs, codec) { // a playlist has each in its program too
+			codecs = append(codecs, codec)
+		}
+	}
+	return codecs
 }
 
 // checkContents takes "pattern=key" for each file.
@@ -92,7 +97,8 @@ func TestLiveKitRecordsParticipantsAndTracks(t *testing.T) {
 		"ana/video-camera.webm": "vp8 luma235",
 		"voice/SID-TIME.ogg":    "opus 900Hz",
 		"pair-ana.mp4":          "h264 aac 900Hz luma235",
-		"screen.mp4":            "h264 aac luma160",
+		"live/pair.m3u8":        "h264 aac 900Hz luma235",
+		"live/ana.m3u8":         "h264 aac luma160",
 		"talk-bob-TIME.mp4":     "h264 aac 900Hz luma90",
 		"passed.mp4":            "h264 luma90",
 		"media.ogg":             "opus 500Hz",
@@ -108,6 +114,7 @@ func TestLiveKitRoomRecordsEachParticipantAndTrack(t *testing.T) {
 		"tracks/ana-camera-SID.webm":       "vp8 luma235",
 		"tracks/ana-screen_share-SID.webm": "vp9 luma160",
 		"tracks/bob-microphone-SID.ogg":    "opus 900Hz",
+		"tracks/bob-screen_share-SID.webm": "av1 luma160",
 		"tracks/bob-camera-SID.mp4":        "h264 luma90",
 	})
 }

@@ -58,17 +58,19 @@ async function join(url, identity, hertz, videos) {
   return (people[identity] = { room, sids, talk });
 }
 
-const { VP8, H264, VP9 } = rtc.VideoCodec;
+const { VP8, H264, VP9, AV1 } = rtc.VideoCodec;
 const joinAna = (url) => join(url, "ana", 500, { camera: [SOURCE_CAMERA, VP8, 235], screen: [SOURCE_SCREENSHARE, VP9, 160] });
-const joinBob = (url) => join(url, "bob", 900, { camera: [SOURCE_CAMERA, H264, 90] });
+const joinBob = (url, more) => join(url, "bob", 900, { camera: [SOURCE_CAMERA, H264, 90], ...more });
 
 const file = (filepath) => ({ file: new EncodedFileOutput({ filepath }) });
+const segments = (playlistName) => ({ segments: new sdk.SegmentedFileOutput({ playlistName, segmentDuration: 1 }) });
 const encodingOptions = new sdk.EncodingOptions(small);
 const startEgress = (request) => egress.startEgress(sdk.StartEgressRequest.fromJson({ roomName, ...request }));
 
 // keysOf checks that each result names the same object twice.
 function keysOf(ended) {
-  return ended.map(({ fileResults: [{ filename, location, size, duration }] }) => {
+  const playlists = ended.flatMap((info) => info.segmentResults).map((s) => ({ ...s, filename: s.playlistName, location: s.playlistLocation }));
+  return [...ended.flatMap((info) => info.fileResults), ...playlists].map(({ filename, location, size, duration }) => {
     assert(decodeURIComponent(location).endsWith(`/${filename}`) && size > 0 && duration > 1e9, `${filename} at ${location}: ${size} bytes, ${duration} ns`);
     return filename.replace(/TR_[A-Z2-7]+/, "SID").replace(/\d{4}-\d\d-\d\dT\d{6}/, "TIME") + "=" + filename;
   });
@@ -79,8 +81,8 @@ async function eachKind({ first, second }) {
   const [camera, voice, composite, screen, person, passed, media] = await Promise.all([
     egress.startTrackEgress(roomName, new DirectFileOutput({ filepath: "{publisher_identity}/{track_type}-{track_source}.mp4" }), ana.sids.camera),
     egress.startTrackEgress(roomName, new DirectFileOutput({ filepath: "voice/" }), bob.sids.microphone),
-    egress.startTrackCompositeEgress(roomName, file("pair-{publisher_identity}"), { audioTrackId: bob.sids.microphone, videoTrackId: ana.sids.camera, encodingOptions }),
-    egress.startParticipantEgress(roomName, "ana", file("screen"), { screenShare: true, encodingOptions }),
+    egress.startTrackCompositeEgress(roomName, { ...file("pair-{publisher_identity}"), ...segments("live/pair") }, { audioTrackId: bob.sids.microphone, videoTrackId: ana.sids.camera, encodingOptions }),
+    egress.startParticipantEgress(roomName, "ana", segments("live/{publisher_identity}"), { screenShare: true, encodingOptions }),
     egress.startParticipantEgress(roomName, "bob", file(""), { encodingOptions }),
     startEgress({ media: { videoTrackId: bob.sids.camera }, preset: "PASSTHROUGH", outputs: [{ file: { filepath: "passed" } }] }),
     startEgress({ media: { audio: { routes: [{ participantIdentity: "ana" }] } }, outputs: [{ file: { filepath: "media" } }] }),
@@ -105,8 +107,8 @@ async function eachKind({ first, second }) {
 async function withRoom({ first, second }) {
   const config = { tracks: { filepath: "tracks/{publisher_identity}-{track_source}" }, participant: { advanced: small, fileOutputs: [{ filepath: "people/{publisher_identity}" }] } };
   await rooms.createRoom({ name: roomName, egress: sdk.RoomEgress.fromJson(config) });
-  const [ana, bob] = await Promise.all([joinAna(first), joinBob(second)]);
-  await until(() => infos.size >= 7);
+  const [ana, bob] = await Promise.all([joinAna(first), joinBob(second, { screen: [SOURCE_SCREENSHARE, AV1, 160] })]);
+  await until(() => infos.size >= 8);
   await reach(Status.EGRESS_ACTIVE, ...infos.values());
   await ana.talk(3);
   await Promise.all([ana.room.disconnect(), bob.room.disconnect()]);

@@ -3,6 +3,7 @@ package mixed
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
+	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/room"
@@ -193,5 +195,26 @@ func TestTrackEgressWaitsForItsTrack(t *testing.T) {
 
 		// These egresses do not count as a repetition of one for the whole room.
 		l.twirp(n, startEgress, audioFile(""), http.StatusOK)
+	})
+}
+
+// The sample has a room with egress.tracks, and the running egress of a track. See docs/develop/formats.md.
+func TestStoredPolicyStartsEgresses(t *testing.T) {
+	state, err := os.ReadFile(filepath.Join(testkit.Root(t), "testdata/formats/egress-policy-1/state.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	simlab.SimulateFrom(t, time.Unix(1799089210, 0), func(t *testing.T) {
+		l := newServiceLab(t, 1, standalone, nil)
+		n := l.Nodes[0]
+		giveState(t, n, state)
+		l.launch(n)
+
+		l.Join(n, "talk", spanlab.Audio("other"))
+		l.expectStatuses(n, "ACTIVE", "ACTIVE")
+		l.twirp(n, "Egress/ListEgress", `{}`, http.StatusOK, `"filepath":"t-{track_id}.x"`)
+
+		// The stored one has taken no other track, and its own does not return. The sample lacks its part.
+		l.expectStatuses(n, "FAILED", "ACTIVE")
 	})
 }

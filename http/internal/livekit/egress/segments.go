@@ -111,9 +111,9 @@ func segmentNamesOf(s *lkpb.SegmentedFileOutput, names meetingfile.Names) (n seg
 	}
 
 	if playlist = cmp.Or(meetingfile.WithoutExtension(playlist), prefix); playlist == "" {
-		names.RoomName = strings.ReplaceAll(names.RoomName, "/", "_")
+		names.RoomName, names.Identity = strings.ReplaceAll(names.RoomName, "/", "_"), strings.ReplaceAll(names.Identity, "/", "_")
 		var err error
-		if _, playlist, err = expand(names, "playlist_name", "{room_name}-{time}"); err != nil {
+		if _, playlist, err = expand(names, "playlist_name", cmp.Or(names.Default, "{room_name}-{time}")); err != nil {
 			return n, err
 		}
 	}
