@@ -47,7 +47,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 		return nil, component.ErrTwoPrefixes
 	case !given && !k.Environment && !playable(o):
 		return nil, component.ErrNoCredentials
-	case ComposesVideo(o) && k.FFmpeg == "":
+	case o.Is("compose") && !component.CopiesTrack(o) && k.FFmpeg == "":
 		return nil, component.ErrNoFFmpeg
 	case k.HasSpace != nil && !k.HasSpace(k.Library.Root):
 		return nil, component.ErrNoDiskSpace
