@@ -16,6 +16,9 @@ const HeadersField = "egressHeaders"
 // bucket is then in Google Cloud Storage.
 const GoogleAccountField = "egressGoogleAccount"
 
+// SealedPrefix begins a GoogleAccountField in the state file, and one that no key of the node has opened.
+const SealedPrefix = "sealed:"
+
 // Stage is how far an output is.
 type Stage int
 

@@ -201,6 +201,7 @@ func (s *server) start(ctx context.Context) (err error) {
 		return fmt.Errorf("start actors: %w", err)
 	}
 	s.recordings = s.newRecordings(ctx)
+	s.state.UseSealer(s.keys.Sealer(s.recordings.Uploads))
 	if err := s.openRevocations(); err != nil {
 		return err
 	}

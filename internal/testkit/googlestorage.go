@@ -10,12 +10,15 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
 	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -80,7 +83,7 @@ func NewGoogleAccount(t testing.TB) (string, *rsa.PrivateKey) {
 		t.Fatal(err)
 	}
 
-	text, _ := json.MarshalIndent(map[string]string{ // plain data
+	text, _ := json.MarshalIndent(map[string]string{ //nolint:gosec // the key is made above
 		"type": "service_account", "project_id": "project", "private_key_id": "0123", "client_email": googleEmail,
 		"private_key": string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})),
 		"token_uri":   "http://127.0.0.1:1/token", "universe_domain": "googleapis.com",
@@ -88,16 +91,27 @@ func NewGoogleAccount(t testing.TB) (string, *rsa.PrivateKey) {
 	return string(text), key
 }
 
-// Env is the settings of a node that uses the model.
-func (g *GoogleStorage) Env() []string {
-	return []string{"FJ_GCP_STORAGE_URL=" + g.URL, "FJ_GCP_TOKEN_URL=" + g.TokenURL}
-}
-
 // Object has no Name if it is absent.
 func (g *GoogleStorage) Object(name string) GoogleObject {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.objects[name]
+}
+
+// Download writes all objects into a new folder.
+func (g *GoogleStorage) Download(t testing.TB) (folder string) {
+	t.Helper()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	folder = t.TempDir()
+	for key, object := range g.objects {
+		name := filepath.Join(folder, key)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, object.Data, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return folder
 }
 
 // Intercept lets a function see each request first, and respond to it or change it.
@@ -201,7 +215,7 @@ func (g *GoogleStorage) receiveWhole(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g *GoogleStorage) store(w http.ResponseWriter, object GoogleObject, ifAbsent bool) (stored bool) {
-	digest := md5.Sum(object.Data) //nolint:gosec // the API's checksum
+	digest := md5.Sum(object.Data)
 	switch {
 	case object.Name == "" || object.MD5 != base64.StdEncoding.EncodeToString(digest[:]):
 		googleError(w, http.StatusBadRequest, "Provided MD5 hash doesn't match calculated MD5 hash.")

@@ -149,6 +149,9 @@ func (s *Stored) MakeLocal(singleServer bool) map[string][]byte {
 // HeaderRecord names the record that DecodeHeader takes.
 const HeaderRecord = headerRecord
 
+// ComponentsRecord names the record that has the options of the components.
+const ComponentsRecord = componentsRecord
+
 // DecodeHeader returns the zero value for nil.
 func DecodeHeader(record []byte) (h Header, err error) {
 	if record != nil {

@@ -22,12 +22,12 @@ type Rooms struct {
 
 // Update implements roomrecord.Disk.
 func (r Rooms) Update(id room.ID, records map[string][]byte) {
-	r.Store.Update(statestore.Records, string(id), records)
+	r.Store.Update(statestore.Records, string(id), r.sealed(records))
 }
 
 // Replace implements roomrecord.Disk.
 func (r Rooms) Replace(id room.ID, records map[string][]byte) {
-	r.Store.Replace(statestore.Records, string(id), records)
+	r.Store.Replace(statestore.Records, string(id), r.sealed(records))
 }
 
 // Each calls visit with the records of each room that is on disk. They are valid only during the call,
@@ -40,7 +40,7 @@ func (r Rooms) Each(visit func(id room.ID, records map[string][]byte) error) err
 		}
 
 		var err error
-		panicked := run.Item("stored room", id, func() { err = visit(room.ID(id), byName) })
+		panicked := run.Item("stored room", id, func() { err = visit(room.ID(id), r.opened(byName)) })
 		if panicked != nil && r.Failed != nil {
 			r.Failed(room.ID(id))
 		}
@@ -124,5 +124,5 @@ func (r Rooms) Records(id room.ID) (map[string][]byte, error) {
 		records[record.Name] = bytes.Clone(record.Value)
 		return nil
 	})
-	return records, err
+	return r.opened(records), err
 }

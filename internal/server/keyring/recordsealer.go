@@ -18,7 +18,7 @@ type recordSealer struct {
 	copied atomic.Bool
 }
 
-// Seal implements sharedrecord.Sealer.
+// Seal implements statestore.Sealer.
 func (r *recordSealer) Seal(secret string) ([]byte, error) {
 	if !r.copied.Load() {
 		key, err := r.GeneratedKey()

@@ -11,9 +11,14 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
-// RecordOptions are those of a set of shared records, whose secrets are sealed with the key of the uploads.
+// Sealer seals the secrets in the state file with the key of the uploads.
+func (s *Service) Sealer(uploads *store.Uploads) statestore.Sealer {
+	return &recordSealer{Uploads: uploads, state: s.opts.Store}
+}
+
+// RecordOptions are those of a set of shared records.
 func (s *Service) RecordOptions(uploads *store.Uploads, log *slog.Logger) sharedrecord.Options {
-	return sharedrecord.Options{Store: s.opts.Store, Sealer: &recordSealer{Uploads: uploads, state: s.opts.Store}, Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
+	return sharedrecord.Options{Store: s.opts.Store, Sealer: s.Sealer(uploads), Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
 }
 
 // RunRecords keeps the shared records equal to those of the other nodes, until ctx is done.

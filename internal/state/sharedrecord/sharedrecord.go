@@ -30,16 +30,10 @@ type Record[T any] interface {
 	Expired(now time.Time) bool
 }
 
-// Sealer encrypts records for the disk, because they may have secrets.
-type Sealer interface {
-	Seal(secret string) ([]byte, error)
-	Unseal(sealed []byte) (string, error)
-}
-
 // Options configure a Set.
 type Options struct {
 	Store    *statestore.Store
-	Sealer   Sealer
+	Sealer   statestore.Sealer
 	Nodes    nodes.Cluster
 	Registry *Registry // may be nil
 	Logger   *slog.Logger

@@ -74,7 +74,8 @@ type Store struct {
 	volume  diskspace.Disk
 	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
 
-	clock clock
+	clock  clock
+	sealer atomic.Pointer[Sealer]
 
 	backups sync.Mutex // one copy at a time bounds their memory
 

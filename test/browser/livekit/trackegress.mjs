@@ -135,7 +135,26 @@ async function afterRestart({ url }) {
   return keysOf(await reach(Status.EGRESS_COMPLETE, ...infos.values()));
 }
 
+// toGoogle records through both kinds of request, and returns all that the server has said about them.
+async function toGoogle({ second, gcp }) {
+  const ana = await join(second, "ana", 500, {});
+  const track = (value) => egress.startTrackEgress(roomName, new DirectFileOutput({ filepath: "voice", output: { case: "gcp", value } }), ana.sids.microphone);
+  await assert.rejects(track({ ...gcp, bucket: "other" }), { status: 400, message: /^gcp\.bucket/ });
+  await assert.rejects(track({ ...gcp, credentials: '{"type":"external_account"}' }), { status: 400, message: /^gcp\.credentials .* service_account/ });
+
+  const outputs = [{ file: { filepath: "calls/talk.mp4" } }, { segments: { playlistName: "live/all", segmentDuration: 1 } }];
+  const started = [await track(gcp), await startEgress({ template: { audioOnly: true }, outputs, storage: { gcp } })];
+  await reach(Status.EGRESS_ACTIVE, ...started);
+  await ana.talk(3);
+  for (const { egressId } of started) await egress.stopEgress(egressId);
+
+  const ended = await reach(Status.EGRESS_COMPLETE, ...started);
+  await ana.room.disconnect();
+  return JSON.stringify([started, ended, await egress.listEgress()]);
+}
+
 serve({
+  toGoogle,
   eachKind,
   withRoom,
   beforeRestart,

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -176,6 +177,9 @@ func refusal(err error, kind string, full bool) error {
 		return twirp.Errorf(twirp.Unavailable, "the room's node composes as many videos as FJ_MAX_COMPOSITIONS allows")
 	case errors.Is(err, room.ErrNoDiskSpace):
 		return twirp.Errorf(twirp.ResourceExhausted, "the room's node has less free disk space than FJ_MIN_FREE_DISK")
+	case errors.Is(err, room.ErrS3Settings) && strings.Contains(err.Error(), ": gcp."): // the kind of error names S3
+		_, cause, _ := strings.Cut(err.Error(), ": gcp.")
+		return twirp.Errorf(twirp.InvalidArgument, "gcp.%s", cause)
 	case errors.Is(err, room.ErrS3Settings), errors.Is(err, room.ErrFilePath), errors.Is(err, component.ErrStreamURL), errors.Is(err, room.ErrInvalidID):
 		return twirp.Errorf(twirp.InvalidArgument, "%v", err)
 	}
