@@ -87,7 +87,7 @@ func TestTableWithoutAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = store.Close(t.Context()) }()
-	open := func(sealer Sealer) (Table[string], *Registry) {
+	open := func(sealer statestore.Sealer) (Table[string], *Registry) {
 		t.Helper()
 		registry := &Registry{CatchUp: &nodes.CatchUp{}}
 		table, err := OpenTable[string]("test", Options{Store: store, Sealer: sealer, Nodes: apartFromAll(), Registry: registry, Logger: slog.New(slog.DiscardHandler)})
