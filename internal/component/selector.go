@@ -32,7 +32,7 @@ const (
 	present
 )
 
-// Selector applies a Selection to what a seat sees.
+// Selector applies a Selection to the tracks of a room.
 type Selector struct {
 	Selection
 	changed chan struct{} // has a value after an update
@@ -58,7 +58,7 @@ func newSelector(s *Selection, continues bool) *Selector {
 	return c
 }
 
-// update follows a notice that the seat has applied to its tracks and endpoints.
+// update follows a notice that Seat.Notify has applied to its tracks and endpoints.
 func (c *Selector) update(n sfu.Notice, tracks []*sfu.Track, others map[string]sfu.EndpointInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

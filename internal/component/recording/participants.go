@@ -24,7 +24,7 @@ const returnWait = 10 * time.Minute
 type participants struct {
 	recording *recording
 	webm      bool // the container of a file without video
-	// only, if set, takes every track. The seat has one at a time.
+	// only, if set, takes every track. The selection has one at a time.
 	only *mediaFile
 
 	mu    sync.Mutex

@@ -124,7 +124,7 @@ func (r request) names(roomSID string, now time.Time) (n meetingfile.Names) {
 }
 
 // limit applies the source to a component. With subscribeMode, a node of release 0.7.0 that gets
-// the component after all records nobody instead of everybody.
+// the component after all records no track instead of all.
 func (s *source) limit(options map[string]any) {
 	if s != nil {
 		options[component.SelectionOption], options["subscribeMode"] = s.Text(), "manual"
