@@ -13,8 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime"
-	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -153,7 +151,7 @@ func (g *GoogleStorage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Query().Get("uploadType") == "resumable":
 		g.beginSession(w, r)
 	default:
-		g.receiveWhole(w, r)
+		googleError(w, http.StatusNotImplemented, "The model has only resumable uploads.")
 	}
 }
 
@@ -193,27 +191,6 @@ func (g *GoogleStorage) accepts(assertion string) bool {
 	return mayWrite && claims.Iss == googleEmail && claims.Aud == g.TokenURL && claims.Exp > time.Now().Unix()
 }
 
-func (g *GoogleStorage) receiveWhole(w http.ResponseWriter, r *http.Request) {
-	_, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	reader := multipart.NewReader(r.Body, parameters["boundary"])
-
-	var parts [2][]byte
-	for i := range parts {
-		part, err := reader.NextPart()
-		if err == nil {
-			parts[i], err = io.ReadAll(part)
-		}
-		if err != nil {
-			googleError(w, http.StatusBadRequest, "Malformed multipart body.")
-			return
-		}
-	}
-
-	object := GoogleObject{Data: parts[1]}
-	_ = json.Unmarshal(parts[0], &object) // without a name, store refuses it
-	g.store(w, object, r.URL.Query().Get("ifGenerationMatch") == "0")
-}
-
 func (g *GoogleStorage) store(w http.ResponseWriter, object GoogleObject, ifAbsent bool) (stored bool) {
 	digest := md5.Sum(object.Data)
 	switch {
@@ -249,7 +226,12 @@ func (g *GoogleStorage) continueSession(w http.ResponseWriter, r *http.Request) 
 		return
 	}
 
-	if span := r.Header.Get("Content-Range"); !strings.HasPrefix(span, "bytes */") {
+	span := r.Header.Get("Content-Range")
+	if span == fmt.Sprint("bytes */", len(s.object.Data)) {
+		s.end = g.store(w, s.object, s.ifAbsent)
+		return
+	}
+	if !strings.HasPrefix(span, "bytes */") {
 		var first, last, size int
 		if _, err := fmt.Sscanf(span, "bytes %d-%d/%d", &first, &last, &size); err != nil || first != len(s.object.Data) {
 			googleError(w, http.StatusServiceUnavailable, "Invalid request. The upload offset is not the size that has been uploaded.")

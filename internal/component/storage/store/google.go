@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/jwt"
 )
 
 const (
@@ -28,18 +29,19 @@ const (
 // googleBucket makes the requests of one upload to Google Cloud Storage, with its JSON API. Its errors
 // have S3's form and codes, so that one set of rules decides about retries.
 type googleBucket struct {
-	name   string
-	url    string // of the store
-	tokens *googleTokens
-	stall  time.Duration
+	name    string
+	url     string // of the store
+	account *jwt.Config
+	token   *oauth2.Token // nil before the first request
+	stall   time.Duration
 }
 
 func openGoogleBucket(t Target) (*googleBucket, error) {
-	tokens, err := newGoogleTokens(*t.Google)
+	account, err := t.Google.config()
 	if err != nil {
 		return nil, fmt.Errorf("gcp.credentials %w", err)
 	}
-	return &googleBucket{name: t.Bucket, url: cmp.Or(t.Google.urls.Storage, googleStorageURL), tokens: tokens, stall: stallTimeout}, nil
+	return &googleBucket{name: t.Bucket, url: cmp.Or(t.Google.urls.Storage, googleStorageURL), account: account, stall: stallTimeout}, nil
 }
 
 // googleObject is the metadata of an object. With MD5, the store checks what it has received.
@@ -69,9 +71,12 @@ func (b *googleBucket) send(ctx context.Context, method, path string, header htt
 			return err
 		}
 		request.Header, request.ContentLength = header, size
-		if err := b.tokens.authorize(request); err != nil {
-			return err
+		if !b.token.Valid() {
+			if b.token, err = fetchToken(ctx, b.account); err != nil {
+				return err
+			}
 		}
+		b.token.SetAuthHeader(request)
 
 		response, err := http.DefaultTransport.RoundTrip(request)
 		if err != nil {
@@ -84,7 +89,7 @@ func (b *googleBucket) send(ctx context.Context, method, path string, header htt
 		}
 
 		if result.status == http.StatusUnauthorized {
-			b.tokens.forget()
+			b.token = nil
 		}
 		return result.failure()
 	})
@@ -158,16 +163,12 @@ func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionRead
 	}
 	metadata, _ := json.Marshal(object) // plain data
 
-	condition := "ifGenerationMatch=0&"
-	if replace {
-		condition = ""
+	query := "uploadType=resumable"
+	if !replace {
+		query += "&ifGenerationMatch=0"
 	}
-	if file.Size() <= minPartSize {
-		return b.putWhole(ctx, uploads+condition+"uploadType=multipart", metadata, object.ContentType, file)
-	}
-
 	header := http.Header{"Content-Type": {"application/json"}}
-	response, err := b.send(ctx, http.MethodPost, uploads+condition+"uploadType=resumable", header, bytes.NewReader(metadata), int64(len(metadata)))
+	response, err := b.send(ctx, http.MethodPost, uploads+query, header, bytes.NewReader(metadata), int64(len(metadata)))
 	if err != nil {
 		return err
 	}
@@ -178,17 +179,6 @@ func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionRead
 	parts.ID = session.RawQuery
 	changed()
 	return b.continueSession(ctx, uploads, file, minPartSize, parts, changed)
-}
-
-func (b *googleBucket) putWhole(ctx context.Context, path string, metadata []byte, kind string, file *io.SectionReader) error {
-	boundary := rand.Text()
-	before := fmt.Sprintf("--%[1]s\r\nContent-Type: application/json\r\n\r\n%[2]s\r\n--%[1]s\r\nContent-Type: %[3]s\r\n\r\n", boundary, metadata, kind)
-	after := "\r\n--" + boundary + "--\r\n"
-
-	body := io.MultiReader(strings.NewReader(before), section(file, 0, file.Size()), strings.NewReader(after))
-	header := http.Header{"Content-Type": {"multipart/related; boundary=" + boundary}}
-	_, err := b.send(ctx, http.MethodPost, path, header, body, int64(len(before)+len(after))+file.Size())
-	return err
 }
 
 // continueSession sends what a resumable upload lacks. The first request has firstSize bytes. With none, it
@@ -215,7 +205,7 @@ func (b *googleBucket) continueSession(ctx context.Context, uploads string, file
 
 		last := int64(-1)
 		_, _ = fmt.Sscanf(response.header.Get("Range"), "bytes=0-%d", &last) // an empty session has no Range
-		if last < -1 || last >= file.Size() || (size > 0 && last < stored) {
+		if last < -1 || last >= file.Size() || (data.Size() > 0 && last < stored) {
 			return errors.New("the store has not kept a part of the upload")
 		}
 		stored = last + 1

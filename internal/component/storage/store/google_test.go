@@ -69,11 +69,7 @@ func TestGoogleSettings(t *testing.T) {
 		t.Errorf("during an outage: %q %v", warning, err)
 	}
 
-	old := New(t.Context(), Options{Nodes: olderNode{}})
-	if err := old.CheckNew(t.Context(), "credentials", googleOption("media", g.Account)); !strings.HasSuffix(fmt.Sprint(err), "upgrade old") {
-		t.Errorf("beside an older node: %v", err)
-	}
-	if got := old.Foreign(googleOption("media", g.Account)).URL("a b/#1.mp4"); got != "https://media.storage.googleapis.com/a b/%231.mp4" {
+	if got := New(t.Context(), Options{}).Foreign(googleOption("media", g.Account)).URL("a b/#1.mp4"); got != "https://media.storage.googleapis.com/a b/%231.mp4" {
 		t.Errorf("the location is %s", got)
 	}
 }
@@ -103,7 +99,7 @@ func TestGoogleUploadSurvivesFaults(t *testing.T) {
 			var parts, sent atomic.Int64
 			g.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 				sent.Add(r.ContentLength)
-				return r.Method == http.MethodPut && parts.Add(1) == 2 && fault(w, r)
+				return r.ContentLength == minPartSize && parts.Add(1) == 2 && fault(w, r)
 			})
 
 			n := startNode(t, googleOptions(g))

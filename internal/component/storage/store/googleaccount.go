@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"sync"
 
 	"github.com/minio/minio-go/v7"
 	"golang.org/x/oauth2"
@@ -72,17 +71,13 @@ func (g Google) config() (*jwt.Config, error) {
 	if block == nil {
 		return nil, errors.New("has no private_key in PEM")
 	}
-	if parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes); err != nil || !isRSA(parsed) {
+	parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if _, isRSA := parsed.(*rsa.PrivateKey); !isRSA {
 		return nil, errors.New("has a damaged private_key")
 	}
 
 	tokenURL := cmp.Or(g.urls.Token, googleTokenURL)
 	return &jwt.Config{Email: account.Email, PrivateKey: key, PrivateKeyID: account.KeyID, Scopes: []string{googleScope}, TokenURL: tokenURL}, nil
-}
-
-func isRSA(key any) bool {
-	_, ok := key.(*rsa.PrivateKey)
-	return ok
 }
 
 func (g Google) validate(bucket string) *settingError {
@@ -95,46 +90,9 @@ func (g Google) validate(bucket string) *settingError {
 	return nil
 }
 
-// googleTokens keeps the access token of one upload until it expires.
-type googleTokens struct {
-	config *jwt.Config
-
-	mu    sync.Mutex
-	token *oauth2.Token
-}
-
-func newGoogleTokens(g Google) (*googleTokens, error) {
-	config, err := g.config()
-	return &googleTokens{config: config}, err
-}
-
-func (t *googleTokens) authorize(request *http.Request) error {
-	t.mu.Lock()
-	token := t.token
-	t.mu.Unlock()
-
-	if !token.Valid() {
-		var err error
-		if token, err = t.fetch(request.Context()); err != nil {
-			return err
-		}
-		t.keep(token)
-	}
-	token.SetAuthHeader(request)
-	return nil
-}
-
-func (t *googleTokens) keep(token *oauth2.Token) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.token = token
-}
-
-func (t *googleTokens) forget() { t.keep(nil) }
-
-func (t *googleTokens) fetch(ctx context.Context) (*oauth2.Token, error) {
+func fetchToken(ctx context.Context, account *jwt.Config) (*oauth2.Token, error) {
 	client := &http.Client{Transport: contextTransport{ctx}}
-	token, err := t.config.TokenSource(context.WithValue(ctx, oauth2.HTTPClient, client)).Token()
+	token, err := account.TokenSource(context.WithValue(ctx, oauth2.HTTPClient, client)).Token()
 
 	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok {
