@@ -61,3 +61,12 @@ func TestHeadersReachTheUpload(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestGoogleBesideAnOlderNode(t *testing.T) {
+	a := API{Tracker: &Tracker{options: Options{Records: sharedrecord.Options{Nodes: otherNode{err: nodes.ErrUnsupported}}}}}
+	file := &lkpb.EncodedFileOutput{Output: &lkpb.EncodedFileOutput_Gcp{Gcp: &lkpb.GCPUpload{}}}
+	err := a.checkReleases(t.Context(), room.Room{}, readRequest(&lkpb.RoomCompositeEgressRequest{FileOutputs: []*lkpb.EncodedFileOutput{file}}))
+	if !strings.Contains(fmt.Sprint(err), "gcp, which needs Fjord 0.8.0 on every node: upgrade old") {
+		t.Error(err)
+	}
+}
