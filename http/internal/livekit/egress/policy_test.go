@@ -1,11 +1,15 @@
 package egress
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
+	"github.com/fjord-media/fjord/room"
 )
 
 func TestEachTrackGetsItsOwnPath(t *testing.T) {
@@ -52,5 +56,33 @@ func TestEndedPolicyLosesItsKeysAndExpires(t *testing.T) {
 	soon, later := time.Unix(0, 0).Add(2*retention), time.Unix(0, 0).Add(2*policyLife)
 	if live.Merged(live).Request == nil || live.Expired(soon) || !live.Expired(later) || !ended.Expired(soon) || ended.Expired(time.Unix(1, 0)) {
 		t.Error("a policy is kept for the wrong time")
+	}
+}
+
+func TestOnlyThePolicyOfAnEndedRoomIsErased(t *testing.T) {
+	l := newAPILab(t)
+	e := enforcer{Tracker: l.tracker, rooms: struct {
+		onlyRoom
+		room.ComponentService
+	}{}}
+
+	for p, stays := range map[*policy]bool{
+		{SID: livekit.Room("talk", nil).Sid, Room: "talk"}: true, {SID: "RM_earlier", Room: "talk"}: false, {SID: "RM_gone", Room: "gone"}: false,
+	} {
+		p.Request, p.Seen = []byte("keys"), time.Now().UnixNano()
+		e.policies.records.Put(*p)
+		e.forget(t.Context(), *p)
+		if stored := e.policies.records.Local(sharedrecord.Selection{ID: p.SID})[0]; (stored.Request != nil) != stays {
+			t.Errorf("%+v", stored)
+		}
+	}
+}
+
+func TestSimultaneousStartsAreBounded(t *testing.T) {
+	ps := newAPILab(t).tracker.policies
+	for i := range maxStarting + 1 {
+		if ps.begin(fmt.Sprint(i)) != (i < maxStarting) {
+			t.Fatal(i)
+		}
 	}
 }

@@ -38,6 +38,7 @@ func TestRequestsForPartsOfARoom(t *testing.T) {
 		{unified, `"media":{"participant_video":{"identity":"ana"}}` + file, `200.*"talk-ana-.*\.mp4"`},
 		{unified, `"media":{"participant_video":{}}` + file, `400.*participant_video.identity`},
 		{unified, `"media":{"video_track_id":""}` + file, `400.*video_track_id`},
+		{unified, `"media":{"audio":{"routes":[{"participant_identity":"ana"}]}}` + file, `200`},
 		{unified, `"media":{"audio":{"routes":[{}]}}` + file, `400.*routes.match`},
 		{unified, `"media":{"audio":{"routes":[{"participant_identity":"ana","exclude":true}]}}` + file, `501.*exclude`},
 		{unified, `"media":{"audio":{"routes":[` + strings.Repeat(`{},`, maxRoutes) + `{}]}}` + file, `400.*64 entries`},
@@ -57,7 +58,7 @@ func TestRequestsForPartsOfARoom(t *testing.T) {
 }
 
 func TestEachOutputGetsTheSelectionAndNoRecordASecret(t *testing.T) {
-	r, err := readParticipant(decoded(t, &lkpb.ParticipantEgressRequest{}, `{"room_name":"talk","identity":"ana",
+	r, err := readParticipant(decoded(t, &lkpb.ParticipantEgressRequest{}, `{"room_name":"talk","identity":"ana","screen_share":true,
 		"file_outputs":[`+testStore+`],"stream_outputs":[`+testStream+`],"webhooks":[{"url":"http://127.0.0.1/hunter2"}]}`))
 	if err != nil {
 		t.Fatal(err)
@@ -70,6 +71,8 @@ func TestEachOutputGetsTheSelectionAndNoRecordASecret(t *testing.T) {
 	for _, c := range configs {
 		if s := component.SelectionOf(c.Options); s == nil || s.Participant != "ana" || c.Options["subscribeMode"] != "manual" {
 			t.Errorf("%s has %v", c.Type, c.Options)
+		} else if s.Rules[0].Sources[0] != lkpb.TrackSource_SCREEN_SHARE {
+			t.Errorf("%s takes %v", c.Type, s.Rules)
 		}
 	}
 }
