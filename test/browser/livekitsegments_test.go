@@ -39,7 +39,7 @@ func (l *segmentLab) complete(e egressInfo) (*hlscheck.Playlist, egressInfo) {
 
 	if result.LivePlaylistName != "" {
 		live, _ := l.stored(result.LivePlaylistName)
-		if !live.Ended || len(live.Segments) != min(5, len(p.Segments)) || live.Sequence+len(live.Segments) != len(p.Segments) {
+		if !live.Ended || len(live.Segments) < min(5, len(p.Segments)) || live.Duration() > float64(6*p.Target) || live.Sequence+len(live.Segments) != len(p.Segments) {
 			l.t.Errorf("the live playlist is %+v", live)
 		}
 	}

@@ -275,6 +275,18 @@ func TestNoSegmentIsLostInRandomFaults(t *testing.T) {
 	}
 }
 
+func TestLivePlaylistKeepsThreeTargetDurations(t *testing.T) {
+	var list entries
+	for n, duration := range []int64{2000, 2000, 2000, 2000, 300, 400, 500, 2000} {
+		list = append(list, entry{number: n, init: n / 5 * 5, begun: list.duration().Milliseconds(), duration: duration})
+	}
+
+	p, err := hlscheck.Parse(string(layout{Prefix: "a", Seconds: 2}.liveText(list, false)))
+	if err != nil || p.Sequence != 2 || p.Discontinuities != 0 || !p.Segments[3].Discontinuity {
+		t.Errorf("%v: %+v", err, p)
+	}
+}
+
 func TestEgressStateStaysSmall(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var list entries

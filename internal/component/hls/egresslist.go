@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// liveWindow is the number of segments in a live playlist, as in LiveKit's.
+// liveWindow is the number of segments in a live playlist, as in LiveKit's. Short ones around a move add to it.
 const liveWindow = 5
 
 // entry is a complete segment of an egress.
@@ -65,7 +65,8 @@ func (l layout) fullText(list entries, ended bool) []byte {
 // numbers, so that a player never finds two segments under one, whatever a crashed run has published.
 func (l layout) liveText(list entries, ended bool) []byte {
 	first := len(list) - 1
-	for first > 0 && len(list)-first < liveWindow && list[first-1].number == list[first].number-1 {
+	isTooShort := func() bool { return len(list)-first < liveWindow || list[first:].duration() < 3*l.duration() } // RFC 8216 §6.2.2
+	for first > 0 && list[first-1].number == list[first].number-1 && isTooShort() {
 		first--
 	}
 
