@@ -2,7 +2,6 @@ package span
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -45,22 +44,6 @@ func TestMoveWaitsOnlyBrieflyForATrunk(t *testing.T) {
 	})
 }
 
-func TestDelayedMoveDoesNotReplaceItsRetry(t *testing.T) {
-	n := startLoneNode(t)
-	peer := n.add(room.PeerConfig{})
-	stamp := func() replica.Stamp { return locked(n.shared, n.replica.Stamp) }
-	delayed := moveRequest{joining: joining{Room: "r", Peer: peer, Generation: stamp()}}
-	_, err := n.media.reserve(delayed.joining, &connection{PeerSink: absentSocket{}, arrives: true, generation: stamp()})
-	n.want(err, nil)
-	_, err = n.media.admit(t.Context(), "b", delayed, absentSocket{})
-	n.want(err, errLaterMove)
-
-	latest := moveRequest{joining: joining{Room: "r", Peer: peer, Generation: stamp()}}
-	if _, err = n.media.admit(t.Context(), "b", latest, absentSocket{}); errors.Is(err, errLaterMove) {
-		t.Error("the latest move is refused")
-	}
-}
-
 func TestResumingClientIsNotMovedByItsStandbys(t *testing.T) {
 	c := &connection{standbys: []string{"turn"}, resumed: true, openedAt: time.Now()}
 	if c.movable() || !c.awaitsHello() {
@@ -83,33 +66,6 @@ func TestDrainWaitsForAFirstMessageThroughAPause(t *testing.T) {
 		if c.awaitsHello() != test.waits {
 			t.Errorf("%s: the drain waits: %t", name, !test.waits)
 		}
-	}
-}
-
-// The node has missed that the client went to another one, so its local room still has the first session.
-func TestReturnToAPausedNodeIsRecorded(t *testing.T) {
-	n, client := startLoneNode(t), room.Client{ID: "c"}
-	peer := n.add(room.PeerConfig{})
-	n.joins(peer, client, admit.Ticket{}, nil)
-	p := locked(n.shared, func() *part { return n.media.parts["r"] })
-	p.work.Lock() // no reconciliation removes the first session
-	defer p.work.Unlock()
-	j := newJoining("r", peer, client)
-	record := locked(n.shared, func() replica.Peer {
-		record, _ := n.replica.Peer("r", peer)
-		record.Presence = replica.Presence{Seat: nodeB, Connected: true, Generation: n.replica.Stamp()}
-		n.replica.Receive(nodeB, replica.Message{Update: &replica.Update{Header: replica.Header{ID: "r"}, Peers: []replica.Peer{record}}})
-		j.Generation = n.replica.Stamp()
-		return record
-	})
-	c := n.media.newConnection(j, record, absentSocket{client})
-	_, err := n.media.reserve(j, c)
-	n.want(err, nil)
-	session, err := n.opts.Local.Join(t.Context(), "r", peer, c)
-	n.want(err, nil)
-	n.media.settle(p, peer, c, session)
-	if !locked(n.shared, func() bool { _, stays := n.replica.Seated("r", peer); return stays }) {
-		t.Error("the next reconciliation would end the new session")
 	}
 }
 

@@ -29,6 +29,9 @@ const (
 // Dial is the step of a Session before it opens a websocket; see PauseAt.
 const Dial = "dial"
 
+// Resume is the step between the authentication of a later websocket and its first event.
+const Resume = "resume"
+
 // Session is a client that announces resume and follows moves, as client/src/session.ts does. If the
 // server does not resume it, it joins again with the same track ids. Unlike a browser, Pion gives up
 // its path when an ICE restart begins, so a move costs it some packets.
@@ -117,7 +120,7 @@ type Pause struct {
 	reached, released chan struct{}
 }
 
-// PauseAt holds the session once: before it handles the next media event of a type, or before Dial.
+// PauseAt holds the session once: before it handles the next media event of a type, or at Dial or Resume.
 func (s *Session) PauseAt(step string) *Pause {
 	p := &Pause{make(chan struct{}), make(chan struct{})}
 	s.mu.Lock()
@@ -199,10 +202,13 @@ func (s *Session) converse(ctx context.Context, address string) error {
 	s.socket = socket
 	s.write(&pb.PeerMessage{Content: &pb.PeerMessage_AuthRequest_{AuthRequest: &pb.PeerMessage_AuthRequest{Token: s.token, ClientId: s.clientID}}})
 	resuming := s.resumeID != ""
-	if resuming {
-		s.transmit(fmt.Appendf(nil, `{"type":"ping","data":{"resume":%q,"received":%d}}`, s.resumeID, s.received))
-	}
 	s.mu.Unlock()
+	if resuming {
+		s.pass(ctx, Resume)
+		s.mu.Lock()
+		s.transmit(fmt.Appendf(nil, `{"type":"ping","data":{"resume":%q,"received":%d}}`, s.resumeID, s.received))
+		s.mu.Unlock()
+	}
 	for {
 		_, frame, err := socket.Read(ctx)
 		if err != nil {
