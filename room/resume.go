@@ -137,6 +137,7 @@ func (p *peerActor) changeSocket(req *actor.Request, m joinPeer) bool {
 	}
 	p.session = s
 	media.Reattach(m.sink.Send)
+	p.noteResumable() // a drain must not take it for a client that cannot move until its first event
 	old.close(closeNormal, ErrPeerConnected.Error())
 	if m.session.Store(s); !m.taken.CompareAndSwap(false, true) {
 		s.Gone(ConnectionLost) // the caller has given up

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/handover"
@@ -46,6 +47,7 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		return errNotMovable
 	}
 	d := &departure{session: s, link: link}
+	firstEventDue := s.peer.firstEventDue.Load() // a websocket that opens during the move has the limits of its steps
 	s.post(func() {
 		s.moves.departure = d
 		begin(string(forward.RawJSON(s.connection.KeptCredentials())))
@@ -64,6 +66,9 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		case <-ctx.Done():
 			m.Reason = "the old node is stopping"
 		case <-retry.C:
+			if s.peer.isStillSilent(firstEventDue) {
+				return d.abort(admit.ErrSilent)
+			}
 			if source.AwaitsAdoption() && keys != nil {
 				link.Send(relay.MoveMessage{Event: handover.Keys, Keys: keys})
 			}
@@ -93,11 +98,23 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 		case handover.StopAndReport:
 			return d.depart()
 		case handover.FallBack:
-			link.Send(relay.MoveMessage{Event: handover.Abort, Reason: m.Reason})
-			s.post(d.cancel)
-			return fallbackError{m.Reason, slowTarget}
+			return d.abort(fallbackError{m.Reason, slowTarget})
 		}
 	}
+}
+
+// firstEventLimit is how long a move waits for the first event of a websocket that has replaced another. In
+// other dialects than Fishjam's, the signaling node sends that event, and may be paused.
+func (p *Peer) firstEventLimit() time.Duration {
+	if p.options.Dialect != "" {
+		return admit.ResumeTime + admit.LongestPause
+	}
+	return admit.ResumeTime
+}
+
+// isStillSilent reports whether an earlier value of firstEventDue still applies, and has passed.
+func (p *Peer) isStillSilent(due *time.Time) bool {
+	return due != nil && p.firstEventDue.Load() == due && !time.Now().Before(*due)
 }
 
 // fallbackError says why a peer stays on this node.
@@ -143,6 +160,13 @@ func (d *departure) request(servers []connection.Server) {
 			d.link.Post(relay.MoveMessage{Event: handover.Offered, Snapshot: state, Keys: keys})
 		})
 	})
+}
+
+// abort tells both ends that the peer stays on this node, and returns the cause.
+func (d *departure) abort(cause error) error {
+	d.link.Send(relay.MoveMessage{Event: handover.Abort, Reason: cause.Error()})
+	d.session.post(d.cancel)
+	return cause
 }
 
 // cancel brings the client back to this node's TURN servers.

@@ -75,6 +75,8 @@ type Peer struct {
 	dialect dialect.Dialect
 	budget  budget.Client
 
+	firstEventDue atomic.Pointer[time.Time] // of a websocket that has replaced another; nil once it has arrived
+
 	retired     bool      // guarded by room.mu
 	connectedAt time.Time // since when it counts as connected; guarded by room.mu
 
@@ -170,6 +172,7 @@ func (p *Peer) Receive(mediaEvent []byte) error {
 	if p.closed.Load() {
 		return fmt.Errorf("peer %s: %w", p.id, ErrClosed)
 	}
+	p.firstEventDue.Store(nil)
 	size := int64(len(mediaEvent))
 	if p.waiting.Load()+size > maxWaiting {
 		p.dialect.Skip()
@@ -250,7 +253,12 @@ func (p *Peer) Resumable() bool { return p.dialect.Resumable() }
 
 // Reattach is Attach for a client that may resume its session; its first event decides that. With
 // nil, the peer has no websocket for now. Until the client resumes, its events are kept.
-func (p *Peer) Reattach(send func(mediaEvent []byte)) { p.box.Post(p.dialect.Reattach(send)) }
+func (p *Peer) Reattach(send func(mediaEvent []byte)) {
+	if send != nil {
+		p.firstEventDue.Store(new(time.Now().Add(p.firstEventLimit())))
+	}
+	p.box.Post(p.dialect.Reattach(send))
+}
 
 // connect joins the room. A second join is ignored, unless the client has no socket.
 func (p *Peer) connect(j dialect.Join) error {

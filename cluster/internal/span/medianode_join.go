@@ -114,7 +114,7 @@ func (s *mediaNode) settle(p *part, peer string, c *connection, session room.Pee
 	}
 	if session != nil {
 		if before := p.connections[peer]; before != nil && before.resumes && before.client.ID == c.client.ID {
-			c.moveState, c.resumed = before.moveState, true
+			c.moveState = before.moveState
 		}
 		p.connections[peer] = c
 		if s.lacksRecord(p.id, peer, c) {

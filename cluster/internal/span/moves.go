@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -16,6 +17,8 @@ import (
 
 const (
 	moveRetry = 2 * time.Second
+	// stopAttempts is the number of failed moves after which a stop no longer waits for a client.
+	stopAttempts = 2
 	// redirectPeriod spares a client that cannot reach another node, and so comes back.
 	redirectPeriod = 30 * time.Second
 	// moveWait is how long the records may take to show that a move is over.
@@ -131,10 +134,10 @@ func (s *moves) allMoved() bool {
 	}
 	for _, p := range s.media.parts {
 		for _, c := range p.connections {
-			if c.target != "" || s.moving && c.awaitsHello() {
+			if c.target != "" {
 				return false
 			}
-			if !s.moving || !c.movable() && !c.followsWarnings() || c.moveFailures >= 2 {
+			if !s.moving || !c.movable() && !c.followsWarnings() || c.moveFailures >= stopAttempts {
 				continue
 			}
 			if _, found := s.placer.moveTarget(p, c); found || s.placer.expectsTarget(c) {
@@ -290,6 +293,9 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 			"backoff", backoff)
 		current.target, current.moveAfter, current.moveFailures = "", time.Now().Add(backoff), c.moveFailures+1
 		current.failedTarget, p.moveTarget = target, ""
+		if errors.Is(err, admit.ErrSilent) { // a retry would only prolong a stop
+			current.moveFailures = max(current.moveFailures, stopAttempts)
+		}
 		s.replica.SetTarget(r.Room, r.Peer, "")
 	}
 	s.startMoves(time.Now())

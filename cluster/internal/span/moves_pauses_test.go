@@ -10,7 +10,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -42,31 +41,6 @@ func TestMoveWaitsOnlyBrieflyForATrunk(t *testing.T) {
 			t.Error("it does not wait after a pause, or waits for a trunk that stays down")
 		}
 	})
-}
-
-func TestResumingClientIsNotMovedByItsStandbys(t *testing.T) {
-	c := &connection{standbys: []string{"turn"}, resumed: true, openedAt: time.Now()}
-	if c.movable() || !c.awaitsHello() {
-		t.Errorf("movable: %t; a drain waits for it: %t", c.movable(), c.awaitsHello())
-	}
-}
-
-func TestDrainWaitsForAFirstMessageThroughAPause(t *testing.T) {
-	liveKit := room.Client{ResumeGrace: time.Minute}
-	for name, test := range map[string]struct {
-		client room.Client
-		silent time.Duration
-		waits  bool
-	}{
-		"it cannot join again":      {liveKit, 5 * time.Second, true},
-		"it can join again":         {room.Client{}, 5 * time.Second, false},
-		"it is longer than a pause": {liveKit, admit.ResumeTime + sessionWait, false},
-	} {
-		c := &connection{client: test.client, resumed: true, openedAt: time.Now().Add(-test.silent)}
-		if c.awaitsHello() != test.waits {
-			t.Errorf("%s: the drain waits: %t", name, !test.waits)
-		}
-	}
 }
 
 func TestRefusalOfAReplacedMoveStaysOnItsNode(t *testing.T) {

@@ -8,6 +8,7 @@ package admit
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
@@ -91,3 +92,9 @@ func TicketOf(sink any) Ticket {
 // ResumeTime is how long a client with Ticket.JoinsMove may need to finish a resume. If the server closes
 // its new websocket before that, it may join again.
 const ResumeTime = 2600 * time.Millisecond
+
+// LongestPause is how long a machine may pause without failing a join or ending a session.
+const LongestPause = 5 * time.Second
+
+// ErrSilent ends the move of a client that has replaced its websocket, and has not sent its first event in time.
+var ErrSilent = errors.New("the client has sent nothing on its new websocket")
