@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
@@ -23,122 +22,143 @@ type signalingNode struct {
 	servedAt   time.Time // the last tick before a drain
 }
 
+// pendingJoin is a websocket of this node until a media node has taken it.
+type pendingJoin struct {
+	room   room.ID
+	peer   string
+	sink   room.PeerSink
+	ticket admit.Ticket
+	client room.Client
+
+	step             joinStep
+	record           replica.Peer
+	failed, declined []replica.Node
+}
+
 // Join takes a peer's websocket to its media node. This node is its signaling node.
 // room.ErrUnreachable and room.ErrDraining mean that the client should reconnect.
 func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	ticket := admit.TicketOf(sink)
-	if locked(s.shared, func() bool { return s.refuses(ticket) || s.media.hasWarned(id, peer) }) {
-		return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
-	}
-	client := room.ClientOf(sink)
-	var failed, declined []replica.Node
+	j := &pendingJoin{room: id, peer: peer, sink: sink, ticket: admit.TicketOf(sink), client: room.ClientOf(sink)}
 	for {
-		p, err := s.startup.awaitPeer(ctx, id, peer)
-		if err != nil {
-			return nil, err
-		}
-		err = p.MayJoin(client.Agent, ticket, time.Now())
-		if err != nil {
-			return nil, fmt.Errorf("room %s: %w", id, err)
-		}
-		// The client may know before this node that its connection has moved.
-		moved := p.Presence.Target != "" && (!ticket.JoinsMove || len(failed) > 0)
-		if moved && p.Presence.Connected && !p.Presence.Interrupted && !locked(s.shared, func() bool { return s.replica.Lost(p.Presence.Seat) }) {
+		d := decide(s.readFacts(j))
+		switch d.route {
+		case refuse:
+			return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
+
+		case awaitRecord:
+			var err error
+			if j.record, err = s.startup.awaitPeer(ctx, id, peer); err != nil {
+				return nil, err
+			}
+			if err = j.record.MayJoin(j.client.Agent, j.ticket, time.Now()); err != nil {
+				return nil, fmt.Errorf("room %s: %w", id, err)
+			}
+			j.step = hasRecord
+
+		case awaitMove:
 			s.await(ctx, moveWait+s.opts.Members.MaxMargin(), func() bool {
-				p, _ = s.replica.Peer(id, peer)
+				p, _ := s.replica.Peer(id, peer) // a peer that has been removed has no target
 				return p.Presence.Target == ""
 			})
-		}
-		// Silence from before the peer connected means nothing, because a node without media pings rarely.
-		settled := time.Since(time.UnixMilli(p.Presence.Since)) > silenceLimit
-		seat, holder := p.Presence.Seat, locked(s.shared, func() replica.Node { return s.sessionHolder(p) })
-		waits := ticket.OnlyResumes() && holder != "" && !slices.Contains(failed, holder)
-		if !waits && p.Presence.Resumes && client.ID != "" && settled && s.relayLinkSilent(seat) {
-			failed = append(failed, seat) // its heartbeats take longer to show that
-		}
-		var mediaNode replica.Node
-		j := newJoining(id, peer, client)
-		j.Evicts, j.Continues = ticket.Replaces(p.Session.Value), waits
-		// After a failure, the nodes need a moment to agree on which of them are left.
-		if !s.await(ctx, takeoverWait, func() (found bool) {
-			s.replica.Demand(id)
-			if waits {
-				mediaNode, found, j.Region = holder, true, s.placer.regionOf(p, client)
-			} else {
-				mediaNode, found = s.placer.mediaNodeOf(&j, p, client, failed, declined)
+			j.step = awaitedMove
+
+		case toHolder, toPlacement:
+			if d.avoid != "" {
+				j.failed = append(j.failed, d.avoid)
 			}
-			j.Generation = s.replica.Stamp()
-			return found
-		}) {
-			return nil, fmt.Errorf("room %s: no node takes the peer: %w", id, room.ErrUnreachable)
+			mediaNode, request, found := s.place(ctx, j, d)
+			if !found {
+				return nil, fmt.Errorf("room %s: no node takes the peer: %w", id, room.ErrUnreachable)
+			}
+
+			session, err := s.joinAt(ctx, mediaNode, request, j, d)
+			switch {
+			case errors.Is(err, errFull) && request.Optional:
+				j.step, j.declined = wasDeclined, append(j.declined, mediaNode)
+			case errors.Is(err, room.ErrUnreachable), errors.Is(err, room.ErrDraining):
+				j.step, j.failed = hasFailed, append(j.failed, mediaNode)
+			default:
+				return session, err
+			}
 		}
-		var session room.PeerSession
-		if mediaNode == s.opts.Self {
-			session, err = s.media.joinMedia(ctx, j, sink)
-		} else {
-			late := locked(s.shared, func() bool { return s.isLate(ticket, p) })
-			session, err = s.websockets.open(ctx, mediaNode.Name(), j, sink, joinTerms{waits: waits, late: late, at: time.Now()})
-		}
-		if err == nil {
-			s.update(func() {
-				s.replica.SetSession(id, peer, ticket.Session)
-				if ticket.JoinsMove {
-					s.resumedAt = time.Now()
-				}
-			})
-		}
-		if errors.Is(err, errFull) && j.Optional {
-			declined = append(declined, mediaNode)
-			continue
-		}
-		if !errors.Is(err, room.ErrUnreachable) && !errors.Is(err, room.ErrDraining) {
-			return session, err
-		}
-		// Evacuate ends the attempts in progress. Another media node would replace a session that the client can still resume.
-		if locked(s.shared, func() bool { return s.evacuated && !ticket.Starts || s.left }) {
-			return nil, fmt.Errorf("room %s: %w", id, room.ErrDraining)
-		}
-		failed = append(failed, mediaNode)
 	}
+}
+
+// readFacts also updates j.record. If the peer has been removed since awaitPeer, its media node refuses it.
+func (s *signalingNode) readFacts(j *pendingJoin) joinFacts {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if record, err := s.replica.Peer(j.room, j.peer); err == nil {
+		j.record = record
+	}
+
+	p := j.record.Presence
+	return joinFacts{
+		step: j.step, ticket: j.ticket, hasClientID: j.client.ID != "", failed: j.failed, now: time.Now(),
+		presence: p, seat: s.livenessOf(p.Seat), target: s.livenessOf(p.Target),
+		seatLost: s.replica.Lost(p.Seat), seatLinkSilent: s.relayLinkSilent(p.Seat),
+		draining: s.Draining(), stopping: s.stopping, evacuated: s.evacuated, left: s.left, servedAt: s.servedAt,
+		balanced: s.opts.PeerHost != "", hasSuccessor: s.hasSuccessor(), warned: s.media.hasWarned(j.room, j.peer),
+	}
+}
+
+// livenessOf is called with s.mu held.
+func (s *signalingNode) livenessOf(n replica.Node) liveness {
+	switch m := s.members.byName[n.Name()]; {
+	case n == s.opts.Self:
+		return thisNode
+	case m == nil || s.Ended(n):
+		return nodeGone
+	case m.node != n || !m.mayRun():
+		return nodeSilent
+	}
+	return nodeRunning
+}
+
+// place returns the media node of a decision, and the request for it.
+func (s *signalingNode) place(ctx context.Context, j *pendingJoin, d decision) (mediaNode replica.Node, request joining, found bool) {
+	request = newJoining(j.room, j.peer, j.client)
+	request.Evicts = j.ticket.Replaces(j.record.Session.Value)
+	request.Continues = d.route == toHolder
+
+	// After a failure, the nodes need a moment to agree on which of them are left.
+	s.await(ctx, takeoverWait, func() bool {
+		s.replica.Demand(j.room)
+		if d.route == toHolder {
+			mediaNode, found = d.holder, true
+			request.Region = s.placer.regionOf(j.record, j.client)
+		} else {
+			mediaNode, found = s.placer.mediaNodeOf(&request, j.record, j.client, j.failed, j.declined)
+		}
+		request.Generation = s.replica.Stamp()
+		return found
+	})
+	return mediaNode, request, found
+}
+
+// joinAt is one attempt.
+func (s *signalingNode) joinAt(ctx context.Context, mediaNode replica.Node, request joining, j *pendingJoin, d decision) (session room.PeerSession, err error) {
+	if mediaNode == s.opts.Self {
+		session, err = s.media.joinMedia(ctx, request, j.sink)
+	} else {
+		session, err = s.websockets.open(ctx, mediaNode.Name(), request, j.sink, joinTerms{waits: d.route == toHolder, late: d.late, at: time.Now()})
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	s.update(func() {
+		s.replica.SetSession(j.room, j.peer, j.ticket.Session)
+		if j.ticket.JoinsMove {
+			s.resumedAt = time.Now()
+		}
+	})
+	return session, nil
 }
 
 // sessionWait is how long a media node may be silent before the clients that can only resume give up their sessions.
 // It covers a pause of 5 s, the heartbeat before it, and a distant node's response.
 const sessionWait = 5*time.Second + 2*beatPeriod
-
-// sessionHolder is the other node that has a peer's media, if it runs or may be only paused. Once the source
-// of a move has exited, that is the target, whose report this node may have missed. s.mu is held.
-func (s *signalingNode) sessionHolder(p replica.Peer) replica.Node {
-	holder := p.Presence.Seat
-	if holder != s.opts.Self && (s.members.byName[holder.Name()] == nil || s.Ended(holder)) {
-		holder = p.Presence.Target
-	} else if p.Presence.Interrupted {
-		return ""
-	}
-	if m := s.members.byName[holder.Name()]; !p.Presence.Connected || m == nil || m.node != holder || s.Ended(holder) || !m.mayRun() {
-		return ""
-	}
-	return holder
-}
-
-// refuses is true for a client that does not retry only if its websocket cannot be passed on, because such
-// a client may come before the balancer knows of a drain. s.mu is held.
-func (s *signalingNode) refuses(ticket admit.Ticket) bool {
-	if ticket.Retries() {
-		return s.refusesClients()
-	}
-	return s.left || s.stopping && !s.hasSuccessor()
-}
-
-// isLate reports whether a session has begun after this node began to refuse other clients. s.mu is held.
-func (s *signalingNode) isLate(ticket admit.Ticket, p replica.Peer) bool {
-	return !ticket.Retries() && s.refusesClients() && (ticket.Starts || time.UnixMilli(p.Presence.Since).After(s.servedAt))
-}
-
-// refusesClients is true for a draining node only if its clients can reach another one. s.mu is held.
-func (s *signalingNode) refusesClients() bool {
-	return s.stopping || s.Draining() && s.opts.PeerHost != "" && s.hasSuccessor()
-}
 
 // hasSuccessor reports whether another node takes clients. s.mu is held.
 func (s *signalingNode) hasSuccessor() bool {
