@@ -102,6 +102,8 @@ type Options struct {
 
 // Cluster is this node's view of the cluster, and its part in it.
 type Cluster struct {
+	leaveFunc
+
 	node     erlang // nil: standalone
 	system   *actor.System
 	local    *capacity

@@ -76,7 +76,8 @@ type server struct {
 	stateless error             // why it does
 	disk      diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
 
-	forced <-chan struct{} // closed by a second signal
+	forced        <-chan struct{} // closed by a second signal
+	nodesDeadline time.Time       // see withNodesDeadline
 
 	liveKitJoins atomic.Int64 // that have no result yet
 	quickRestart atomic.Bool  // the rooms are stored, and their calls wait for the next start
@@ -92,10 +93,7 @@ func Serve(signals Shutdown, cfg config.Config, version string, log *logx.Logger
 	s := &server{cfg: cfg, version: version, log: log, main: log.Slog("main"), began: time.Now(), instance: rand.Text(), forced: signals.Force.Done()}
 	defer func() {
 		if s.cluster != nil {
-			if s.spans() && len(s.cfg.LiveKit.Keys) > 0 {
-				s.finishLiveKitJoins(signals.Force)
-			}
-			s.cluster.AwaitCopies(signals.Force)
+			s.leaveCluster(signals.Force)
 		}
 		err = errors.Join(err, s.stop(ctx))
 		if s.drain != nil {
@@ -134,7 +132,9 @@ func (s *server) wait(signals Shutdown) error {
 				return nil
 			}
 			if s.cfg.DrainTimeout <= 0 {
-				s.cluster.MoveCalls(signals.Force)
+				ctx, cancel := s.withNodesDeadline(signals.Force)
+				s.cluster.MoveCalls(ctx)
+				cancel()
 				return nil
 			}
 			s.drain.DrainAfterSignal()
@@ -278,19 +278,13 @@ func (s *server) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// stop ends whatever start has begun, within drain.StopTime plus the time for rooms, uploads and events. Rooms end
+// stop follows leaveCluster, and ends whatever start has begun, within the limits of stopSteps. Rooms end
 // first, so that their notifications are sent before the connections close. The node leaves the cluster
 // after its last webhook, or another node would send those again.
 func (s *server) stop(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
-	if s.cluster != nil {
-		if s.spans() && s.state != nil {
-			s.delivery.Hooks.AwaitBacklog()
-		}
-		s.cluster.HandOver(true, !s.drain.Drained())
-		if s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
-			s.listeners.RefuseConnections() // uploads may take longer than a client has to resume
-		}
+	if s.cluster != nil && s.cfg.RoomRouting == config.RoutingSpanning && balancer(s.cfg) == "" {
+		s.listeners.RefuseConnections() // uploads may take longer than a client has to resume
 	}
 	var uploadLimit time.Duration
 	hookTime := delivery.HookTime
@@ -309,10 +303,12 @@ func (s *server) stop(ctx context.Context) error {
 		}
 	}
 	if s.cluster != nil {
-		rooms, cancel := context.WithTimeout(ctx, drain.StopShare+drain.ComponentTime)
+		rooms, cancel := context.WithTimeout(ctx, roomsTime)
 		errs = append(errs, s.rooms.StopAll(rooms, !s.drain.Drained()))
 		cancel()
-		s.recordings.FlushUploads(ctx, recordings.Ending{Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced, Limit: uploadLimit})
+		s.recordings.FlushUploads(ctx, recordings.Ending{
+			Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced, Limit: uploadLimit, CollectBy: s.nodesDeadline,
+		})
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })
 	try(s.listeners != nil, func(ctx context.Context) error { return s.listeners.Close(ctx) })

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// StopLimit bounds AwaitCopies and Leave together.
+	// StopLimit bounds the wait for the copies and the handover. The waits for components and packets come on top.
 	StopLimit = copyLimit + handOverLimit + time.Second
 	// copyLimit is how long a node that stops waits for another node to receive its rooms.
 	copyLimit = 20 * time.Second
@@ -71,7 +71,7 @@ func (s *Service) AwaitCopies(ctx context.Context) {
 	}()
 	s.opts.Local.Drain(true)
 	ping := locked(s.shared, func() replica.Ticket {
-		s.stopping, s.stopBy = true, time.Now().Add(copyLimit+handOverLimit)
+		s.stopping = true
 		s.exchange.beat(time.Now())
 		return s.replica.Streams.Ping()
 	})
@@ -102,15 +102,16 @@ func (s *Service) hasOnlyCopy() bool {
 
 // Leave hands this node's rooms to the others and sends its clients there. On the last node all
 // connections end, and so do the rooms that are not persistent. The local rooms are to be stopped next.
-func (s *Service) Leave(crashed bool) {
+// The end of ctx ends the waits for components and paused nodes, but the handover still gets its time.
+func (s *Service) Leave(ctx context.Context, crashed bool) {
 	locked(s.shared, func() bool { s.stopping = true; return true })
 	deadline := time.Now().Add(handOverLimit)
-	handedOver := s.evacuate(crashed)
+	handedOver := s.evacuate(ctx, crashed)
 	for locked(s.shared, func() bool { return s.closeIfLast(crashed) }) && time.Now().Before(deadline) {
 		time.Sleep(busyTick)
 	}
-	s.awaitPackets(deadline)
-	s.await(context.Background(), webhookGrace, s.notifier.outbox.Empty)
+	s.awaitPackets(ctx, deadline)
+	s.await(context.WithoutCancel(ctx), webhookGrace, s.notifier.outbox.Empty)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.wakeWaiters()
@@ -121,11 +122,11 @@ func (s *Service) Leave(crashed bool) {
 }
 
 // awaitPackets waits until the other nodes have the reliable packets of senders that have moved. Only this node can
-// send those, so it waits beyond the deadline for a paused node, with the time that AwaitCopies has left.
-func (s *Service) awaitPackets(deadline time.Time) {
-	left := min(time.Until(locked(s.shared, func() time.Time { return s.stopBy })), sessionWait)
-	deadline = time.Now().Add(max(time.Until(deadline), left))
-	for s.mover != nil && s.sendsPackets() && time.Now().Before(deadline) {
+// send those, so it waits beyond the end of the handover for a paused node, until ctx ends.
+func (s *Service) awaitPackets(ctx context.Context, handOverEnds time.Time) {
+	ctx, cancel := context.WithTimeout(ctx, sessionWait)
+	defer cancel()
+	for s.mover != nil && s.sendsPackets() && (ctx.Err() == nil || time.Now().Before(handOverEnds)) {
 		time.Sleep(busyTick)
 	}
 }
@@ -177,14 +178,14 @@ func (s *Service) needsClosing(id room.ID, _ replica.Node) bool {
 }
 
 // Evacuate is Leave for a node that stays up, draining.
-func (s *Service) Evacuate(crashed bool) { s.evacuate(crashed) }
+func (s *Service) Evacuate(crashed bool) { s.evacuate(context.Background(), crashed) }
 
 // evacuate returns the ticket of the last handover.
-func (s *Service) evacuate(crashed bool) replica.Ticket {
+func (s *Service) evacuate(ctx context.Context, crashed bool) replica.Ticket {
 	s.opts.Local.Drain(true)
-	s.media.componentMoves.force()
+	s.media.componentMoves.force(ctx)
 	owned := s.beginEvacuation(crashed)
-	ctx, cancel := context.WithTimeout(context.Background(), handOverLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), handOverLimit)
 	defer cancel()
 	// Calls move first, and their clients reconnect while the idle rooms follow.
 	ticket := s.handOver(ctx, nil, func() {

@@ -1,6 +1,7 @@
 package span
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,8 +55,10 @@ func TestStopWaitsForThePacketsOfAPausedNode(t *testing.T) {
 					t.Disconnect("b", now)
 				}
 			})
-			s.mover, s.stopBy = sendingMover{until: began.Add(c.pause)}, began.Add(c.left)
-			s.awaitPackets(began.Add(handOverLimit))
+			s.mover = sendingMover{until: began.Add(c.pause)}
+			ctx, cancel := context.WithTimeout(t.Context(), c.left)
+			defer cancel()
+			s.awaitPackets(ctx, began.Add(handOverLimit))
 			if took := time.Since(began); took < c.want || took > c.want+busyTick {
 				t.Errorf("%s: it waits for %v, want %v", name, took, c.want)
 			}

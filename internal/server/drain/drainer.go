@@ -11,8 +11,6 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/server/delivery"
-	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -64,8 +62,8 @@ type drainer struct {
 	log   *slog.Logger
 	group *run.Group
 	done  chan struct{} // closed when the drain is over
-	// handOver is how much longer a node with spanning rooms may take to stop.
-	handOver time.Duration
+	// timeAfter is Options.TimeAfterDrain.
+	timeAfter time.Duration
 
 	mu     sync.Mutex
 	cancel context.CancelFunc // of the drain under way
@@ -95,7 +93,7 @@ func (d *drainer) beginFor(what awaited, wait time.Duration, final bool) {
 	text := "Draining: no new rooms are taken"
 	if final && wait > 0 {
 		text += fmt.Sprintf(". Whoever stops this process must wait %s before killing it "+
-			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.handOver+StopTime+delivery.HookTime+recordings.DrainedUploadTime)
+			"(Docker: stop_grace_period, Kubernetes: terminationGracePeriodSeconds, systemd: TimeoutStopSec)", wait+d.timeAfter)
 	}
 	d.start(text, what, wait, d.finish)
 }

@@ -268,6 +268,7 @@ func TestDrainTellsHowLongToWait(t *testing.T) {
 	for final, want := range map[bool]bool{true: true, false: false} {
 		var out logtest.Buffer
 		d := newDrainer(t.Context(), &fakeRooms{rooms: 1}, &fakeRooms{}, slog.New(slog.NewTextHandler(&out, nil)))
+		d.timeAfter = 27 * time.Second
 		d.begin(10*time.Minute, final)
 		if err := d.stop(t.Context()); err != nil {
 			t.Error(err)

@@ -50,6 +50,8 @@ type Options struct {
 	EventsBehind func() bool
 	// Cluster returns nil until the cluster has started. No drain begins before then.
 	Cluster func() *cluster.Cluster
+	// TimeAfterDrain is how long the stop that follows a drain may take.
+	TimeAfterDrain time.Duration
 }
 
 // Service drains and removes one node.
@@ -64,9 +66,7 @@ type Service struct {
 func New(ctx context.Context, o Options) *Service {
 	s := &Service{opts: &o, rooms: drainedRooms{o.Rooms, &o}}
 	s.drainer = newDrainer(ctx, s.rooms, o.Recordings.Uploads, o.Logger)
-	if o.Config.RoomRouting == config.RoutingSpanning {
-		s.drainer.handOver = cluster.HandOverLimit
-	}
+	s.drainer.timeAfter = o.TimeAfterDrain
 	s.remover = &remover{opts: s.opts, rooms: s.rooms, drainer: s.drainer}
 	return s
 }

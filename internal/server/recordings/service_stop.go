@@ -19,6 +19,9 @@ import (
 // A stop without a drain then still ends within the 10 s that Docker waits.
 const meetingTime = 5 * time.Second
 
+// syncTime is for the last changes of the ledger.
+const syncTime = time.Second
+
 // successorWait is short, because the other nodes may be stopping too.
 const successorWait = 2 * time.Second
 
@@ -35,6 +38,14 @@ type Ending struct {
 	Forced <-chan struct{}
 	// Limit, if set, replaces all of these times, because calls wait for the next start.
 	Limit time.Duration
+	// CollectBy, if set, ends the wait until other nodes have collected the segments of streams that have moved.
+	CollectBy time.Time
+}
+
+// FlushTime bounds FlushUploads, apart from Unused and the wait until CollectBy.
+func (e Ending) FlushTime() time.Duration {
+	uploads, meetings := e.uploadTimes()
+	return max(uploads, meetings) + syncTime
 }
 
 // uploadTimes returns the time for uploads, and the least time for them and the meeting files together.

@@ -65,7 +65,7 @@ func (s *Service) resumeUploads() {
 // FlushUploads runs after the rooms have ended, while backends can still be notified.
 func (s *Service) FlushUploads(ctx context.Context, e Ending) {
 	s.Ledger.BeginStop()
-	s.served.handOver(ctx)
+	s.served.handOver(ctx, e.CollectBy)
 	limit, least := e.uploadTimes()
 	flush, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -80,7 +80,7 @@ func (s *Service) FlushUploads(ctx context.Context, e Ending) {
 	}
 	s.Uploads.Flush(flush)
 	s.secureMeetings(meetings)
-	ctx, cancel = context.WithTimeout(ctx, time.Second)
+	ctx, cancel = context.WithTimeout(ctx, syncTime)
 	defer cancel()
 	s.Ledger.Sync(ctx, s.opts.Nodes, time.Now())
 	s.opts.FlushProgress(ctx)

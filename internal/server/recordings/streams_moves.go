@@ -100,9 +100,13 @@ func (s *streams) sweep(ctx context.Context) error {
 
 // handOver waits until the streams that have moved have collected their segments. This node uploads
 // the rest itself, because it may never return. Streams that run nowhere wait for a restart.
-func (s *streams) handOver(ctx context.Context) {
+func (s *streams) handOver(ctx context.Context, deadline time.Time) {
 	s.stopping.Store(true)
-	s.awaitCollection(ctx, collectTime)
+	limit := collectTime
+	if !deadline.IsZero() {
+		limit = min(limit, max(0, time.Until(deadline)))
+	}
+	s.awaitCollection(ctx, limit)
 }
 
 func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/internal/server/delivery"
+	"github.com/fjord-media/fjord/internal/server/drain"
+	"github.com/fjord-media/fjord/internal/server/recordings"
+)
+
+// A stop begins when the drain is over, or at the signal if there is none. All its waits for other nodes share
+// one deadline. Each later step has its own limit, so slow nodes take no time from uploads and webhooks.
+const (
+	// nodesTime is for the moves, LiveKit's joins, the copies of the rooms, the components, the packets
+	// of senders that have moved, and the segments of streams. Each also has a shorter limit of its own.
+	nodesTime = 21 * time.Second
+	// movesTime is added if no drain has moved the calls. Uploads have that much less without a drain.
+	movesTime = 15 * time.Second
+	// handOverTime is what span.Service.Leave may take after its context has ended.
+	handOverTime = 4 * time.Second
+	roomsTime    = drain.StopShare + drain.ComponentTime
+)
+
+// stopStep is a step of a stop, with the longest time that it may take.
+type stopStep struct {
+	name  string
+	limit time.Duration
+}
+
+// stopSteps lists the steps of a stop. Their sum must fit the figures in docs/operate/restarts.md.
+func stopSteps(spanning, drained bool) (steps []stopStep) {
+	if spanning {
+		steps = []stopStep{{"wait for other nodes", timeForNodes(drained)}, {"hand over the rooms", handOverTime}}
+	}
+	return append(steps,
+		stopStep{"end the rooms", roomsTime},
+		stopStep{"upload", recordings.Ending{Drained: drained}.FlushTime()},
+		stopStep{"send the last webhooks", delivery.HookTime + drain.StopShare},
+		stopStep{"close the connections and the services", drain.StopTime},
+		stopStep{"close the state file", drain.StopShare},
+	)
+}
+
+func timeForNodes(drained bool) time.Duration {
+	if drained {
+		return nodesTime
+	}
+	return nodesTime + movesTime
+}
+
+// timeAfterDrain is how much longer than FJ_DRAIN_TIMEOUT a supervisor must wait.
+func timeAfterDrain(cfg config.Config) (sum time.Duration) {
+	for _, step := range stopSteps(cfg.RoomRouting == config.RoutingSpanning, true) {
+		sum += step.limit
+	}
+	return sum
+}
+
+// withNodesDeadline returns the context of a wait for other nodes. The first call of a stop sets the deadline.
+func (s *server) withNodesDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.nodesDeadline.IsZero() {
+		s.nodesDeadline = time.Now().Add(s.drain.Unused() + timeForNodes(s.drain.Drained()))
+	}
+	return context.WithDeadline(ctx, s.nodesDeadline)
+}
+
+// leaveCluster gives the rooms of a spanning node to the others. A second signal ends the waits before the handover.
+func (s *server) leaveCluster(force context.Context) {
+	leave := unexported.Of[func(ctx context.Context, crashed bool)](s.cluster)
+	if leave == nil { // its rooms do not span
+		return
+	}
+
+	ctx, cancel := s.withNodesDeadline(force)
+	defer cancel()
+	if len(s.cfg.LiveKit.Keys) > 0 {
+		s.finishLiveKitJoins(ctx)
+	}
+	s.cluster.AwaitCopies(ctx)
+	if s.state != nil {
+		s.delivery.Hooks.AwaitBacklog()
+	}
+
+	ctx, cancel = s.withNodesDeadline(context.WithoutCancel(force))
+	defer cancel()
+	leave(ctx, !s.drain.Drained())
+}
