@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -17,11 +18,11 @@ const (
 	closeError   = 1011
 	closeRestart = 1012
 
-	reasonRemoved = "Peer removed"
-	reasonStopped = "Room stopped"
+	reasonRemoved = closereason.Removed
+	reasonStopped = closereason.RoomStopped
 	reasonCrashed = "Internal server error"
-	reasonRestart = "Server restarts, connect again"
-	reasonSilent  = "Connection timed out, connect again"
+	reasonRestart = closereason.Restart
+	reasonSilent  = closereason.TimedOut
 )
 
 // MaxRemovalReason is how many bytes of a removal's reason fit into a websocket's close

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -92,7 +93,7 @@ func (r *forwardedSocket) isRecent() bool {
 // abandon has the client reconnect. websockets.mu is held.
 func (r *forwardedSocket) abandon() {
 	r.abandoned = r.joined
-	r.close(closeRestart, reasonMoved)
+	r.close(closeRestart, closereason.NodeLost)
 }
 
 // close closes the websocket, or leaves it to the next media node if this one has not taken it yet.

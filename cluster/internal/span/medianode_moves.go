@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -91,7 +92,7 @@ func (s *mediaNode) interrupt(p *part) {
 		for _, c := range sockets {
 			c.interrupted = true
 			c.endsBecause(room.NodeLost)
-			c.Close(closeRestart, reasonMoved)
+			c.Close(closeRestart, closereason.NodeLost)
 		}
 	}
 	s.schedule(p.id)

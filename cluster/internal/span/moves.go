@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -229,14 +230,6 @@ func (s *moves) startMove(p *part, peer string, c *connection, target candidate,
 	s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request, why); return nil })
 }
 
-// reasonMovedTo is the close reason by which Fjord's client learns another address.
-func reasonMovedTo(address string) string {
-	if reason := "Moved, connect to " + address; address != "" && len(reason) <= 123 {
-		return reason
-	}
-	return "Moved, connect again"
-}
-
 func (s *moves) move(ctx context.Context, p *part, c *connection, target replica.Node, r moveRequest, why purpose) {
 	begin := func(offer string) {
 		request := r
@@ -337,7 +330,7 @@ func (s *moves) moveWebsockets() {
 	for key, socket := range s.signaling.websockets.resumingSockets() {
 		address, moves := s.planRedirect(key.node, socket.room, socket.peer)
 		if moves {
-			s.signaling.websockets.redirect(socket, reasonMovedTo(address))
+			s.signaling.websockets.redirect(socket, closereason.MovedTo(address))
 		}
 	}
 }

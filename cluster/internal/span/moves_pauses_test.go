@@ -11,12 +11,13 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/room"
 )
 
 func TestNodesThatAMovedClientWaitsFor(t *testing.T) {
 	n := startLoneNode(t)
-	owner, liveKit := n.opts.Self, room.Client{ResumeGrace: time.Minute}
+	owner, liveKit := n.opts.Self, room.Client{Dialect: livekit.Dialect}
 	for name, test := range map[string]struct {
 		c      *connection
 		target replica.Node

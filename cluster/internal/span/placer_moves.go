@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 )
 
 // trunkWait is how long after its hello a node is expected to get the rooms and its trunks.
@@ -64,14 +65,14 @@ func (s *placer) moveTarget(p *part, c *connection) (candidate, bool) {
 // it may know only this node's address. s.mu is held.
 func (s *placer) reconnectReason(p *part, c *connection) string {
 	if s.evacuated && s.isLast() {
-		return reasonRestart
+		return closereason.Restart
 	}
 	if !c.resumes || !s.Draining() {
-		return reasonMoved
+		return closereason.NodeLost
 	}
 	target, found := s.moveTarget(p, c)
 	if address := s.addressHint(target.Address); found && address != "" && address != s.opts.Address {
-		return reasonMovedTo(address)
+		return closereason.MovedTo(address)
 	}
-	return reasonMoved
+	return closereason.NodeLost
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -199,9 +200,9 @@ func (s *Service) evacuate(ctx context.Context, crashed bool) replica.Ticket {
 			}
 		}
 		if last {
-			s.signaling.websockets.closeForwarded(reasonRestart, survives)
+			s.signaling.websockets.closeForwarded(closereason.Restart, survives)
 		} else {
-			s.signaling.websockets.closeForwarded(reasonMoved, func(room.ID) bool { return true })
+			s.signaling.websockets.closeForwarded(closereason.NodeLost, func(room.ID) bool { return true })
 		}
 	})
 	for batch := range slices.Chunk(owned, handOverBatch) {

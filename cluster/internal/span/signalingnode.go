@@ -157,8 +157,8 @@ func (s *signalingNode) joinAt(ctx context.Context, mediaNode replica.Node, requ
 }
 
 // sessionWait is how long a media node may be silent before the clients that can only resume give up their sessions.
-// It covers a pause of 5 s, the heartbeat before it, and a distant node's response.
-const sessionWait = 5*time.Second + 2*beatPeriod
+// It covers a pause, the heartbeat before it, and a distant node's response.
+const sessionWait = admit.LongestPause + 2*beatPeriod
 
 // hasSuccessor reports whether another node takes clients. s.mu is held.
 func (s *signalingNode) hasSuccessor() bool {

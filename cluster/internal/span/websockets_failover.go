@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -37,7 +38,7 @@ func (d *websockets) leave(name string, hasTarget func(*forwardedSocket) bool) {
 		switch {
 		case key.node != name || key != r.key || r.isWaiting():
 		case !r.joined:
-			r.close(closeRestart, reasonMoved)
+			r.close(closeRestart, closereason.NodeLost)
 		case r.checkpoint != nil && hasTarget(r):
 			d.failOver(r)
 		}
@@ -56,10 +57,10 @@ func (d *websockets) failOver(r *forwardedSocket) bool {
 	r.key.node, r.checkpoint = "", nil
 	d.forwarded[r.key] = r
 	s := d.service
-	s.opts.Group.GoOwned("failover", func(error) { d.redirect(r, reasonMoved) }, func(ctx context.Context) error {
+	s.opts.Group.GoOwned("failover", func(error) { d.redirect(r, closereason.NodeLost) }, func(ctx context.Context) error {
 		if cause := s.failOver(ctx, r, lost.node, c); cause != "" {
 			s.opts.Logger.Warn("a peer of a lost media node must join again", "room_id", r.room, "peer_id", r.peer, "node", lost.node, "reason", cause)
-			d.redirect(r, reasonMoved)
+			d.redirect(r, closereason.NodeLost)
 		}
 		return nil
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -27,7 +28,7 @@ func (d *websockets) atMediaNode(from string, m toMediaNode) {
 			r.reason = cmp.Or(m.Reason, room.UnknownReason)
 		}
 		if !offer(r.events, m.Event) {
-			r.Close(closeRestart, reasonMoved) // the signaling node ignores the window
+			r.Close(closeRestart, closereason.NodeLost) // the signaling node ignores the window
 		}
 	}
 }

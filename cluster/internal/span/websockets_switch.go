@@ -3,6 +3,8 @@ package span
 import (
 	"context"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 )
 
 // pauseLimit is above the time that a move may take from the pause on.
@@ -20,7 +22,7 @@ func (d *websockets) pause(r *forwardedSocket, target string) {
 	d.endPause(r, false)
 	p := &socketPause{target: socketKey{target, r.key.number}, over: make(chan struct{})}
 	r.pause, d.forwarded[p.target] = p, r
-	d.service.opts.Group.GoOwned("pause a websocket", func(error) { d.redirect(r, reasonMoved) }, func(ctx context.Context) error {
+	d.service.opts.Group.GoOwned("pause a websocket", func(error) { d.redirect(r, closereason.NodeLost) }, func(ctx context.Context) error {
 		r.sending.Lock()
 		defer r.sending.Unlock()
 		r.send(toMediaNode{Paused: true})
@@ -29,7 +31,7 @@ func (d *websockets) pause(r *forwardedSocket, target string) {
 		case <-r.over:
 		case <-ctx.Done():
 		case <-time.After(pauseLimit):
-			d.redirect(r, reasonMoved)
+			d.redirect(r, closereason.NodeLost)
 		}
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 )
 
 // clock says when a socket pings and when it ends.
@@ -231,7 +232,7 @@ func (w *writer) flush() (*closing, error) {
 func (w *writer) leave(ctx context.Context) error {
 	s := w.socket
 	if s.joined.Load() { // its room is on another node, or would have closed it
-		s.close(closeRestart, "Server restarts, connect again")
+		s.close(closeRestart, closereason.Restart)
 	}
 	end, err := w.flush()
 	if err == nil && end != nil {

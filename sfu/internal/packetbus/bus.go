@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // Limits in bytes, as Packet.Cost counts them.
@@ -34,8 +36,8 @@ const (
 	pollPeriod = time.Second
 	// stallLimit is how long senders wait for a node that acknowledges nothing.
 	stallLimit = 3 * time.Second
-	// pauseLimit is how long a node that stops waits for one. It covers a pause of 5 s, and the response after it.
-	pauseLimit = 6 * time.Second
+	// pauseLimit is how long a node that stops waits for one. It covers a pause, and the response after it.
+	pauseLimit = admit.LongestPause + time.Second
 	// holdLimit is how long a packet waits for its sender to be listed, and a fence for a silent stream.
 	// While UDP is blocked between two nodes, a packet can therefore precede its sender's join. On the way to the
 	// client, either can also overtake the other, because packets use the data channel and joins the websocket.

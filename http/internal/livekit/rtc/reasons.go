@@ -3,12 +3,12 @@ package rtc
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
@@ -94,11 +94,11 @@ func causeForResume(err error) string {
 func leaveForClose(code websocket.StatusCode, reason string) leave {
 	switch {
 	case code != websocket.StatusNormalClosure:
-	case reason == "Peer removed: "+admit.OtherDevice:
+	case reason == closereason.Removed+": "+admit.OtherDevice:
 		return leave{reason: lkpb.DisconnectReason_DUPLICATE_IDENTITY}
-	case strings.HasPrefix(reason, "Peer removed"):
+	case closereason.Of(reason) == closereason.Removed:
 		return leave{reason: lkpb.DisconnectReason_PARTICIPANT_REMOVED}
-	case reason == "Room stopped":
+	case reason == closereason.RoomStopped:
 		return leave{reason: lkpb.DisconnectReason_ROOM_DELETED}
 	}
 	return leave{lkpb.DisconnectReason_STATE_MISMATCH, lkpb.LeaveRequest_RECONNECT}

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
 )
 
 const (
-	// retryLimit is how long new attempts begin. It covers a pause of 5 s, and the time that the nodes need to catch up.
-	retryLimit = 7 * time.Second
+	// retryLimit is how long new attempts begin. It covers a pause, and the time that the nodes need to catch up.
+	retryLimit = admit.LongestPause + 2*time.Second
 	firstRetry = 25 * time.Millisecond
 	lastRetry  = 400 * time.Millisecond
 )

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -17,15 +16,18 @@ import (
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
 
 const (
-	// rejoinLimit is short, because the client's pings get no response meanwhile.
-	rejoinLimit = 5 * time.Second
-	// maxRejoins bounds the joins that follow each other within rejoinLimit. The client has a backoff.
+	// rejoinLimit is no longer than the retries need, because the client's pings get no response meanwhile.
+	rejoinLimit = retryLimit
+	// rejoinWindow is how long a join or a resume counts as recent.
+	rejoinWindow = 5 * time.Second
+	// maxRejoins bounds the joins that follow each other within rejoinWindow. The client has a backoff.
 	maxRejoins = 5
 	// leaveWait is how long a client has to close its websocket after a leave. SDKs that see the
 	// server close it first may resume, whatever the leave says.
@@ -219,7 +221,7 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 	case s.dismissed.Load():
 	case reason == room.ErrPeerConnected.Error(): // usually by its own resume, which a leave would end
 		s.client.Close(code, reason)
-	case strings.HasPrefix(reason, "Connection timed out"): // another join would report a silent client as connected
+	case closereason.Of(reason) == closereason.TimedOut: // another join would report a silent client as connected
 		s.dismiss(leave{lkpb.DisconnectReason_CONNECTION_TIMEOUT, lkpb.LeaveRequest_RECONNECT}, reason)
 	case code != websocket.StatusServiceRestart:
 		s.dismiss(leaveForClose(code, reason), reason)
@@ -237,7 +239,7 @@ func (s *session) closed(by *sink, code websocket.StatusCode, reason string) {
 // finishRequests follows a move that this websocket has begun, although the websocket must end soon. SDKs
 // repeat neither the requests that waited for the move, nor those that they send until then. s.mu is held.
 func (s *session) finishRequests(closeReason string) {
-	if s.finishing || !strings.HasPrefix(closeReason, "Moved") || time.Since(s.settled) > rejoinLimit {
+	if s.finishing || closereason.Of(closeReason) != closereason.Moved || time.Since(s.settled) > rejoinWindow {
 		return
 	}
 	s.finishing = true
@@ -248,7 +250,7 @@ func (s *session) finishRequests(closeReason string) {
 
 // rejoin is called with s.mu held.
 func (s *session) rejoin() error {
-	if time.Since(s.rejoined) > rejoinLimit {
+	if time.Since(s.rejoined) > rejoinWindow {
 		s.rejoins = 0
 	}
 	if s.rejoins, s.rejoined = s.rejoins+1, time.Now(); s.rejoins > maxRejoins {
@@ -271,7 +273,7 @@ func (s *session) sendLeave(action lkpb.LeaveRequest_Action, message []byte) {
 	if action == lkpb.LeaveRequest_RESUME {
 		run.Timer(time.Until(s.settled), s.crash, func() {
 			s.dismissed.Store(true)
-			s.client.Close(websocket.StatusServiceRestart, "Moved, connect again")
+			s.client.Close(websocket.StatusServiceRestart, closereason.MovedTo(""))
 		})
 		return
 	}
