@@ -11,12 +11,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -303,32 +301,6 @@ func TestEgressStateStaysSmall(t *testing.T) {
 	if len(text) > component.MaxState/8 || !slices.Equal(unpack(list.pack()), list) {
 		t.Errorf("the state has %d bytes, or other entries", len(text))
 	}
-}
-
-//fjord:soak writes and syncs 10,000 files
-func TestEgressMemoryGrowsOnlyByItsPlaylist(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newEgressLab(t, false)
-		measure := func(segments int) (heap, playlist, state int64) {
-			for len(l.list) < segments {
-				l.cut(10)
-				l.publishAll()
-				time.Sleep(10 * time.Second)
-			}
-			var m runtime.MemStats
-			runtime.GC()
-			runtime.GC()
-			runtime.ReadMemStats(&m)
-			return int64(m.HeapAlloc), fileSize(filepath.Join(l.Resources, store.ExportFolder, "out"), "all.m3u8"), int64(len(l.seat.Saved().State))
-		}
-
-		heap, playlist, state := measure(1000)
-		laterHeap, laterPlaylist, laterState := measure(10_000)
-		t.Logf("the heap has grown by %d bytes, the playlist by %d, and the state from %d to %d", laterHeap-heap, laterPlaylist-playlist, state, laterState)
-		if laterHeap-heap > laterPlaylist-playlist || laterState > state+10 {
-			t.Fail()
-		}
-	})
 }
 
 func TestEgressNamesStayInTheirFolder(t *testing.T) {

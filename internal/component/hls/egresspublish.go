@@ -15,7 +15,7 @@ import (
 const (
 	// awaitTime is how long the playlists wait for the next file of an earlier run, whose node may be down.
 	awaitTime = 3 * time.Second
-	// The pause after a failed attempt doubles. It stays short, because viewers wait.
+	// The backoff doubles. It stays short, because viewers wait.
 	firstRetry, longestRetry = 100 * time.Millisecond, 2 * time.Second
 	// reportPeriod is how often the growing result is reported. Every node stores each report.
 	reportPeriod = 10 * time.Second

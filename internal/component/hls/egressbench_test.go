@@ -1,0 +1,39 @@
+//go:build bench
+
+package hls
+
+import (
+	"path/filepath"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+// Memory must grow by less than the playlist. The time is simulated, but syncing 10,000 segments takes minutes.
+func TestBenchEgressMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newEgressLab(t, false)
+		measure := func(segments int) (heap, playlist, state int64) {
+			for len(l.list) < segments {
+				l.cut(10)
+				l.publishAll()
+				time.Sleep(10 * time.Second)
+			}
+			var m runtime.MemStats
+			runtime.GC()
+			runtime.GC()
+			runtime.ReadMemStats(&m)
+			return int64(m.HeapAlloc), fileSize(filepath.Join(l.Resources, store.ExportFolder, "out"), "all.m3u8"), int64(len(l.seat.Saved().State))
+		}
+
+		heap, playlist, state := measure(1000)
+		laterHeap, laterPlaylist, laterState := measure(10_000)
+		t.Logf("the heap has grown by %d bytes, the playlist by %d, and the state from %d to %d", laterHeap-heap, laterPlaylist-playlist, state, laterState)
+		if laterHeap-heap > laterPlaylist-playlist || laterState > state+10 {
+			t.Fail()
+		}
+	})
+}
