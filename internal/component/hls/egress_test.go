@@ -303,6 +303,16 @@ func TestEgressStateStaysSmall(t *testing.T) {
 	}
 }
 
+func TestOnlyAnEgressWithVideoNeedsFFmpeg(t *testing.T) {
+	l := newEgressLab(t, false)
+	for program, want := range map[string]error{"": component.ErrNoFFmpeg, "ffmpeg": nil} {
+		l.kind.FFmpeg = program
+		if _, err := l.kind.Check(l.options); !errors.Is(err, want) {
+			t.Errorf("with %q: %v", program, err)
+		}
+	}
+}
+
 func TestEgressNamesStayInTheirFolder(t *testing.T) {
 	for _, l := range []layout{
 		{Playlist: "../a.m3u8", Prefix: "a"}, {Playlist: "/a.m3u8", Prefix: "a"}, {Playlist: "a/b.m3u8", Prefix: "../a"}, {Playlist: "a/../b.m3u8", Prefix: "a"},

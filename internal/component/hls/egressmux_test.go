@@ -13,7 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
 )
 
-// The encoder begins at 100 s with 25 fps. It makes only keyframes at first, and then one at each multiple of the duration.
+// The encoder begins at 100 s with 25 fps, after the audio. It makes only keyframes at first, and then one at each multiple of the duration.
 func TestSegmentsBeginWhereThePreviousRunEnded(t *testing.T) {
 	const zero, step, ms = 100 * time.Second, 20 * time.Millisecond, time.Millisecond
 	for _, c := range []struct {
@@ -33,12 +33,12 @@ func TestSegmentsBeginWhereThePreviousRunEnded(t *testing.T) {
 			Audio: &codecs.Opus{ChannelCount: 2}, Silence: []byte{0xf8}, SilenceFrames: 960, Emit: func(c mp4.Chunk) { chunks = append(chunks, c) },
 		}}
 
-		for at := time.Duration(0); at < 13*time.Second; at += step {
+		for at := -500 * ms; at < 13*time.Second; at += step {
 			if at == 5*time.Second {
 				p.open(int64(zero+c.from), func(int64) time.Duration { return time.Minute })
 			}
 			samples := []sample{{at: int64(zero + at), audio: []byte{0xf8}, frames: 960}}
-			if !c.audioOnly && at%(2*step) == 0 {
+			if !c.audioOnly && at >= 0 && at%(2*step) == 0 {
 				unit := [][]byte{{0x41, 0x9a, 0x21}}
 				if at%c.duration == 0 || (c.from > 0 && at < spliceTime) {
 					unit = seatlab.Keyframe()
