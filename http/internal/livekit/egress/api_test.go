@@ -211,6 +211,23 @@ func TestRefusalsOfTheRoom(t *testing.T) {
 	})
 }
 
+func TestOnlyRefusedGoogleSettingsLoseTheNameS3(t *testing.T) {
+	for name, c := range map[string]struct {
+		err  error
+		want string
+	}{
+		"Google":        {fmt.Errorf("%w: gcp.bucket was rejected", room.ErrS3Settings), `400.*"gcp.bucket was rejected"`},
+		"S3":            {fmt.Errorf("%w: s3.bucket was rejected", room.ErrS3Settings), `400.*"invalid S3 settings: s3.bucket was rejected"`},
+		"another cause": {fmt.Errorf("%w: gcp.mp4", room.ErrFilePath), `400.*"` + room.ErrFilePath.Error() + `: gcp.mp4"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newAPILab(t)
+			l.refusals = map[string]error{roomtype.ComponentRecording: c.err}
+			l.refuses(`"file":{}`, c.want)
+		})
+	}
+}
+
 func TestUnknownEgress(t *testing.T) {
 	t.Run("no id", func(t *testing.T) {
 		l := newAPILab(t)

@@ -2,9 +2,11 @@ package roomservice
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -73,4 +75,32 @@ func TestUnmute(t *testing.T) {
 			}
 		})
 	}
+}
+
+// unpublishingRoom loses its track instead of muting it.
+type unpublishingRoom struct {
+	rooms.Service
+	peer room.Peer
+}
+
+func (u *unpublishingRoom) Get(context.Context, room.ID) (room.Room, error) {
+	return room.Room{ID: "r", Peers: []room.Peer{u.peer}}, nil
+}
+
+func (u *unpublishingRoom) Moderate(context.Context, room.ID, room.Action) error {
+	u.peer.Tracks = nil
+	return nil
+}
+
+func TestMuteOfATrackThatEndsMeanwhileFailsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := room.Peer{ID: "a", Status: room.Connected, Identity: room.Identity{Subject: "ana"}, Tracks: []room.Track{{ID: "t", Type: "audio"}}}
+		s := service{Rooms: rooms.Rooms{Service: &unpublishingRoom{peer: peer}}}
+
+		began := time.Now()
+		_, err := s.muteTrack(t.Context(), "r", &lkpb.MuteRoomTrackRequest{Identity: "ana", TrackSid: livekit.TrackSID("a", "t"), Muted: true})
+		if took := time.Since(began); !errors.Is(err, room.ErrTrackNotFound) || took > 0 {
+			t.Errorf("%v after %v, want %v at once", err, took, room.ErrTrackNotFound)
+		}
+	})
 }
