@@ -2,6 +2,8 @@ package statestore
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -27,5 +29,31 @@ func TestOwnPanicDoesNotBreakTheFile(t *testing.T) {
 	}
 	if err := d.view(func(tx *bolt.Tx) error { return tx.Rollback() }); !errors.Is(err, ErrBroken) { // bbolt panics
 		t.Errorf("bbolt's panic gives %v", err)
+	}
+}
+
+// A value points into the mapped file, so the fault happens in the reader's code, and not in bbolt's.
+func TestTruncationUnderAReaderBreaksTheFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state.db")
+	db, err := bolt.Open(path, fileMode, nil)
+	must(t, err)
+	defer db.Close()
+
+	name := []byte("a")
+	must(t, db.Update(func(tx *bolt.Tx) error {
+		bucket, err := tx.CreateBucket(name)
+		if err != nil {
+			return err
+		}
+		return bucket.Put(name, make([]byte, os.Getpagesize())) // bbolt may copy a smaller one
+	}))
+
+	err = newDisk(db, path).view(func(tx *bolt.Tx) error {
+		value := tx.Bucket(name).Get(name)
+		must(t, os.Truncate(path, 0))
+		return fmt.Errorf("has read %d", value[0])
+	})
+	if !errors.Is(err, ErrBroken) {
+		t.Errorf("%v, want %v", err, ErrBroken)
 	}
 }
