@@ -49,3 +49,22 @@ func TestOneSlowWaitDoesNotUseUpAStop(t *testing.T) {
 		t.Error("after slow moves, the stop cannot outlast the pause of a node")
 	}
 }
+
+func TestWaitsOfAStopShareOneDeadline(t *testing.T) {
+	r := startServer(t, nil)
+	deadline := func() time.Time {
+		ctx, cancel := r.withNodesDeadline(t.Context())
+		defer cancel()
+		at, _ := ctx.Deadline()
+		return at
+	}
+
+	began := time.Now()
+	first := deadline()
+	if limit := timeForNodes(false); first.Before(began.Add(limit)) || time.Until(first) > limit {
+		t.Errorf("the first wait has %v, want %v", first.Sub(began), limit)
+	}
+	if second := deadline(); !second.Equal(first) {
+		t.Errorf("a later wait ends %v after the first", second.Sub(first))
+	}
+}

@@ -215,6 +215,17 @@ func TestWebsocketOutlastsAMove(t *testing.T) {
 	p.closes(websocket.StatusServiceRestart)
 }
 
+func TestRejoinHasTimeForAPause(t *testing.T) {
+	l := start(t, true)
+	l.enter(tokenOf("ana", "", ""))
+	l.sink.Load().Close(1012, "Moved")
+	l.frame()
+
+	if given := time.Duration(l.joinTime.Load()); given <= admit.LongestPause || given > retryLimit {
+		t.Errorf("it has %v", given)
+	}
+}
+
 // The websocket of a resume stays open until the SDK has finished that resume.
 func TestDrainingNodeForwardsRequestsUntilItCloses(t *testing.T) {
 	l := start(t, true)

@@ -74,6 +74,7 @@ type lab struct {
 	url      string
 	frames   chan livekit.Inbound
 	sink     atomic.Pointer[sink] // of the latest join
+	joinTime atomic.Int64         // that the latest join was given
 	draining atomic.Bool
 	removals admit.Revocations[string]
 }
@@ -81,6 +82,9 @@ type lab struct {
 func (l *lab) Join(ctx context.Context, id room.ID, peer string, s room.PeerSink) (room.PeerSession, error) {
 	if l.draining.Load() && !admit.TicketOf(s).Finishes {
 		return nil, room.ErrDraining
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		l.joinTime.Store(int64(time.Until(deadline)))
 	}
 	l.sink.Store(s.(*sink))
 	return l.Local.Join(ctx, id, peer, s)
