@@ -2,9 +2,12 @@ package span
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
@@ -115,4 +118,25 @@ func TestDecide(t *testing.T) {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
+}
+
+func TestLiveness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := wire(Options{Self: roomrecord.NodeOf("a", 1), Members: membership.NewRegistry(0)})
+		n.members.byName["b"] = &member{node: nodeB, heardAt: time.Now().Add(-admit.LongestPause)}
+		n.members.byName["c"] = &member{node: nodeC, heardAt: time.Now().Add(-sessionWait)}
+
+		for node, want := range map[replica.Node]liveness{
+			n.opts.Self:               thisNode,
+			nodeB:                     nodeRunning,
+			nodeC:                     nodeSilent,
+			roomrecord.NodeOf("b", 2): nodeSilent,
+			roomrecord.NodeOf("d", 1): nodeGone,
+			"":                        nodeGone,
+		} {
+			if got := n.signaling.livenessOf(node); got != want {
+				t.Errorf("%q: %v, want %v", node, got, want)
+			}
+		}
+	})
 }
