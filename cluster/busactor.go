@@ -14,6 +14,9 @@ const (
 	reportEvery = time.Second
 )
 
+// wake is the message of each second.
+type wake struct{}
+
 // busActor sends this node's metrics report each second and looks after the
 // rooms of lost nodes.
 type busActor struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -227,7 +228,7 @@ func (c *Cluster) Failed() <-chan error { return c.failed }
 func (c *Cluster) distribute(opts Options) (err error) {
 	c.noteReturn(c.node.Name())
 	c.links, c.visibility = mesh.NewLinks(c.log, opts.Topology), visibilityOf(opts)
-	c.gateway = newGateway(c.node, c.system, c.log)
+	c.gateway = gateway.New(c.node, c.system, c.log)
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
 	c.webhooks.WithoutURL = opts.OrphanWithoutWebhook
 	c.exploration = exploration{began: time.Now(), strategies: len(opts.Strategies)}
@@ -263,7 +264,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
-	}, c.gateway.anyPid, c.log)
+	}, gateway.AnyPid(c.gateway), c.log)
 	var out outward
 	if opts.Node != nil {
 		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, c.router.members.allMaybeFjord, c.log); err != nil {
@@ -282,7 +283,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 }
 
 // ready says that the registered names can be called.
-func (c *Cluster) ready() bool { return c.gateway.exposed(fishjam.Released.Registered()) }
+func (c *Cluster) ready() bool { return gateway.Exposed(c.gateway, fishjam.Released.Registered()) }
 
 // Service is what the HTTP layer calls: the whole cluster, or the rooms of this
 // node when standalone.

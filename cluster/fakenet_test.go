@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -37,6 +38,8 @@ func newFakeNet() *fakeNet {
 
 // fakeNode is one node of it.
 type fakeNode struct {
+	gateway.Node // nil: no test exposes an actor on it
+
 	calling func(function string) // runs on the goroutine of each Multicall
 
 	net  *fakeNet
@@ -53,14 +56,13 @@ type fakeNode struct {
 	before func(what string) // called before each function
 	calls  map[string]int
 	refuse map[string]error // dials that fail
-	procs  map[string]*fakeProcess
 }
 
 func (f *fakeNet) add(name string) *fakeNode {
 	n := &fakeNode{
 		net: f, name: name, funs: map[string]fishjam.Function{}, linked: map[string]bool{}, calls: map[string]int{},
 		gen:    map[string]func(context.Context, string, etf.Term) (etf.Term, error){},
-		refuse: map[string]error{}, procs: map[string]*fakeProcess{},
+		refuse: map[string]error{},
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -272,11 +274,8 @@ func (n *fakeNode) Multicall(ctx context.Context, peers []string, module, functi
 func (n *fakeNode) GenCall(ctx context.Context, peer, name string, request etf.Term) (etf.Term, error) {
 	return n.perform(ctx, peer, "gen "+name, func(peer *fakeNode) (etf.Term, error) {
 		peer.mu.Lock()
-		fn, proc := peer.gen[name], peer.procs[name]
+		fn := peer.gen[name]
 		peer.mu.Unlock()
-		if proc != nil {
-			return proc.call(ctx, n.name, request)
-		}
 		if fn == nil {
 			return nil, node.ErrNoProc
 		}
@@ -292,77 +291,6 @@ func (n *fakeNode) Handle(module, function string, arity int, fn fishjam.Functio
 
 func (n *fakeNode) HandleQuick(module, function string, arity int, fn fishjam.Function) {
 	n.Handle(module, function, arity, fn)
-}
-
-func (n *fakeNode) Spawn(name string, init func(process), cb node.Callbacks) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.procs[name] != nil {
-		return node.ErrNameTaken
-	}
-	n.calls["spawn"]++
-	p := &fakeProcess{
-		node: n, name: name, cb: cb, ended: make(chan struct{}),
-		pid: etf.Pid{Node: etf.Atom(n.name), ID: uint32(n.calls["spawn"]), Creation: 1}, waiting: map[int64]chan etf.Term{},
-	}
-	init(p)
-	n.procs[name] = p
-	return nil
-}
-
-// fakeProcess is a process of a fakeNode.
-type fakeProcess struct {
-	node  *fakeNode
-	name  string
-	cb    node.Callbacks
-	pid   etf.Pid
-	ended chan struct{}
-
-	mu      sync.Mutex
-	reason  etf.Term
-	next    int64
-	waiting map[int64]chan etf.Term
-}
-
-func (p *fakeProcess) Pid() etf.Pid { return p.pid }
-
-func (p *fakeProcess) Terminate(reason etf.Term) {
-	p.node.mu.Lock()
-	delete(p.node.procs, p.name)
-	p.node.mu.Unlock()
-	p.mu.Lock()
-	p.reason = reason
-	p.mu.Unlock()
-	close(p.ended)
-}
-
-func (p *fakeProcess) PostReply(r node.GenRequest, answer etf.Term) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if ch := p.waiting[r.Tag.(int64)]; ch != nil {
-		ch <- answer
-		delete(p.waiting, r.Tag.(int64))
-	}
-	return nil
-}
-
-// call is a gen_server call: the answer, or the reason of the DOWN.
-func (p *fakeProcess) call(ctx context.Context, from string, request etf.Term) (etf.Term, error) {
-	p.mu.Lock()
-	p.next++
-	tag, ch := p.next, make(chan etf.Term, 1)
-	p.waiting[tag] = ch
-	p.mu.Unlock()
-	caller := etf.Pid{Node: etf.Atom(from), ID: 1}
-	p.cb.Message(node.Message{From: caller, Term: etf.Tuple{etf.Atom("$gen_call"), etf.Tuple{caller, tag}, request}})
-	select {
-	case a := <-ch:
-		return a, nil
-	case <-p.ended:
-		return nil, &node.RemoteError{Class: node.ClassExit, Reason: p.reason}
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 }
 
 // fakeLocal is rooms without actors.

@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -215,4 +216,30 @@ func (x *labNode) fjordsKnown() (n int) {
 		}
 	}
 	return n
+}
+
+// term reads a term as Erlang writes it.
+func term(t testing.TB, text string) etf.Term {
+	t.Helper()
+	x, err := etf.Parse(text)
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	return x
+}
+
+func newSystem(t testing.TB) *actor.System {
+	t.Helper()
+	s, err := actor.Start(t.Context(), "test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
+		defer cancel()
+		if err := s.Stop(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	return s
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/fjord-media/fjord/node"
 )
 
+const membershipName = "cluster.membership"
+
 // membershipActor is the actor of the reconciler. All that must outlive it is
 // in targets and links.
 type membershipActor struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/room"
@@ -13,12 +14,11 @@ import (
 // behind nodePort; tests bring a network in memory.
 type erlang interface {
 	fishjam.Node
+	gateway.Node
 	Connect(ctx context.Context, name string) (dialled bool, err error)
 	NodesBeside(ctx context.Context, name string) ([]string, error)
 	Subscribe(fn func(node.NodeEvent)) (cancel func())
 	LinkPath(name string) dist.Path
-	// Spawn makes a process, which init gets before anybody can find it.
-	Spawn(name string, init func(process), cb node.Callbacks) error
 }
 
 // Rooms is all that can be done with rooms: what the HTTP layer calls.
@@ -42,7 +42,7 @@ type Local interface {
 // nodePort is a *node.Node as the cluster sees it.
 type nodePort struct{ *node.Node }
 
-func (p nodePort) Spawn(name string, init func(process), cb node.Callbacks) error {
+func (p nodePort) Spawn(name string, init func(gateway.Process), cb node.Callbacks) error {
 	cb.Init, cb.Essential = func(own *node.Process) { init(own) }, true
 	deliver := cb.Message
 	// An actor replies to gen_server calls itself, but knows no other kind of request.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
@@ -45,7 +46,7 @@ func (c *Cluster) tree(opts Options) actor.Spec {
 			Name: name, Start: func(any) actor.Behaviour { return start() },
 		})
 	}
-	add(gatewayName, func() actor.Behaviour { return &gatewayActor{gateway: c.gateway} })
+	add(gateway.ActorName, func() actor.Behaviour { return gateway.NewActor(c.gateway) })
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() != "" {
 			add(d.Registered(), func() actor.Behaviour {

@@ -1,4 +1,4 @@
-package cluster
+package gateway
 
 import (
 	"context"
@@ -75,20 +75,17 @@ func (a *echo) Terminate(*actor.Self, error) {}
 // echoes starts a gateway and an echo under a supervisor.
 func echoes(t *testing.T) (*Gateway, *fakeNode, *actor.System) {
 	t.Helper()
-	net := newFakeNet()
-	n, sys := net.add("f1@h"), newSystem(t)
-	net.add("peer@h")
-	net.link("peer@h", "f1@h")
-	g := newGateway(n, sys, slog.New(slog.DiscardHandler))
+	n, sys := newFakeNode(), newSystem(t)
+	g := New(n, sys, slog.New(slog.DiscardHandler))
 	var starts atomic.Int64
 	_, err := sys.Supervise(actor.Spec{Name: "sup", Intensity: 100, Children: []actor.Child{
-		{Name: gatewayName, Start: func(any) actor.Behaviour { return &gatewayActor{gateway: g} }},
+		{Name: ActorName, Start: func(any) actor.Behaviour { return &gatewayActor{gateway: g} }},
 		{Name: "echo", Start: func(any) actor.Behaviour { return &echo{gateway: g, starts: &starts} }},
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait.For(t, "exposed", func() bool { return g.exposed("echo") })
+	wait.For(t, "exposed", func() bool { return Exposed(g, "echo") })
 	return g, n, sys
 }
 
@@ -100,7 +97,7 @@ func call(t *testing.T, n *fakeNode, what etf.Term) (etf.Term, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	for {
-		a, err := n.net.find("peer@h").GenCall(ctx, "f1@h", "echo", what)
+		a, err := n.genCall(ctx, "echo", what)
 		var remote *node.RemoteError // its reason may be noproc, too
 		if !errors.Is(err, node.ErrNoProc) || errors.As(err, &remote) || ctx.Err() != nil {
 			return a, err
@@ -170,7 +167,7 @@ func TestExitSignalsAreIgnored(t *testing.T) {
 func TestGatewayActorIsKilled(t *testing.T) {
 	g, n, sys := echoes(t)
 	for round := int64(1); round < 5; round++ {
-		if pid, ok := sys.Whereis(gatewayName); ok {
+		if pid, ok := sys.Whereis(ActorName); ok {
 			_ = sys.Kill(pid)
 		}
 		if pid, ok := sys.Whereis("echo"); ok {
@@ -181,15 +178,14 @@ func TestGatewayActorIsKilled(t *testing.T) {
 			return err == nil && a == etf.Term(round+1)
 		})
 	}
-	wait.For(t, "exposed", func() bool { return g.exposed("echo") }) // it answers a moment earlier
+	wait.For(t, "exposed", func() bool { return Exposed(g, "echo") }) // it answers a moment earlier
 }
 
 // An actor that ends for good takes its name along after the hand-over.
 func TestNameIsFreedWithoutSuccessor(t *testing.T) {
-	net := newFakeNet()
-	n, sys := net.add("f1@h"), newSystem(t)
-	g := newGateway(n, sys, slog.New(slog.DiscardHandler))
-	if _, err := sys.Spawn(gatewayName, func() actor.Behaviour { return &gatewayActor{gateway: g} }); err != nil {
+	n, sys := newFakeNode(), newSystem(t)
+	g := New(n, sys, slog.New(slog.DiscardHandler))
+	if _, err := sys.Spawn(ActorName, func() actor.Behaviour { return &gatewayActor{gateway: g} }); err != nil {
 		t.Fatal(err)
 	}
 	var starts atomic.Int64
@@ -197,7 +193,7 @@ func TestNameIsFreedWithoutSuccessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wait.For(t, "exposed", func() bool { return g.exposed("echo") })
+	wait.For(t, "exposed", func() bool { return Exposed(g, "echo") })
 	n.mu.Lock()
 	p := n.procs["echo"]
 	n.mu.Unlock()
@@ -236,17 +232,16 @@ func (a *busy) Terminate(*actor.Self, error) {}
 // An actor that does not keep up holds up no link: what is too much is refused, calls with
 // an answer, until it goes on.
 func TestActorThatDoesNotKeepUp(t *testing.T) {
-	net := newFakeNet()
-	n, sys := net.add("f1@h"), newSystem(t)
-	g := newGateway(n, sys, slog.New(slog.DiscardHandler))
-	if _, err := sys.Spawn(gatewayName, func() actor.Behaviour { return &gatewayActor{gateway: g} }); err != nil {
+	n, sys := newFakeNode(), newSystem(t)
+	g := New(n, sys, slog.New(slog.DiscardHandler))
+	if _, err := sys.Spawn(ActorName, func() actor.Behaviour { return &gatewayActor{gateway: g} }); err != nil {
 		t.Fatal(err)
 	}
 	a := &busy{gateway: g, step: make(chan struct{})}
 	if _, err := sys.Spawn("busy", func() actor.Behaviour { return a }); err != nil {
 		t.Fatal(err)
 	}
-	wait.For(t, "exposed", func() bool { return g.exposed("busy") })
+	wait.For(t, "exposed", func() bool { return Exposed(g, "busy") })
 	n.mu.Lock()
 	p := n.procs["busy"]
 	n.mu.Unlock()

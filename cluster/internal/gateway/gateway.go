@@ -1,4 +1,8 @@
-package cluster
+// Package gateway exposes Ergo actors under the registered names that BEAM nodes call.
+//
+// Invariant: an exposed name has at most one pid, and each death of its actor reaches remote monitors and links.
+// Gateway is public in package cluster, so what only that package needs is a function, not a method.
+package gateway
 
 import (
 	"context"
@@ -14,11 +18,8 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// Names of this package's actors.
-const (
-	gatewayName    = "cluster.gateway"
-	membershipName = "cluster.membership"
-)
+// ActorName is the name under which NewActor's actor must be registered.
+const ActorName = "cluster.gateway"
 
 // handOver is how long the identity of a dead actor is kept for its successor,
 // so that a caller that sees the DOWN finds the successor behind the name.
@@ -31,11 +32,17 @@ const (
 	startLimit = 5 * time.Second
 )
 
-// process is what the gateway needs of a *node.Process.
-type process interface {
+// Process is what the gateway needs of a *node.Process.
+type Process interface {
 	Pid() etf.Pid
 	PostReply(r node.GenRequest, answer etf.Term) error
 	Terminate(reason etf.Term)
+}
+
+// Node is what the gateway needs of an Erlang node.
+type Node interface {
+	// Spawn makes a process, which init gets before anybody can find it.
+	Spawn(name string, init func(Process), cb node.Callbacks) error
 }
 
 // actors is what the gateway needs of an *actor.System.
@@ -56,7 +63,7 @@ type Envelope struct {
 	// message.
 	Gen *node.GenRequest
 
-	proc    process
+	proc    Process
 	waiting chan struct{} // one for each that the actor has not handled yet
 }
 
@@ -98,7 +105,7 @@ func (e *ExitError) Error() string { return "exit: " + etf.String(e.Reason) }
 // to be exposed, so that all changes happen in one place and one after the
 // other. It may crash at any moment: its successor goes on from the tables.
 type Gateway struct {
-	node    erlang
+	node    Node
 	actors  actors
 	log     *slog.Logger
 	trouble *logx.Repeats
@@ -118,14 +125,15 @@ type exposeRequest struct {
 
 type exposure struct {
 	pid    actor.PID
-	proc   process
+	proc   Process
 	queue  chan struct{} // Envelope.waiting
 	dead   bool
 	reason error
 	until  time.Time // dead: the end of the hand-over
 }
 
-func newGateway(n erlang, a actors, log *slog.Logger) *Gateway {
+// New makes one that exposes nothing yet.
+func New(n Node, a actors, log *slog.Logger) *Gateway {
 	return &Gateway{node: n, actors: a, log: log, trouble: logx.NewRepeats(log), wanted: map[string]exposeRequest{}, live: map[string]*exposure{}}
 }
 
@@ -139,15 +147,17 @@ func (g *Gateway) Expose(name string, pid actor.PID) {
 	g.wakeActor()
 }
 
-// exposed says whether an actor is behind the name now.
-func (g *Gateway) exposed(name string) bool {
+// Exposed says whether an actor is behind the name now.
+func Exposed(g *Gateway, name string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	x := g.live[name]
 	return x != nil && !x.dead
 }
 
-// anyPid is the pid of some exposed actor; zero when there is none.
+// AnyPid returns a function that gives the pid of some exposed actor; zero when there is none.
+func AnyPid(g *Gateway) func() etf.Pid { return g.anyPid }
+
 func (g *Gateway) anyPid() etf.Pid {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -164,7 +174,7 @@ type wake struct{}
 
 func (g *Gateway) wakeActor() {
 	// Without a gateway actor nothing is lost: it looks at the tables first.
-	_ = g.actors.SendName(gatewayName, wake{})
+	_ = g.actors.SendName(ActorName, wake{})
 }
 
 // step is what is to be done about a name.
@@ -262,7 +272,7 @@ func (g *Gateway) expose(name string, pid actor.PID) error {
 		g.forget(name, pid) // it has ended; its successor will come
 		return nil
 	}
-	err := g.node.Spawn(name, func(p process) { x.proc = p }, node.Callbacks{
+	err := g.node.Spawn(name, func(p Process) { x.proc = p }, node.Callbacks{
 		Message: func(m node.Message) { g.deliver(name, x, m) },
 		Exit:    func(etf.Pid, etf.Term) {}, // nobody may end it
 	})
@@ -343,6 +353,9 @@ type gatewayActor struct {
 	gateway *Gateway
 	cancel  func()
 }
+
+// NewActor makes the actor that applies the tables of g.
+func NewActor(g *Gateway) actor.Behaviour { return &gatewayActor{gateway: g} }
 
 func (a *gatewayActor) Init(self *actor.Self) error {
 	a.reconcile(self)
