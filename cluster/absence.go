@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
@@ -51,7 +52,6 @@ type absence struct {
 	table  *tombstone.Table
 	rooms  *room.Local
 	copies *storedCopies
-	askAll func(ctx context.Context, request string, args []byte) []Answer
 	moved  func(owner string, id room.ID) // notifies the other nodes
 	// endAbsorbed applies the table to the older rooms that a room has taken over.
 	endAbsorbed func(context.Context, room.ID) error
@@ -82,10 +82,10 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 		return held && h.Life < at
 	})
 	a := &absence{
-		Router: c.router, table: table, rooms: local, copies: copies, askAll: c.Ask, waiting: make(chan struct{}),
+		Router: c.router, table: table, rooms: local, copies: copies, waiting: make(chan struct{}),
 		moved: func(owner string, id room.ID) {
 			if c.pubsub != nil {
-				c.pubsub.TellRoomsMoved(c.router.members.allFjord(), owner, []room.ID{id})
+				c.pubsub.TellRoomsMoved(c.router.members.AllFjord(), owner, []room.ID{id})
 			}
 		},
 	}
@@ -99,42 +99,19 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 func (a *absence) isRejoining() bool { return a != nil && a.rejoining.Load() }
 
 // withRequests adds the requests of other nodes.
-func (a *absence) withRequests(others Questions) Questions {
+func (a *absence) withRequests(others members.Handlers) members.Handlers {
 	if a == nil {
 		return others
 	}
-	all := Questions{tombstoneAdd: serveJSON(a.add), tombstoneRead: serveJSON(a.read), tombstoneApply: serveJSON(a.applyFor)}
+	all := members.Handlers{tombstoneAdd: members.ServeJSON(a.add), tombstoneRead: members.ServeJSON(a.read), tombstoneApply: members.ServeJSON(a.applyFor)}
 	maps.Copy(all, others)
 	return all
 }
 
-func serveJSON[In, Out any](serve func(context.Context, In) (Out, error)) func(context.Context, []byte) ([]byte, error) {
-	return func(ctx context.Context, request []byte) ([]byte, error) {
-		var in In
-		if err := json.Unmarshal(request, &in); err != nil {
-			return nil, err
-		}
-		out, err := serve(ctx, in)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(out)
-	}
-}
-
-func (a *absence) askJSON(ctx context.Context, name, request string, in, out any) error {
-	args, _ := json.Marshal(in) // strings and integers
-	response, err := a.askNode(ctx, name, request, args)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(response, out)
-}
-
 // anyAbsent reports whether a Fjord node may have rooms and is not connected, or does not respond.
 func (a *absence) anyAbsent() bool {
-	return len(a.members.allFjord())+1 < a.table.ClusterSize() ||
-		len(a.members.Select(func(x *member) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
+	return len(a.members.AllFjord())+1 < a.table.ClusterSize() ||
+		len(a.members.Select(func(x *members.Node) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
 }
 
 func (a *absence) newEntry(id room.ID, member string, at time.Time) tombstoneEntry {
@@ -184,8 +161,8 @@ func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
 		return nil
 	}
 	rejoining := a.isRejoining()
-	servers := slices.DeleteFunc(a.directory.servers(id), func(x member) bool { return x.Identified && !x.Fjord })
-	_, err := a.directory.query(ctx, id, servers, searchLimit)
+	servers := slices.DeleteFunc(a.directory.servers(id), func(x members.Node) bool { return x.Identified && !x.Fjord })
+	_, err := a.directory.query(ctx, id, servers, members.SearchLimit)
 	err = a.withoutSuspects(id, err)
 	if rejoining && errors.Is(err, room.ErrNotFound) {
 		err = room.ErrCatchingUp
@@ -264,12 +241,12 @@ func (a *absence) set(entry tombstoneEntry) {
 func (a *absence) spread(ctx context.Context, entry tombstoneEntry) bool {
 	request, _ := json.Marshal(entry) // it has only plain values
 	stored := 0
-	for _, response := range a.askAll(ctx, tombstoneAdd, request) {
+	for _, response := range a.client.AskAll(ctx, tombstoneAdd, request) {
 		if response.Err == nil {
 			stored++
 		}
 	}
-	return stored == len(a.members.allFjord())
+	return stored == len(a.members.AllFjord())
 }
 
 func (a *absence) add(ctx context.Context, entry tombstoneEntry) (bool, error) {
@@ -341,7 +318,7 @@ type foundTombstone struct {
 func (a *absence) read(ctx context.Context, q tombstoneQuery) (found []foundTombstone, _ error) {
 	if q.Relay {
 		request, _ := json.Marshal(tombstoneQuery{From: q.From, Keys: q.Keys}) // strings
-		for _, response := range a.askAll(ctx, tombstoneRead, request) {
+		for _, response := range a.client.AskAll(ctx, tombstoneRead, request) {
 			var theirs []foundTombstone
 			if response.Err == nil && json.Unmarshal(response.JSON, &theirs) == nil {
 				found = append(found, theirs...)

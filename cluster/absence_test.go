@@ -91,7 +91,7 @@ func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
 	a := nodes[0].router.absence
 	a.table.Begin(time.Now())
 	h := createHeld(t, a)
-	other, _ := a.members.find(nodes[1].name)
+	other, _ := a.members.Remote(nodes[1].name)
 	for newer, want := range map[int64]error{a.table.CompleteSince() - 1: nil, math.MaxInt64: room.ErrNotFound} {
 		if err := a.handOver(t.Context(), other, h, newer); !errors.Is(err, want) {
 			t.Errorf("to a room from %d: %v, want %v", newer, err, want)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/tunnel"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -31,7 +32,7 @@ func newAnywhere(r *Router) *anywhere {
 	return &anywhere{forwarder: r.searching(false), router: r, tunnels: tunnel.New(tunnel.Options{
 		Self: r.self, Join: r.local.Join, Group: r.group,
 		Ask: func(ctx context.Context, name string, request []byte) ([]byte, error) {
-			return r.askNode(ctx, name, tunnel.Request, request)
+			return r.client.AskNode(ctx, name, tunnel.Request, request)
 		},
 	})}
 }
@@ -46,8 +47,8 @@ func (c *Cluster) Anywhere() Rooms {
 }
 
 // withTunnels adds the request that serves tunnels.
-func (a *anywhere) withTunnels(others Questions) Questions {
-	all := Questions{tunnel.Request: a.tunnels.Handle}
+func (a *anywhere) withTunnels(others members.Handlers) members.Handlers {
+	all := members.Handlers{tunnel.Request: a.tunnels.Handle}
 	maps.Copy(all, others)
 	return all
 }
@@ -90,12 +91,12 @@ func (a *anywhere) AwaitOlderNodes() {
 }
 
 func (a *anywhere) joinAt(ctx context.Context, name string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	if name == a.self || a.locator.replicates(name) {
+	if name == a.self || a.router.members.Replicates(name) {
 		return a.local.Join(ctx, id, peer, sink)
 	}
 	if dialect := room.ClientOf(sink).NeededDialect(); dialect != "" {
 		a.remote(ctx, name) // probes a new member
-		if !slices.Contains(a.router.members.get(name).Info.Dialects, dialect) {
+		if !slices.Contains(a.router.members.Get(name).Info.Dialects, dialect) {
 			return nil, fmt.Errorf("room %s on %s: %w", id, name, admit.ErrNoDialect)
 		}
 	}
@@ -103,7 +104,7 @@ func (a *anywhere) joinAt(ctx context.Context, name string, id room.ID, peer str
 		return nil, admit.ErrNoSession
 	}
 	session, err := a.tunnels.Join(ctx, name, id, peer, sink)
-	if errors.Is(err, ErrUnknownQuestion) {
+	if errors.Is(err, members.ErrUnknownRequest) {
 		return nil, fmt.Errorf("room %s on %s: %w", id, name, room.ErrNoIdentities)
 	}
 	return session, err
@@ -114,11 +115,11 @@ func (c *Cluster) NodeOf(ctx context.Context, id room.ID) (name, address string,
 	if c.node == nil || len(id) > room.MaxID || c.local.Has(id) {
 		return "", "", false
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*(findLimit+c.Margin()))
+	ctx, cancel := context.WithTimeout(ctx, 2*(members.FindLimit+c.Margin()))
 	defer cancel()
 	if name, found = c.router.directory.hint(ctx, id); !found || name == c.router.self {
 		return "", "", false
 	}
-	address, err := c.router.client.PeerAddress(ctx, c.router.remoteOf(ctx, name))
+	address, err := c.router.client.PeerAddress(ctx, c.router.client.RemoteOf(ctx, name))
 	return name, address, err == nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/room"
 )
@@ -25,8 +26,8 @@ const reserveTries = 4
 // must be handed over when the arbiter changes. idCheck has the rule for members that time out.
 type ids struct {
 	self      string
-	client    fishjam.Client
-	members   *members
+	client    *members.Client
+	members   *members.View
 	directory *directory
 	limits    deadlines
 	claims    *claims
@@ -76,7 +77,7 @@ func (d *ids) reserve(ctx context.Context, id room.ID) (*reservation, error) {
 		return nil, fmt.Errorf("room %s: %w", id, room.ErrExists)
 	}
 	for range reserveTries {
-		r.arbiter = arbiterOf(id, d.self, d.members.arbiters(time.Now()))
+		r.arbiter = arbiterOf(id, d.self, d.members.Arbiters(time.Now()))
 		d.claims.ask(id, r.arbiter)
 		err := d.ask(ctx, r)
 		switch {
@@ -92,7 +93,7 @@ func (d *ids) reserve(ctx context.Context, id room.ID) (*reservation, error) {
 			time.Sleep(rand.N(10 * time.Millisecond)) // of two concurrent arbiters, let one win
 		default:
 			d.log.Warn("arbiter of a room id does not answer", "room_id", id, "node", r.arbiter, "error", err)
-			d.members.missed(r.arbiter, time.Now())
+			d.members.Missed(r.arbiter, time.Now())
 		}
 	}
 	r.close("")

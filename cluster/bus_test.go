@@ -79,7 +79,7 @@ func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	settled := func() bool {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // Wait then names the running goroutines
-		return to.router.members.get(from.name).Identified && !receiver.Behind() && !strings.Contains(fmt.Sprint(to.group.Wait(ctx)), "resend")
+		return to.router.members.Get(from.name).Identified && !receiver.Behind() && !strings.Contains(fmt.Sprint(to.group.Wait(ctx)), "resend")
 	}
 	for _, id := range []room.ID{"a", "b", "c", "d", "e"} {
 		const peers = 100
@@ -245,7 +245,7 @@ func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
 	hearEach(t, all)
 	from, to := all[0], all[1]
 	wait.For(t, "the subscription", func() bool {
-		return to.router.members.get(from.name).Identified && !to.resending.receiver(from.name).Behind()
+		return to.router.members.Get(from.name).Identified && !to.resending.receiver(from.name).Behind()
 	})
 	if _, err := from.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
 		t.Fatal(err)

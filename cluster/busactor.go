@@ -39,7 +39,7 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 	if c.node != nil {
 		c.router.members.Tick()
 		a.ticks++
-		c.router.pingMembers(a.ticks)
+		c.router.client.Ping(a.ticks)
 		c.others.change((*failover.Rooms).Tick)
 		c.tellWebhooks(time.Now())
 		c.resending.tick(time.Now())

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -87,9 +88,9 @@ type Options struct {
 	OrphanWithoutWebhook func(room.Event)
 	// Missed says that the Bus has lost notifications of another Fjord node. It must not block, and may be nil.
 	Missed    func()
-	Signer    Signer       // nil: other nodes get no tokens of this one
-	Questions Questions    // what this node answers other Fjord nodes
-	Logger    *slog.Logger // nil: nowhere
+	Signer    Signer           // nil: other nodes get no tokens of this one
+	Questions members.Handlers // what this node answers other Fjord nodes
+	Logger    *slog.Logger     // nil: nowhere
 	// Revoke is called before a request deletes a room of this node, with the time in Unix
 	// milliseconds up to which its join tokens are to be refused. nil: there are no join tokens.
 	Revoke func(ctx context.Context, id room.ID, until int64)
@@ -232,7 +233,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
 	c.webhooks.WithoutURL = opts.OrphanWithoutWebhook
 	c.exploration = exploration{began: time.Now(), strategies: len(opts.Strategies)}
-	parts := routerParts{members: newMembers(opts.Grace), cordons: c.cordons, announced: c.bus.announced, group: c.group}
+	parts := routerParts{members: members.NewView(opts.Grace, opts.Spanning != nil), cordons: c.cordons, announced: c.bus.announced, group: c.group}
 	parts.members.MeasureRecentWith(func(name string) time.Duration {
 		path := c.node.LinkPath(name)
 		return path.RTT + path.RTTVariation
@@ -267,10 +268,10 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	}, gateway.AnyPid(c.gateway), c.log)
 	var out outward
 	if opts.Node != nil {
-		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, c.router.members.allMaybeFjord, c.log); err != nil {
+		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, c.router.members.AllMaybeFjord, c.log); err != nil {
 			return err
 		}
-		c.pubsub.ReadsIdentities = func(name string) bool { return c.router.members.get(name).Identities }
+		c.pubsub.ReadsIdentities = func(name string) bool { return c.router.members.Get(name).Identities }
 		c.pubsub.Numbering, c.pubsub.Replicas = c.resending.source, c.resending.replicas
 		c.pubsub.SendsReasons = opts.DisconnectReasons
 		out = outgoing{c.pubsub, &c.reportDemand}
@@ -327,18 +328,18 @@ func (c *Cluster) Peers() []PeerStatus {
 }
 
 // Members is a snapshot of what the linked visible nodes are, sorted.
-func (c *Cluster) Members() []MemberStatus {
+func (c *Cluster) Members() []members.MemberStatus {
 	if c.node == nil {
 		return nil
 	}
-	return c.router.members.status(time.Now())
+	return c.router.members.Status(time.Now())
 }
 
 // Accepts says whether all linked media servers accept what is signed with a key, by its
 // mark (Options.Keys). One that has not said yet what it is may not. Nodes of the original
 // tell nothing; originals counts them as servers that do.
 func (c *Cluster) Accepts(mark string, originals bool) bool {
-	return c.node == nil || c.router.members.allAcceptKey(mark, originals)
+	return c.node == nil || c.router.members.AllAcceptKey(mark, originals)
 }
 
 // KeysOf returns the marks of the keys that a connected node accepts (Options.Keys).
@@ -346,7 +347,7 @@ func (c *Cluster) KeysOf(name string) []string {
 	if c.node == nil {
 		return nil
 	}
-	return slices.Clone(c.router.members.get(name).Info.Keys)
+	return slices.Clone(c.router.members.Get(name).Info.Keys)
 }
 
 // Errors of Forget.

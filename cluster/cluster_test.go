@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -117,7 +118,7 @@ func TestRealBurst(t *testing.T) {
 func TestFrozenMember(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
-	x := l.fjordWith(t, "f1@localhost", "", func(o *Options) { o.UsageLimit = usageLimit })
+	x := l.fjordWith(t, "f1@localhost", "", func(o *Options) { o.UsageLimit = members.UsageLimit })
 	mute := l.node(t, "mute@localhost", "cookie")
 	freeze := make(chan struct{})
 	mute.Handle(fishjamService, "get_resource_usage", 0, func(ctx context.Context, _ node.Caller, _ []etf.Term) (etf.Term, error) {
@@ -155,7 +156,7 @@ func TestFrozenMember(t *testing.T) {
 	for range 3 {
 		limited("left out")
 	}
-	x.router.members.up("mute@localhost", 0)            // as after a new link
+	x.router.members.Up("mute@localhost", 0)            // as after a new link
 	wait.For(t, "the node is left alone", func() bool { // a deadline that passes during a pause of the process does not count
 		limited("frozen at usage")
 		return len(x.log.Containing("INFO node did not say")) > 0

@@ -6,17 +6,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 )
-
-// roomsOn returns the rooms of another node, in the format that it understands.
-func roomsOn(client fishjam.Client, on fishjam.Remote) command.Rooms {
-	if !on.Commands {
-		return client.Rooms(on)
-	}
-	return command.Client(func(ctx context.Context, request []byte) ([]byte, error) {
-		return client.Ask(ctx, on.Node, command.Request, request)
-	})
-}
 
 // servedRooms are what other nodes reach on this one, in either format.
 type servedRooms interface {
@@ -25,8 +16,8 @@ type servedRooms interface {
 }
 
 // withCommands adds the request that serves the commands of other nodes.
-func withCommands(rooms command.Rooms, others Questions) Questions {
-	all := Questions{command.Request: func(ctx context.Context, request []byte) ([]byte, error) {
+func withCommands(rooms command.Rooms, others members.Handlers) members.Handlers {
+	all := members.Handlers{command.Request: func(ctx context.Context, request []byte) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, fishjam.ServeLimit)
 		defer cancel()
 		return command.Serve(ctx, rooms, request)

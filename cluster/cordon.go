@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -24,7 +25,7 @@ type CordonStatus struct {
 	Connected bool
 	// Ignoring are the media servers that will place rooms on the node despite its cordon:
 	// Fishjam, Jellyfish and older Fjord nodes.
-	Ignoring []MemberStatus
+	Ignoring []members.MemberStatus
 	// Unconfirmed are the nodes that get the decision only when they respond or reconnect.
 	Unconfirmed []string
 }
@@ -143,7 +144,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 		confirmed := n.Fjord && errs[i] == nil
 		switch {
 		case confirmed:
-		case n.Fjord && errors.Is(errs[i], ErrUnknownQuestion), !n.Fjord && n.Server:
+		case n.Fjord && errors.Is(errs[i], members.ErrUnknownRequest), !n.Fjord && n.Server:
 			s.Ignoring = append(s.Ignoring, n.MemberStatus)
 		case n.Fjord, n.Missing:
 			s.Unconfirmed = append(s.Unconfirmed, n.PeerStatus.Node)
@@ -154,7 +155,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 		switch s.Connected = n.State == Up; {
 		case confirmed:
 			enforced, s.Rooms = true, &rooms[i]
-		case n.Usage != nil && (!n.Fjord || errors.Is(errs[i], ErrUnknownQuestion)):
+		case n.Usage != nil && (!n.Fjord || errors.Is(errs[i], members.ErrUnknownRequest)):
 			s.Rooms = &n.Usage.Rooms
 		case !s.Connected && n.Left:
 			s.Rooms = new(0)
@@ -168,7 +169,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 
 // exchangeWithAll returns the results of exchangeCordons, at the index of each Fjord node.
 func (c *Cluster) exchangeWithAll(ctx context.Context, nodes []NodeReport) (rooms []int, errs []error) {
-	ctx, cancel := context.WithTimeout(ctx, listLimit+c.Margin())
+	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+c.Margin())
 	defer cancel()
 	rooms, errs = make([]int, len(nodes)), make([]error, len(nodes))
 	var g run.Parallel

@@ -108,7 +108,7 @@ func TestNoRoomWhenAllAreCordoned(t *testing.T) {
 // dropCordons makes a node respond as release 1528153 does.
 func dropCordons(n fishjam.Node) {
 	n.Handle("fjord", "ask", 2, func(context.Context, node.Caller, []etf.Term) (etf.Term, error) {
-		return etf.Tuple{etf.Atom("error"), []byte(errUnknownQuestion.Error())}, nil
+		return etf.Tuple{etf.Atom("error"), []byte(ErrUnknownQuestion.Error())}, nil
 	})
 }
 

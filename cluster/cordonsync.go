@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -35,8 +36,8 @@ type cordonSync struct {
 }
 
 // withCordons adds the handler of questionCordons.
-func (r *Router) withCordons(others Questions) Questions {
-	all := Questions{questionCordons: func(_ context.Context, args []byte) ([]byte, error) {
+func (r *Router) withCordons(others members.Handlers) members.Handlers {
+	all := members.Handlers{questionCordons: func(_ context.Context, args []byte) ([]byte, error) {
 		theirs, err := cordon.Decode(args)
 		if err != nil {
 			return nil, err
@@ -51,9 +52,9 @@ func (r *Router) withCordons(others Questions) Questions {
 // exchangeCordons merges the cordons of this node and a member, and returns that member's
 // locator.occupied. ErrUnknownQuestion means that it has no cordons.
 func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, err error) {
-	record := r.members.cordonRecorder(name)
-	text, err := r.askNode(ctx, name, questionCordons, r.cordons.Set().Encode())
-	if errors.Is(err, ErrUnknownQuestion) {
+	record := r.cordonRecorder(name)
+	text, err := r.client.AskNode(ctx, name, questionCordons, r.cordons.Set().Encode())
+	if errors.Is(err, members.ErrUnknownRequest) {
 		record(func(s *cordonSync) { s.unsupported = true })
 	}
 	if err != nil {
@@ -80,18 +81,18 @@ func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, e
 // origin cannot reach.
 func (r *Router) spreadCordons() {
 	current := r.cordons.Set()
-	behind := r.members.withCordonSync(func(x *member, s *cordonSync) bool {
+	behind := r.withCordonSync(func(x *members.Node, s *cordonSync) bool {
 		due := x.Fjord && !s.unsupported && !s.retrying && (s.agreed == nil || !current.Agrees(s.agreed))
 		s.retrying = s.retrying || due
 		return due
 	})
 	for _, m := range behind {
-		record := r.members.cordonRecorder(m.Node)
+		record := r.cordonRecorder(m.Node)
 		r.group.GoOwned("cordons", nil, func(ctx context.Context) error {
 			defer record(func(s *cordonSync) { s.retrying = false })
 			_, err := r.exchangeCordons(ctx, m.Node)
-			if err != nil && len(current) > 0 && !errors.Is(err, ErrUnknownQuestion) && ctx.Err() == nil {
-				r.memberFailed(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
+			if err != nil && len(current) > 0 && !errors.Is(err, members.ErrUnknownRequest) && ctx.Err() == nil {
+				r.client.LogFailure(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
 			}
 			return nil
 		})
@@ -101,7 +102,7 @@ func (r *Router) spreadCordons() {
 // catchUpOnCordons covers the moment between a new connection and its probe, in which a node that
 // has just joined would otherwise place rooms without knowing the cordons.
 func (r *Router) catchUpOnCordons(ctx context.Context, answered []Load) {
-	fresh := r.members.withCordonSync(func(x *member, s *cordonSync) bool {
+	fresh := r.withCordonSync(func(x *members.Node, s *cordonSync) bool {
 		due := x.MaybeFjord() && s.agreed == nil && !s.unsupported && !s.awaited &&
 			slices.ContainsFunc(answered, func(l Load) bool { return l.Node == x.Node })
 		s.awaited = s.awaited || due
@@ -122,21 +123,24 @@ func (r *Router) fetchCordons(ctx context.Context, name string) {
 }
 
 // withCordonSync lists the members for which want, which may change their cordonSync, is true.
-func (m *members) withCordonSync(want func(*member, *cordonSync) bool) []member {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.list(func(x *member) bool { return m.connections[x.Node] != nil && want(x, &m.connections[x.Node].cordons) })
+func (r *Router) withCordonSync(want func(*members.Node, *cordonSync) bool) []members.Node {
+	r.cordonMu.Lock()
+	defer r.cordonMu.Unlock()
+	return r.members.List(func(x *members.Node) bool {
+		c := r.members.Connection(x.Node)
+		return c != nil && want(x, members.StateOf[cordonSync](c))
+	})
 }
 
 // cordonRecorder returns a function that updates a member's cordonSync. It is bound to the current
 // connection: a node that reconnects may have restarted without its cordons.
-func (m *members) cordonRecorder(name string) func(update func(*cordonSync)) {
-	x := m.connection(name)
+func (r *Router) cordonRecorder(name string) func(update func(*cordonSync)) {
+	x := r.members.Connection(name)
 	return func(update func(*cordonSync)) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
+		r.cordonMu.Lock()
+		defer r.cordonMu.Unlock()
 		if x != nil {
-			update(&x.cordons)
+			update(members.StateOf[cordonSync](x))
 		}
 	}
 }

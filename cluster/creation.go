@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -19,20 +20,20 @@ type creation struct {
 	*Router
 	cfg         room.Config
 	usageClock  uint64
-	candidates  []member
+	candidates  []members.Node
 	loads       []Load       // of other members
 	localFailed bool         // creation here failed
 	reservation *reservation // of a client-given id
 	forToken    bool         // a join token creates the room
 
-	regions      []string // the one that the request names, and this node's
-	distant      []member // not polled yet
-	localNearest bool     // this node belongs with the members that are polled first
+	regions      []string       // the one that the request names, and this node's
+	distant      []members.Node // not polled yet
+	localNearest bool           // this node belongs with the members that are polled first
 }
 
 // place asks the nearest members for their usage, and creates the room on the best one. A
 // client-given id is reserved meanwhile.
-func (r *Router) place(ctx context.Context, cfg room.Config, asked []member, token tokenCheck) (created room.Created, err error) {
+func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Node, token tokenCheck) (created room.Created, err error) {
 	r.balancer.Begin()
 	defer r.balancer.End()
 	reserved := r.ids.startReserve(ctx, cfg.RoomID)
@@ -201,7 +202,7 @@ func (p *creation) createOn(ctx context.Context, name string, finish func(placem
 		defer finish(placement.Made) // the balancer reads the outcome from this node's usage
 		return p.createCounted(ctx, p.cfg, p.reservation != nil)
 	}
-	i := slices.IndexFunc(p.candidates, func(c member) bool { return c.Node == name })
+	i := slices.IndexFunc(p.candidates, func(c members.Node) bool { return c.Node == name })
 	if i < 0 { // cannot be: loads come from asked
 		finish(placement.NotSent)
 		return room.Created{}, fmt.Errorf("%s: %w", name, room.ErrUnreachable)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
@@ -65,11 +66,11 @@ func (c *Cluster) UnsharedRooms() []room.ID {
 // StoredStreamsOf lists the stored streams of a node of release 0.4.0, which has no request for
 // them but its Elixir API. Earlier releases give ErrUnknownQuestion.
 func (c *Cluster) StoredStreamsOf(ctx context.Context, name string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, listLimit+c.Margin())
+	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+c.Margin())
 	defer cancel()
 	ids, err := c.router.client.StoredStreams(ctx, name)
 	if errors.Is(err, node.ErrUndef) {
-		err = ErrUnknownQuestion
+		err = members.ErrUnknownRequest
 	}
 	return ids, err
 }

@@ -9,18 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
-)
-
-// Timeouts of a lookup on a LAN.
-const (
-	searchLimit = 2 * time.Second
-	findLimit   = 500 * time.Millisecond // for a hint, and for a member that has timed out lately
 )
 
 // directory finds the node of a room among all media servers, Fishjam included. Routing, join
@@ -29,8 +23,8 @@ const (
 // Invariant: room.ErrNotFound means that each media server has denied the room, or is dead.
 type directory struct {
 	self    string
-	client  fishjam.Client
-	members *members
+	client  *members.Client
+	members *members.View
 	others  *otherRooms
 	has     func(room.ID) bool // on this node
 	trouble *logx.Repeats
@@ -57,23 +51,17 @@ func (d *directory) known(id room.ID) (string, bool) {
 }
 
 // holders lists the nodes that have announced a room and are not dead, connected or not.
-func (d *directory) holders(id room.ID) []member {
+func (d *directory) holders(id room.ID) []members.Node {
 	names := d.others.Holders(id)
-	return d.members.Select(func(x *member) bool { return x.State() < membership.Dead && slices.Contains(names, x.Node) })
+	return d.members.Select(func(x *members.Node) bool { return x.State() < membership.Dead && slices.Contains(names, x.Node) })
 }
 
 // servers lists the nodes that are not dead and may have rooms, or this room.
-func (d *directory) servers(id room.ID) []member {
+func (d *directory) servers(id room.ID) []members.Node {
 	holders, now := d.others.Holders(id), time.Now()
-	return d.members.Select(func(x *member) bool {
-		return x.State() < membership.Dead && (x.IsServer() || x.Spans || isProbing(x, now) || slices.Contains(holders, x.Node))
+	return d.members.Select(func(x *members.Node) bool {
+		return x.State() < membership.Dead && (x.IsServer() || x.Spans || members.IsProbing(x, now) || slices.Contains(holders, x.Node))
 	})
-}
-
-// isProbing reports whether a node may yet turn out to be a media server. That is limited in time,
-// so that a node which responds to no call does not leave every lookup undecided.
-func isProbing(x *member, now time.Time) bool {
-	return x.Connected && !x.Probed && now.Sub(x.Since) < probeAgain
 }
 
 // search queries all media servers. room.ErrNotFound, undecidedError.
@@ -83,7 +71,7 @@ func (d *directory) search(ctx context.Context, id room.ID) (string, error) {
 		return before, nil
 	}
 	rejoining := d.rejoining()
-	name, err := d.query(ctx, id, d.servers(id), searchLimit)
+	name, err := d.query(ctx, id, d.servers(id), members.SearchLimit)
 	if rejoining && errors.Is(err, room.ErrNotFound) {
 		return "", room.ErrCatchingUp
 	}
@@ -100,11 +88,11 @@ func (d *directory) search(ctx context.Context, id room.ID) (string, error) {
 func (d *directory) hint(ctx context.Context, id room.ID) (string, bool) {
 	announced, known := d.known(id)
 	now := time.Now()
-	if known && !d.members.get(announced).Responds(now) {
+	if known && !d.members.Get(announced).Responds(now) {
 		return announced, true
 	}
-	prompt := slices.DeleteFunc(d.servers(id), func(x member) bool { return !x.Responds(now) })
-	name, err := d.query(ctx, id, prompt, findLimit)
+	prompt := slices.DeleteFunc(d.servers(id), func(x members.Node) bool { return !x.Responds(now) })
+	name, err := d.query(ctx, id, prompt, members.FindLimit)
 	if known && errors.Is(err, room.ErrUnreachable) {
 		return announced, true
 	}
@@ -125,7 +113,7 @@ func (d *directory) checkAnnounced(ctx context.Context, id room.ID, limit time.D
 }
 
 // query returns the first of some servers that reports a room. room.ErrNotFound, undecidedError.
-func (d *directory) query(ctx context.Context, id room.ID, servers []member, limit time.Duration) (string, error) {
+func (d *directory) query(ctx context.Context, id room.ID, servers []members.Node, limit time.Duration) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make([]error, len(servers))
@@ -156,13 +144,13 @@ func (d *directory) query(ctx context.Context, id room.ID, servers []member, lim
 }
 
 // queryOne returns nil if a server has a room, and room.ErrNotFound if it denies that.
-func (d *directory) queryOne(ctx context.Context, id room.ID, x *member, limit time.Duration) error {
+func (d *directory) queryOne(ctx context.Context, id room.ID, x *members.Node, limit time.Duration) error {
 	if x.State() >= membership.Suspect {
 		return node.ErrNoConnection
 	}
 	name, excluded := x.Node, x.LeftOut(time.Now())
 	if excluded {
-		limit = min(limit, findLimit)
+		limit = min(limit, members.FindLimit)
 	}
 	limit += d.members.Margin(name)
 	limited, cancel := context.WithTimeout(ctx, limit)
@@ -174,7 +162,7 @@ func (d *directory) queryOne(ctx context.Context, id room.ID, x *member, limit t
 		err = d.client.FindUnprobed(limited, name, id)
 	}
 	// An exclusion is not extended, because the member may be fast enough for placement.
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil && !excluded && d.members.missed(name, time.Now()) {
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil && !excluded && d.members.Missed(name, time.Now()) {
 		d.trouble.Log(slog.LevelWarn, name+" lookup", "room lookup timed out", "node", name, "limit", limit)
 	}
 	return err

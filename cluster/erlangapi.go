@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
@@ -69,11 +71,8 @@ func (a allRooms) Create(ctx context.Context, cfg room.Config) (room.Created, er
 }
 
 func (a allRooms) Get(ctx context.Context, id room.ID) (found room.Room, owner string, err error) {
-	err = a.atOwner(ctx, id, func(host roomHost) (err error) {
-		owner = a.router.self
-		if m, remote := host.(*Member); remote {
-			owner = m.server.Node
-		}
+	err = a.atOwner(ctx, id, func(host roomHost, server fishjam.Remote) (err error) {
+		owner = server.Node
 		found, err = host.Get(ctx, id)
 		return err
 	})
@@ -110,10 +109,10 @@ func (a allRooms) RemovePeer(ctx context.Context, id room.ID, peer, reason strin
 func (a allRooms) AtOwner(ctx context.Context, id room.ID, do func(erlangapi.Owner) error) error {
 	r := a.router
 	return r.everywhere(true).at(ctx, id, func(name string) error {
-		if name == r.self || r.locator.replicates(name) { // any spanning node serves the room
+		if name == r.self || r.members.Replicates(name) { // any spanning node serves the room
 			return do(erlangapi.Owner{Node: r.self})
 		}
-		return do(erlangapi.Owner{Node: name, Fjord: r.remote(ctx, name).Fjord, Timeout: forwardLimit + r.margin(name)})
+		return do(erlangapi.Owner{Node: name, Fjord: r.remote(ctx, name).Fjord, Timeout: members.ForwardLimit + r.margin(name)})
 	})
 }
 
@@ -121,11 +120,11 @@ func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig, 
 	if a.signer == nil {
 		return added, errNoSigner
 	}
-	err = a.atOwner(ctx, id, func(host roomHost) (err error) {
-		if m, remote := host.(*Member); remote && retry && !m.server.Sessions {
+	err = a.atOwner(ctx, id, func(host roomHost, server fishjam.Remote) (err error) {
+		if m, remote := host.(*members.Member); remote && retry && !server.Sessions {
 			return erlangapi.ErrUnknownOutcome
 		} else if remote {
-			added, err = a.addRemotePeer(ctx, m, id, cfg)
+			added, err = a.addRemotePeer(ctx, m, server, id, cfg)
 		} else if added.Peer, err = a.router.local.AddPeer(ctx, id, cfg); err == nil {
 			added.Address, added.Token = a.router.address, peerToken(a.signer, id, added.Peer.ID, cfg.Identity.Hidden)
 		}
@@ -138,12 +137,12 @@ func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig, 
 }
 
 // addRemotePeer has the room's node sign the token, because that node may have another key.
-func (a allRooms) addRemotePeer(ctx context.Context, m *Member, id room.ID, cfg room.PeerConfig) (added erlangapi.Admission, err error) {
-	if !m.server.Sessions { // it chooses the id itself
+func (a allRooms) addRemotePeer(ctx context.Context, m *members.Member, server fishjam.Remote, id room.ID, cfg room.PeerConfig) (added erlangapi.Admission, err error) {
+	if !server.Sessions { // it chooses the id itself
 		cfg.GuestID = ""
 	}
 	if added.Address = m.Address(ctx); added.Address == "" {
-		return added, fmt.Errorf("no address of %s: %w", m.server.Node, room.ErrUnreachable)
+		return added, fmt.Errorf("no address of %s: %w", server.Node, room.ErrUnreachable)
 	}
 	if added.Peer, err = m.AddPeer(ctx, id, cfg); err != nil {
 		return added, err
@@ -156,12 +155,13 @@ func (a allRooms) addRemotePeer(ctx context.Context, m *Member, id room.ID, cfg 
 }
 
 // atOwner runs do with the node that has a room.
-func (a allRooms) atOwner(ctx context.Context, id room.ID, do func(roomHost) error) error {
+func (a allRooms) atOwner(ctx context.Context, id room.ID, do func(roomHost, fishjam.Remote) error) error {
 	r := a.router
 	return r.everywhere(true).at(ctx, id, func(name string) error {
 		if name == r.self {
-			return do(r.local)
+			return do(r.local, fishjam.Remote{Node: name})
 		}
-		return do(r.memberAt(r.remote(ctx, name)))
+		server := r.remote(ctx, name)
+		return do(r.client.MemberAt(server), server)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -425,7 +426,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 		}
 	})
 	capacity := newCapacity(m.local, Limits{})
-	parts := routerParts{local: capacity, members: newMembers(0), cordons: cordon.Open("", log), announced: func() {}, group: group}
+	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordon.Open("", log), announced: func() {}, group: group}
 	parts.others = newOtherRooms(parts.members, 0, NewBus(), func([]failover.Change) {})
 	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})
 	server := fishjam.Serve(n, &roomServer{
@@ -448,9 +449,9 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 		server.Linked(ev.Node)
 		m.router.balancer.Reset(ev.Node)
 		if ev.Up {
-			m.router.members.up(ev.Node, ev.Creation)
+			m.router.members.Up(ev.Node, ev.Creation)
 		} else {
-			m.router.members.down(ev.Node)
+			m.router.members.Down(ev.Node)
 		}
 	})
 	return m
@@ -477,7 +478,7 @@ func (f *fakeNet) mesh(t testing.TB, names ...string) []*fakeMember {
 func (m *fakeMember) probeAll(t testing.TB) {
 	t.Helper()
 	for _, p := range m.Nodes() {
-		m.router.probe(t.Context(), p)
+		m.router.client.Probe(t.Context(), p)
 	}
 }
 

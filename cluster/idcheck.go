@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
@@ -39,7 +40,7 @@ type idCheck struct {
 func (d *ids) check(ctx context.Context, id room.ID, token string) error {
 	c := idCheck{ids: d, id: id, token: token, responded: map[string]bool{}, unchecked: map[string]bool{}, owners: map[string]bool{}}
 	c.record(d.self, d.Claim(id, token, d.self))
-	prompt, late := d.members.maybeFjordByDelay(time.Now())
+	prompt, late := d.members.MaybeFjordByDelay(time.Now())
 	for _, name := range late {
 		c.responded[name] = false
 	}
@@ -98,14 +99,14 @@ func (c *idCheck) query(ctx context.Context, names []string) {
 		return
 	}
 	d := c.ids
-	others := d.members.list(func(x *member) bool { return !x.Fjord && slices.Contains(names, x.Node) })
+	others := d.members.List(func(x *members.Node) bool { return !x.Fjord && slices.Contains(names, x.Node) })
 	var g run.Parallel
 	g.Go(func() error {
 		_, err := d.directory.query(ctx, c.id, others, d.limits.claim)
 		return err
 	})
 	c.queryClaims(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		x := d.members.get(name)
+		x := d.members.Get(name)
 		return x.Settled() && !x.Fjord
 	}))
 	err := g.Wait()
@@ -126,7 +127,7 @@ func (c *idCheck) queryClaims(ctx context.Context, names []string) {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for _, res := range d.client.Claims(limited, names, c.id, c.token) {
-		x := d.members.get(res.Node)
+		x := d.members.Get(res.Node)
 		switch {
 		case res.Err == nil:
 			c.record(res.Node, res.Value)
@@ -137,7 +138,7 @@ func (c *idCheck) queryClaims(ctx context.Context, names []string) {
 		}
 		// An exclusion is not extended, because the member may be fast enough for placement.
 		if errors.Is(res.Err, context.DeadlineExceeded) && ctx.Err() == nil && !x.LeftOut(time.Now()) {
-			d.members.missed(res.Node, time.Now())
+			d.members.Missed(res.Node, time.Now())
 			d.log.Warn("room ID check timed out", "node", res.Node, "limit", limit)
 		}
 	}

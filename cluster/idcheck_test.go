@@ -69,7 +69,7 @@ func TestExcludedMembersKeepTheirIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms := meshOf(t, 2)
 		_, _ = ms[1].local.Create(t.Context(), room.Config{RoomID: "mine"})
-		ms[0].router.members.missed(ms[1].name, time.Now())
+		ms[0].router.members.Missed(ms[1].name, time.Now())
 		_, err := ms[0].router.Create(t.Context(), room.Config{RoomID: "mine"})
 		if !errors.Is(err, room.ErrExists) {
 			t.Errorf("got %v, want ErrExists", err)

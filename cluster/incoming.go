@@ -19,7 +19,7 @@ func (c incoming) Event(from string, e room.Event) {
 		c.bus.relay(func(tell func(Notification)) { tell(Notification{Event: e, Origin: from}) })
 		return
 	}
-	if c.router.locator.replicates(from) { // the replica derives these events itself
+	if c.router.members.Replicates(from) { // the replica derives these events itself
 		return
 	}
 	c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
@@ -34,7 +34,7 @@ func (c incoming) Metrics(from, report string) {
 }
 
 func (c incoming) Webhook(from string, id room.ID, url string) {
-	if !c.router.locator.replicates(from) {
+	if !c.router.members.Replicates(from) {
 		c.others.Webhook(from, id, url)
 	}
 }
@@ -48,7 +48,7 @@ func (c incoming) WebhooksSent(node string, ids []room.ID) {
 }
 
 func (c incoming) RoomsLost(node string, ids []room.ID) {
-	if node != c.node.Name() && !c.router.locator.replicates(node) {
+	if node != c.node.Name() && !c.router.members.Replicates(node) {
 		c.others.ReportLost(node, ids, time.Now())
 	}
 }

@@ -63,15 +63,15 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	// A lost message does no harm: a new actor reads links.
 	if ev.Up {
 		if c.noteReturn(ev.Node); ev.Member() {
-			c.router.members.up(ev.Node, ev.Creation)
+			c.router.members.Up(ev.Node, ev.Creation)
 		} else if c.hidden {
 			c.identifyNonMember(ev)
 		}
 		_ = c.system.SendName(membershipName, mesh.LinkUp{Node: ev.Node})
 		return
 	}
-	was := c.router.members.get(ev.Node)
-	c.router.members.down(ev.Node)
+	was := c.router.members.Get(ev.Node)
+	c.router.members.Down(ev.Node)
 	c.reportDemand.forget(ev.Node)
 	_ = c.system.SendName(membershipName, mesh.LinkDown{Node: ev.Node, Reason: ev.Reason, Server: was.IsServer(), Application: was.NotServer(), Left: was.Leaving})
 }

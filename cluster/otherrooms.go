@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/node"
@@ -21,7 +22,7 @@ type otherRooms struct {
 	after func([]failover.Change) // what a change asks of this node besides; the bus is locked
 }
 
-func newOtherRooms(m *members, grace time.Duration, bus *Bus, after func([]failover.Change)) *otherRooms {
+func newOtherRooms(m *members.View, grace time.Duration, bus *Bus, after func([]failover.Change)) *otherRooms {
 	o := &otherRooms{Rooms: failover.New(grace), bus: bus, after: after}
 	m.Subscribe(func(c membership.Change) {
 		o.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Apply(c, now) })
@@ -77,7 +78,7 @@ func (c *Cluster) afterChange(changes []failover.Change) {
 }
 
 func (c *Cluster) mayRestore(name string) bool {
-	x := c.router.members.get(name)
+	x := c.router.members.Get(name)
 	return x.Info.Stores || !x.Probed
 }
 
@@ -90,7 +91,7 @@ func (c *Cluster) unreachable(name string, err error) {
 
 // greater is how many linked Fjord nodes have a greater name than this one.
 func (c *Cluster) greater() (n int) {
-	for _, name := range c.router.members.allFjord() {
+	for _, name := range c.router.members.AllFjord() {
 		if name > c.node.Name() {
 			n++
 		}
@@ -135,7 +136,7 @@ func (r *Router) fetchRooms(ctx context.Context, from fishjam.Remote) {
 		return
 	}
 	r.members.Record(from.Node, func(p *membership.Probe) { p.Listed(true) })
-	if r.locator.replicates(from.Node) { // its hello has arrived meanwhile
+	if r.members.Replicates(from.Node) { // its hello has arrived meanwhile
 		return
 	}
 	r.others.change(func(rooms *failover.Rooms, now time.Time) []failover.Change {
@@ -154,8 +155,8 @@ func (r *Router) fetchWebhook(c failover.Change) {
 	if _, created := c.Event.(room.RoomCreated); !created || c.Webhook != "" || c.Listed {
 		return
 	}
-	owner, linked := r.members.find(c.Node)
-	if !linked || owner.Fjord || !r.members.get(c.Node).IsServer() {
+	owner, linked := r.members.Remote(c.Node)
+	if !linked || owner.Fjord || !r.members.Get(c.Node).IsServer() {
 		return
 	}
 	r.group.GoOwned("webhook", nil, func(ctx context.Context) error {

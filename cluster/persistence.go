@@ -84,7 +84,7 @@ func (c *Cluster) restore(ctx context.Context, local *room.Local, store *statest
 
 // explored reports whether this node has tried all nodes that discovery names, and whether there are any.
 func (c *Cluster) explored() (done, named bool) {
-	unregistered := func(name string) bool { return !c.router.members.get(name).Connected }
+	unregistered := func(name string) bool { return !c.router.members.Get(name).Connected }
 	return c.exploration.done() && !slices.ContainsFunc(c.Nodes(), unregistered), len(c.Peers()) > 0
 }
 
@@ -147,6 +147,6 @@ func (r *Router) ownAddress() (string, error) { return r.address, nil }
 // keepStoringNodes leaves, for a persistent room, the candidates that have a state file. This node stays
 // one without a file only if there is no other.
 func (p *creation) keepStoringNodes() {
-	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return !p.members.get(l.Node).Info.Stores })
+	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return !p.members.Get(l.Node).Info.Stores })
 	p.localFailed = p.localFailed || !p.local.stores && len(p.loads) > 0
 }

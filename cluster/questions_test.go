@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -13,7 +14,7 @@ func TestAsk(t *testing.T) {
 	l := newLab(t)
 	nodes := l.fjordsWith(t, 2, func(o *Options) {
 		name := o.Node.Name()
-		o.Questions = Questions{
+		o.Questions = members.Handlers{
 			"name":  func(_ context.Context, args []byte) ([]byte, error) { return []byte(name + " " + string(args)), nil },
 			"fails": func(context.Context, []byte) ([]byte, error) { return nil, errors.New("disk is full") },
 		}
@@ -46,11 +47,11 @@ func TestViewsBeforeTheProbe(t *testing.T) {
 	c, other := nodes[0], "f2@localhost"
 	wait.For(t, "the nodes have met", func() bool { return len(c.Ask(t.Context(), "name", nil)) == 1 })
 
-	c.router.members.up(other, 0) // forgets the probe
+	c.router.members.Up(other, 0) // forgets the probe
 	if answers := c.Ask(t.Context(), "name", nil); len(answers) != 1 {
 		t.Errorf("answers: %+v", answers)
 	}
-	c.router.members.up(other, 0)
+	c.router.members.Up(other, 0)
 	if report := c.Report(t.Context(), true); len(report) != 1 || !report[0].Fjord {
 		t.Errorf("report: %+v", report)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 )
 
@@ -20,7 +21,7 @@ func (c *capacity) Regions() []string {
 // Regions implements room.RegionLister.
 func (r *Router) Regions() []string {
 	regions := r.local.Regions()
-	for _, m := range r.members.list(func(x *member) bool { return x.Info.Region != "" }) {
+	for _, m := range r.members.List(func(x *members.Node) bool { return x.Info.Region != "" }) {
 		regions = append(regions, m.Info.Region)
 	}
 	slices.Sort(regions)
@@ -33,7 +34,7 @@ func (a allRooms) Regions() []string { return a.router.Regions() }
 // siteOf has the region and RTT of a member. A nearby one without a region counts as in this node's.
 // Otherwise Fishjam and older nodes, which report none, would get no rooms.
 func (r *Router) siteOf(name string) placement.Node {
-	site := placement.Node{Name: name, Region: r.members.get(name).Info.Region, RTT: r.members.RTT(name)}
+	site := placement.Node{Name: name, Region: r.members.Get(name).Info.Region, RTT: r.members.RTT(name)}
 	if site.Region == "" && placement.Near(site.RTT, 0) {
 		site.Region = r.local.region
 	}
@@ -42,7 +43,7 @@ func (r *Router) siteOf(name string) placement.Node {
 
 // splitByDistance returns the members that get the room unless all of them are full, and the rest.
 // here reports whether this node belongs to the first group.
-func (r *Router) splitByDistance(all []member, regions []string) (nearest, rest []member, here bool) {
+func (r *Router) splitByDistance(all []members.Node, regions []string) (nearest, rest []members.Node, here bool) {
 	nodes := make([]placement.Node, 0, len(all)+1)
 	for _, m := range all {
 		nodes = append(nodes, r.siteOf(m.Node))
@@ -68,7 +69,7 @@ func (p *creation) explainOtherRegion(owner string) {
 	if wanted == "" || p.siteOf(owner).Region == wanted {
 		return
 	}
-	names := p.members.names(func(x *member) bool { return x.Info.Region == wanted })
+	names := p.members.Names(func(x *members.Node) bool { return x.Info.Region == wanted })
 	if p.local.region == wanted {
 		names = append(names, p.self)
 	}
@@ -85,7 +86,7 @@ func (p *creation) obstacle(name string) string {
 	switch own := name == p.self; {
 	case p.cordons.Has(name):
 		return "cordoned"
-	case !own && !p.members.get(name).Responds(time.Now()):
+	case !own && !p.members.Get(name).Responds(time.Now()):
 		return "does not respond"
 	case own && p.local.refuses(), !own && i < 0:
 		return "full, draining or unable to host the room"

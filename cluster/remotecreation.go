@@ -101,7 +101,7 @@ func awaitOutcome(ctx context.Context, answer <-chan outcome, limit time.Duratio
 }
 
 func (o *remoteCreation) noteTimeout(ctx context.Context, limit time.Duration) {
-	if !errors.Is(ctx.Err(), context.Canceled) && o.router.members.missed(o.to.Node, time.Now()) {
+	if !errors.Is(ctx.Err(), context.Canceled) && o.router.members.Missed(o.to.Node, time.Now()) {
 		o.router.log.Warn("member left out: it timed out creating a room", "node", o.to.Node, "limit", limit)
 	}
 }
@@ -117,7 +117,7 @@ func (o *remoteCreation) done(out outcome) (room.Created, error) {
 	if o.cfg.WebhookURL != nil {
 		webhook = *o.cfg.WebhookURL
 	}
-	if !o.router.locator.replicates(o.to.Node) {
+	if !o.router.members.Replicates(o.to.Node) {
 		o.router.others.Made(o.to.Node, out.created.Room.ID, webhook, o.began, time.Now())
 	}
 	return out.created, nil

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,8 +8,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
-	"github.com/fjord-media/fjord/internal/base/logx"
-	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -34,15 +31,12 @@ func TestFailingMember(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newFakeNet().mesh(t, "f1@h", "d1@h")[0]
-			book := &logtest.Book{}
-			m.router.log = slog.New(book)
-			m.router.trouble = logx.NewRepeats(m.router.log)
-			m.router.members.answered("d1@h")
+			m.router.members.Answered("d1@h")
 			for range 30 { // five minutes
 				m.router.read(t.Context(), []fishjam.Answer[fishjam.Usage]{{Remote: fishjam.Remote{Node: "d1@h"}, Err: tt.err}})
 				time.Sleep(membership.LeftOutFor)
 			}
-			lines := book.Containing("did not answer for its usage")
+			lines := m.log.Containing("did not answer for its usage")
 			if len(lines) != 1 || !strings.Contains(lines[0], tt.want) || strings.Contains(lines[0], "secret argument") || strings.Contains(lines[0], "__struct__") {
 				t.Errorf("%v: %q", tt.err, lines)
 			}

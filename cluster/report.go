@@ -6,13 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/room"
 )
 
 // NodeReport is all that is known of one other node.
 type NodeReport struct {
 	PeerStatus
-	MemberStatus
+	members.MemberStatus
 	// Usage is what the node has answered just now; nil: it was not asked, or did
 	// not answer in time.
 	Usage *room.Usage
@@ -69,10 +70,10 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 // usageOfAll asks all members that can be asked now, and identifies the new ones among them.
 func (r *Router) usageOfAll(ctx context.Context) map[string]room.Usage {
 	usages := map[string]room.Usage{}
-	for _, l := range r.answers(ctx, r.members.candidates(time.Now())) {
+	for _, l := range r.answers(ctx, r.members.Candidates(time.Now())) {
 		usages[l.Node] = l.Usage
 	}
-	r.awaitProbes(ctx, (*member).IsServer)
+	r.client.AwaitProbes(ctx, (*members.Node).IsServer)
 	return usages
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/resend"
 )
@@ -31,7 +32,7 @@ type resending struct {
 	broken    map[string]bool // since their last probe
 }
 
-func newResending(c *Cluster, m *members, missed func()) *resending {
+func newResending(c *Cluster, m *members.View, missed func()) *resending {
 	r := &resending{c: c, source: resend.NewSource(), replicas: resend.NewSource(), missed: missed, receivers: map[string]*resend.Receiver{}, broken: map[string]bool{}}
 	m.Subscribe(r.memberChanged)
 	return r
@@ -74,8 +75,8 @@ func (r *resending) serve(request resend.Request) resend.Response {
 	return response
 }
 
-func (r *resending) withResend(others Questions) Questions {
-	all := Questions{requestResend: func(_ context.Context, args []byte) ([]byte, error) {
+func (r *resending) withResend(others members.Handlers) members.Handlers {
+	all := members.Handlers{requestResend: func(_ context.Context, args []byte) ([]byte, error) {
 		var request resend.Request
 		err := json.Unmarshal(args, &request)
 		if err != nil {
@@ -114,7 +115,7 @@ func (r *resending) receive(name string, number int64, message []byte) {
 // probed precedes the listing of a media server's rooms. The list would report the end of a room
 // before the events that led to it.
 func (r *resending) probed(ctx context.Context, name string, fjord bool) {
-	if r == nil || r.c.pubsub == nil || fjord && !errors.Is(r.catchUp(ctx, name), ErrUnknownQuestion) {
+	if r == nil || r.c.pubsub == nil || fjord && !errors.Is(r.catchUp(ctx, name), members.ErrUnknownRequest) {
 		return
 	}
 	r.unsubscribe(name)
@@ -122,7 +123,7 @@ func (r *resending) probed(ctx context.Context, name string, fjord bool) {
 	broken := r.broken[name]
 	delete(r.broken, name)
 	r.mu.Unlock()
-	if broken && !r.c.router.locator.replicates(name) {
+	if broken && !r.c.router.members.Replicates(name) {
 		r.c.log.Warn("A node that cannot resend notifications has reconnected, so server websockets may have missed some", "node", name)
 		r.c.endSubscriptions()
 	}
@@ -133,7 +134,7 @@ func (r *resending) awaitSent(ctx context.Context, name string) error {
 	if r == nil || r.c.pubsub == nil {
 		return nil
 	}
-	if err := r.catchUp(ctx, name); !errors.Is(err, ErrUnknownQuestion) {
+	if err := r.catchUp(ctx, name); !errors.Is(err, members.ErrUnknownRequest) {
 		return err
 	}
 	return nil
@@ -145,12 +146,12 @@ func (r *resending) catchUp(ctx context.Context, name string) error {
 		request := receiver.Request(r.c.router.self)
 		request.Spans = r.c.spanning != nil
 		args, _ := json.Marshal(request) // it has only text and numbers
-		body, err := r.c.router.askNode(ctx, name, requestResend, args)
+		body, err := r.c.router.client.AskNode(ctx, name, requestResend, args)
 		var response resend.Response
 		if err == nil {
 			err = json.Unmarshal(body, &response)
 		}
-		if errors.Is(err, ErrUnknownQuestion) {
+		if errors.Is(err, members.ErrUnknownRequest) {
 			r.mu.Lock()
 			delete(r.receivers, name)
 			r.mu.Unlock()
@@ -183,7 +184,7 @@ func (r *resending) tick(now time.Time) {
 	receivers := maps.Clone(r.receivers)
 	r.mu.Unlock()
 	for name, receiver := range receivers {
-		if x := r.c.router.members.get(name); x.Connected && x.Fjord && x.Responds(now) && receiver.Behind() {
+		if x := r.c.router.members.Get(name); x.Connected && x.Fjord && x.Responds(now) && receiver.Behind() {
 			r.startCatchUp(name)
 		}
 	}

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/internal/base/logx"
@@ -22,7 +23,6 @@ import (
 // Deadlines of a creation on a LAN, by default. Whatever members do, Create answers within
 // totalLimit, which leaves the HTTP layer a tenth of its 1.5 s.
 const (
-	usageLimit  = 500 * time.Millisecond
 	createLimit = 800 * time.Millisecond
 	totalLimit  = 1400 * time.Millisecond
 	// localReserve is kept back for a creation on this node when all else has
@@ -48,7 +48,7 @@ type deadlines struct {
 // the whole may take three times as long, the HTTP layer's share included.
 func deadlinesFor(usage time.Duration) deadlines {
 	if usage <= 0 {
-		usage = usageLimit
+		usage = members.UsageLimit
 	}
 	total := max(totalLimit, 3*usage-localReserve)
 	return deadlines{
@@ -57,8 +57,8 @@ func deadlinesFor(usage time.Duration) deadlines {
 		create: max(createLimit, usage*8/5),
 		total:  total,
 
-		claim:   max(usage, usageLimit) * 3 / 5,
-		reserve: max(usage, usageLimit) * 9 / 10,
+		claim:   max(usage, members.UsageLimit) * 3 / 5,
+		reserve: max(usage, members.UsageLimit) * 9 / 10,
 	}
 }
 
@@ -71,7 +71,7 @@ type Router struct {
 	resending     *resending    // nil without a Cluster
 	waitAnnounced func()        // waits until the other nodes are notified of a new room
 	reportLost    func(room.ID) // sends the webhook of a lost room that is about to get a successor
-	members       *members
+	members       *members.View
 	cordons       *cordon.Store
 	balancer      *placement.Balancer
 	directory     *directory
@@ -80,7 +80,7 @@ type Router struct {
 	stale         *staleRooms
 	absence       *absence // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
-	pings         atomic.Int32 // that await a response
+	cordonMu      sync.Mutex
 	group         *run.Group
 	log           *slog.Logger
 	trouble       *logx.Repeats // with members
@@ -91,7 +91,7 @@ var _ Rooms = (*Router)(nil)
 // routerParts are what a Router shares with the rest of its Cluster.
 type routerParts struct {
 	local     *capacity
-	members   *members
+	members   *members.View
 	others    *otherRooms
 	resending *resending
 	cordons   *cordon.Store
@@ -102,7 +102,7 @@ type routerParts struct {
 
 // newRouter makes a Router with all that it owns.
 func newRouter(n erlang, p routerParts, opts Options) *Router {
-	client, local, limits := fishjam.NewClient(n), p.local, deadlinesFor(opts.UsageLimit)
+	client, local, limits := members.NewClient(n, p.members, p.group, opts.Logger), p.local, deadlinesFor(opts.UsageLimit)
 	local.cordoned = func() bool { return p.cordons.Has(n.Name()) }
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory{self: n.Name(), client: client, members: p.members, others: p.others, has: local.Has, trouble: trouble}
@@ -119,10 +119,11 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 	}
 	rooms.rejoining = func() bool { return r.absence.isRejoining() }
 	r.forwarder = forwarder{
-		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: r.remoteOf,
+		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: client.RemoteOf,
 		margin: p.members.Margin, missing: r.deleteMissing,
 		withoutSuspects: func(id room.ID, err error) error { return r.absence.withoutSuspects(id, err) },
 	}
+	client.Subscribe(probeObserver{r})
 	local.deleted = r.deleteTwin
 	return r
 }
@@ -137,7 +138,7 @@ func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, err
 		return created, err
 	}
 	known := r.local.Has(cfg.RoomID)
-	if !known && !r.members.anyStores() { // only a restored room can be recreated
+	if !known && !r.members.AnyStores() { // only a restored room can be recreated
 		return created, err
 	}
 	created, err = r.recreateAnywhere(ctx, cfg)
@@ -158,7 +159,7 @@ func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenChec
 	if cfg.RoomID != "" && r.absence.isRejoining() {
 		return room.Created{}, room.ErrCatchingUp
 	}
-	asked := r.members.candidates(time.Now())
+	asked := r.members.Candidates(time.Now())
 	if len(asked) == 0 && r.cordons.Has(r.self) {
 		return room.Created{}, r.noNodeLeft()
 	}
@@ -253,7 +254,7 @@ func (r *Router) list(ctx context.Context, mode locator) ([]room.Room, error) {
 }
 
 // listByNode returns the list of this node first.
-func (r *Router) listByNode(ctx context.Context, mode locator) ([]NodeRooms, error) {
+func (r *Router) listByNode(ctx context.Context, mode locator) ([]members.NodeRooms, error) {
 	if err := r.locator.ready(ctx); err != nil {
 		return nil, err
 	}
@@ -261,7 +262,7 @@ func (r *Router) listByNode(ctx context.Context, mode locator) ([]NodeRooms, err
 		return nil, room.ErrCatchingUp
 	}
 	rooms, err := r.local.List(ctx)
-	lists := []NodeRooms{{Node: r.self, Rooms: rooms}}
+	lists := []members.NodeRooms{{Node: r.self, Rooms: rooms}}
 	if err != nil || !mode.routes() {
 		return lists, err
 	}
@@ -270,7 +271,7 @@ func (r *Router) listByNode(ctx context.Context, mode locator) ([]NodeRooms, err
 }
 
 // merge joins the lists of listByNode, and adds the rooms of the replica that they lack.
-func (r *Router) merge(ctx context.Context, lists []NodeRooms) []room.Room {
+func (r *Router) merge(ctx context.Context, lists []members.NodeRooms) []room.Room {
 	rooms := lists[0].Rooms
 	for _, list := range lists[1:] {
 		rooms = append(rooms, list.Rooms...)
@@ -280,19 +281,19 @@ func (r *Router) merge(ctx context.Context, lists []NodeRooms) []room.Room {
 
 // listOthers reads the rooms of the members that take part in routing. Only members whose rooms
 // are in the replica may be missing.
-func (r *Router) listOthers(ctx context.Context, mode locator) ([]NodeRooms, error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardLimit+2*r.members.MaxMargin()) // a long list takes several RTTs
+func (r *Router) listOthers(ctx context.Context, mode locator) ([]members.NodeRooms, error) {
+	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+2*r.members.MaxMargin()) // a long list takes several RTTs
 	defer cancel()
 	now := time.Now()
-	r.awaitProbesFor(ctx, searchLimit, func(x *member) bool { return !x.Fjord && (x.Server || isProbing(x, now)) })
+	r.client.AwaitProbesFor(ctx, members.SearchLimit, func(x *members.Node) bool { return !x.Fjord && (x.Server || members.IsProbing(x, now)) })
 	missing := func(name string, err error) error {
-		r.memberFailed(slog.LevelWarn, "cannot list the rooms of a member", name, err)
+		r.client.LogFailure(slog.LevelWarn, "cannot list the rooms of a member", name, err)
 		return fmt.Errorf("list the rooms of %s: %w", name, room.ErrUnreachable)
 	}
 	var asked []fishjam.Remote
 	for _, x := range r.directory.servers("") {
 		switch {
-		case r.locator.replicates(x.Node) && (!x.Probed || !x.Responds(now)):
+		case r.members.Replicates(x.Node) && (!x.Probed || !x.Responds(now)):
 		case !x.Probed:
 			return nil, missing(x.Node, context.DeadlineExceeded)
 		case !mode.lists(x.Remote):
@@ -302,13 +303,13 @@ func (r *Router) listOthers(ctx context.Context, mode locator) ([]NodeRooms, err
 			asked = append(asked, x.Remote)
 		}
 	}
-	lists := make([]NodeRooms, len(asked))
+	lists := make([]members.NodeRooms, len(asked))
 	var g run.Parallel
 	for i, on := range asked {
 		g.Go(func() error {
-			rooms, err := roomsOn(r.client, on).List(ctx)
-			lists[i] = NodeRooms{Node: on.Node, Rooms: rooms}
-			if x, _ := r.members.Find(on.Node); err != nil && !x.Leaving && !r.locator.replicates(on.Node) {
+			rooms, err := r.client.RoomsOn(on).List(ctx)
+			lists[i] = members.NodeRooms{Node: on.Node, Rooms: rooms}
+			if x, _ := r.members.Find(on.Node); err != nil && !x.Leaving && !r.members.Replicates(on.Node) {
 				return missing(on.Node, err)
 			}
 			return nil
@@ -318,19 +319,4 @@ func (r *Router) listOthers(ctx context.Context, mode locator) ([]NodeRooms, err
 		return nil, err
 	}
 	return lists, nil
-}
-
-// remoteOf is how to talk to a node. One whose link has just gone fails when it is called.
-func (r *Router) remoteOf(ctx context.Context, name string) fishjam.Remote {
-	r.awaitProbes(ctx, func(x *member) bool { return x.Node == name })
-	if to, linked := r.members.find(name); linked {
-		return to
-	}
-	return fishjam.Remote{Node: name, Dialect: fishjam.Main}
-}
-
-// memberFailed logs that a member failed, once an hour for each way in which it does.
-func (r *Router) memberFailed(level slog.Level, message, name string, err error) {
-	text := fishjam.Explain(err)
-	r.trouble.Log(level, name+" "+message+" "+text, message, "node", name, "error", text)
 }

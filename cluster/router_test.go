@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -79,7 +80,7 @@ func TestFrozenMemberIsLeftOut(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		if took != usageLimit {
+		if took != members.UsageLimit {
 			t.Errorf("first creation took %s, want the usage deadline", took)
 		}
 		took = elapsed(func() {
@@ -288,23 +289,23 @@ func TestNodeThatStartsLate(t *testing.T) {
 		net.link("f1@h", "shell@h")
 		for _, name := range []string{"late@h", "shell@h"} {
 			m.router.group.Go("probe", func(ctx context.Context) error {
-				m.router.find(ctx, name)
+				m.router.client.ProbeRepeatedly(ctx, name)
 				return nil
 			})
 		}
 		synctest.Wait()
 		swap()
-		time.Sleep(probeSoon)
+		time.Sleep(members.ProbeSoon)
 		synctest.Wait()
-		st := m.router.members.status(time.Now())
+		st := m.router.members.Status(time.Now())
 		if !st[0].Fjord && !st[0].Server || !st[1].NoServer {
 			t.Errorf("status %+v", st)
 		}
 		usage := fishjamService + ":get_resource_usage"
-		time.Sleep(probeAgain)
+		time.Sleep(members.ProbeAgain)
 		synctest.Wait()
 		for range 10 {
-			m.router.find(t.Context(), "shell@h") // as visits do
+			m.router.client.ProbeRepeatedly(t.Context(), "shell@h") // as visits do
 			time.Sleep(membership.NotServerFor / 20)
 		}
 		if n := shell.count(usage); n != 13 {
@@ -335,7 +336,7 @@ func TestProbeOfAFjordThatIsStarting(t *testing.T) {
 	}
 	net.link("f1@h", "late@h")
 	m.probeAll(t)
-	if st := m.router.members.status(time.Now()); !st[0].Fjord || asked != 2 {
+	if st := m.router.members.Status(time.Now()); !st[0].Fjord || asked != 2 {
 		t.Errorf("status %+v after %d questions", st[0], asked)
 	}
 }
@@ -363,7 +364,7 @@ func TestOtherDialects(t *testing.T) {
 			if err != nil || c.Address != "old@h:4000" {
 				t.Errorf("created at %q: %v", c.Address, err)
 			}
-			if st := m.router.members.status(time.Now()); st[0].Dialect != d.String() || st[0].Fjord || !st[0].Server {
+			if st := m.router.members.Status(time.Now()); st[0].Dialect != d.String() || st[0].Fjord || !st[0].Server {
 				t.Errorf("status %+v", st[0])
 			}
 		})
@@ -409,7 +410,7 @@ func TestSlowMemberGetsItsShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms := newFakeNet().mesh(t, "f1@h", "f2@h", "f3@h")
 		ms[0].mu.Lock()
-		ms[0].delay = usageLimit + 100*time.Millisecond
+		ms[0].delay = members.UsageLimit + 100*time.Millisecond
 		ms[0].mu.Unlock()
 		r := ms[1].router
 		create := func() {
@@ -437,12 +438,12 @@ func TestSlowMemberGetsItsShare(t *testing.T) {
 // A request that was sent before the probe, in the wrong dialect, times out after it.
 func TestMissedDeadlineInAnotherDialect(t *testing.T) {
 	r := newFakeNet().mesh(t, "f1@h")[0].router
-	r.members.up("main@h", 0)
-	asked, _ := r.members.find("main@h")
-	r.members.recordProbe("main@h", fishjam.Main, nil)
-	r.members.answered("main@h")
+	r.members.Up("main@h", 0)
+	asked, _ := r.members.Remote("main@h")
+	r.members.RecordProbe("main@h", fishjam.Main, nil)
+	r.members.Answered("main@h")
 	r.failed(t.Context(), asked, context.DeadlineExceeded, time.Now())
-	if st := r.members.status(time.Now()); st[0].LeftOut {
+	if st := r.members.Status(time.Now()); st[0].LeftOut {
 		t.Errorf("status %+v", st[0])
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -27,14 +28,11 @@ const (
 	RouteTransparent
 )
 
-// forwardLimit bounds a request that is passed on over a LAN. It is Fishjam's limit.
-const forwardLimit = 5 * time.Second
-
 // forwarder runs the requests about one room on the node that its locator names.
 type forwarder struct {
 	self    string
 	address string // FJ_HOST
-	client  fishjam.Client
+	client  *members.Client
 	local   *capacity
 	locator locator
 	margin  func(names ...string) time.Duration
@@ -53,7 +51,7 @@ func routed[T any](ctx context.Context, r *forwarder, id room.ID, local func() (
 			value, err = local()
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, forwardLimit+r.margin(name))
+		ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.margin(name))
 		defer cancel()
 		ctx, release := r.locator.whileResponsive(ctx, name)
 		defer release()
@@ -68,7 +66,7 @@ func routed[T any](ctx context.Context, r *forwarder, id room.ID, local func() (
 // atOwner is routed for a request that is the same on this node and on another.
 func atOwner[T any](ctx context.Context, r *forwarder, id room.ID, do func(context.Context, command.Rooms) (T, error)) (T, error) {
 	return routed(ctx, r, id, func() (T, error) { return do(ctx, r.local) },
-		func(ctx context.Context, on fishjam.Remote) (T, error) { return do(ctx, roomsOn(r.client, on)) })
+		func(ctx context.Context, on fishjam.Remote) (T, error) { return do(ctx, r.client.RoomsOn(on)) })
 }
 
 // changeAtOwner is atOwner for a request without a result.
@@ -135,7 +133,7 @@ func (r *forwarder) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConf
 		if cfg.Life != 0 && !on.Lives && !r.locator.continues(id, cfg.Life) {
 			return room.AddedPeer{}, room.ErrNotFound // that node would ignore the life
 		}
-		p, err := roomsOn(r.client, on).AddPeer(ctx, id, cfg)
+		p, err := r.client.RoomsOn(on).AddPeer(ctx, id, cfg)
 		if err != nil {
 			return room.AddedPeer{}, err
 		}
@@ -221,7 +219,7 @@ func (r *forwarder) Elsewhere(ctx context.Context, id room.ID) (address string, 
 	if err != nil || name == r.self {
 		return "", false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, forwardLimit+r.margin(name))
+	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.margin(name))
 	defer cancel()
 	if address, err = r.client.PeerAddress(ctx, r.remote(ctx, name)); err != nil {
 		return "", false, fmt.Errorf("room %s on %s: %w", id, name, err)

@@ -56,7 +56,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 	for _, x := range all {
 		for _, name := range x.Nodes() {
 			wait.For(t, "the subscription to notifications, which uses fjord:ask", func() bool {
-				return x.router.members.get(name).Identified && !x.resending.receiver(name).Behind()
+				return x.router.members.Get(name).Identified && !x.resending.receiver(name).Behind()
 			})
 		}
 	}
@@ -76,7 +76,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 			if err != nil || info.Commands {
 				t.Fatalf("%+v, %v", info, err)
 			}
-			x.router.members.recordProbe(name, fishjam.Released, &info)
+			x.router.members.RecordProbe(name, fishjam.Released, &info)
 		}
 	}
 }
@@ -219,8 +219,8 @@ func TestUnreachableOwner(t *testing.T) {
 func TestRoutingBeforeTheProbe(t *testing.T) {
 	all, ids := routingLab(t, RouteTransparent)
 	r, owner := all[2].router, all[0].router.self
-	r.members.up(owner, 0) // forgets the probe
-	r.members.answered(owner)
+	r.members.Up(owner, 0) // forgets the probe
+	r.members.Answered(owner)
 	if rooms, err := r.List(t.Context()); err != nil || len(rooms) != len(ids) {
 		t.Errorf("list: %v, %v", rooms, err)
 	}
@@ -248,7 +248,7 @@ func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 	if same, other := add(life), add(life-1); same != nil || !errors.Is(other, room.ErrNotFound) {
 		t.Errorf("its life: %v; another: %v", same, other)
 	}
-	x.router.members.recordProbe(all[0].name, fishjam.Released, &fishjam.Info{})
+	x.router.members.RecordProbe(all[0].name, fishjam.Released, &fishjam.Info{})
 	if bound, unbound := add(life), add(0); !errors.Is(bound, room.ErrNotFound) || unbound != nil || x.BindsInvitations() {
 		t.Errorf("with a life: %v; without: %v; binds: %v", bound, unbound, x.BindsInvitations())
 	}
@@ -265,7 +265,7 @@ func TestLimitsOfCalls(t *testing.T) {
 			t.Errorf("room %.10s was created: %v", cfg.RoomID, err)
 		}
 	}
-	for _, rooms := range []command.Rooms{client.Rooms(to), roomsOn(client, to)} {
+	for _, rooms := range []command.Rooms{client.Rooms(to), client.RoomsOn(to)} {
 		if err := rooms.Subscribe(t.Context(), ids[0], "c", []string{long}); !errors.Is(err, room.ErrTooLarge) {
 			t.Errorf("%T: a long origin: %v", rooms, err)
 		}

@@ -1,20 +1,19 @@
 package cluster
 
 import (
+	"context"
+	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 )
 
 // RespondingRuns returns the Erlang creations of the other Fjord nodes that respond, by name.
 func (c *Cluster) RespondingRuns() map[string]uint32 {
-	runs, now := map[string]uint32{}, time.Now()
-	if c.node != nil {
-		for _, x := range c.router.members.list(func(x *member) bool { return x.Fjord && x.Responds(now) }) {
-			runs[x.Node] = x.Creation
-		}
+	if c.node == nil {
+		return map[string]uint32{}
 	}
-	return runs
+	return c.router.members.RespondingRuns(time.Now())
 }
 
 // SilentNodes names the nodes that Ask skips, although they may be Fjord nodes that still run.
@@ -22,14 +21,7 @@ func (c *Cluster) SilentNodes() (names []string) {
 	if c.node == nil {
 		return nil
 	}
-	now := time.Now()
-	for _, x := range c.router.members.Select(func(x *member) bool {
-		state := x.State()
-		return x.MaybeFjord() && !x.Responds(now) && state != membership.Dead && state != membership.Left
-	}) {
-		names = append(names, x.Node)
-	}
-	return names
+	return c.router.members.Silent(time.Now())
 }
 
 // FishjamNodes names the connected media servers that are not Fjord nodes.
@@ -37,11 +29,50 @@ func (c *Cluster) FishjamNodes() []string {
 	if c.node == nil {
 		return nil
 	}
-	return c.router.members.names(func(x *member) bool { return x.IsServer() && !x.MaybeFjord() })
+	return c.router.members.Names(func(x *members.Node) bool { return x.IsServer() && !x.MaybeFjord() })
 }
 
 // RunLost reports whether a run of another node, which was connected, has ended or been declared dead.
 func (c *Cluster) RunLost(name string, creation uint32) bool {
-	x, known := c.router.members.Find(name)
-	return !known || x.Creation != 0 && x.Creation != creation || x.Ended() || x.State() == membership.Dead
+	return c.router.members.RunLost(name, creation)
+}
+
+// MemberRooms lists the rooms of all other linked media servers, by node, whatever
+// Routing says.
+func (c *Cluster) MemberRooms(ctx context.Context) []members.NodeRooms {
+	return c.roomsOf(ctx, func(string) bool { return true })
+}
+
+// RoomsOf is MemberRooms of some nodes only.
+func (c *Cluster) RoomsOf(ctx context.Context, names []string) []members.NodeRooms {
+	return c.roomsOf(ctx, func(name string) bool { return slices.Contains(names, name) })
+}
+
+func (c *Cluster) roomsOf(ctx context.Context, want func(node string) bool) []members.NodeRooms {
+	if c.node == nil {
+		return nil
+	}
+	return c.router.client.ListRooms(ctx, want)
+}
+
+// Member finds one; false when it is not linked, or no media server.
+func (c *Cluster) Member(name string) (*members.Member, bool) {
+	if c.node == nil || !c.router.members.Get(name).IsServer() {
+		return nil, false
+	}
+	server, linked := c.router.members.Remote(name)
+	return c.router.client.MemberAt(server), linked
+}
+
+// BindsInvitations reports whether every node that may receive an invitation of this node reads
+// those that are bound to the life of a room. With routing, that is every connected Fjord node.
+func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.bindsInvitations() }
+
+func (r *Router) bindsInvitations() bool {
+	return !r.locator.routes() || len(r.members.List(func(x *members.Node) bool { return x.Fjord && !x.Lives })) == 0
+}
+
+// RevokesInvitations reports whether every connected Fjord node refuses revoked invitations.
+func (c *Cluster) RevokesInvitations() bool {
+	return c.node == nil || len(c.router.members.List(func(x *members.Node) bool { return x.Fjord && !x.Info.Revokes })) == 0
 }

@@ -14,7 +14,7 @@ func TestRoomWithADialectWaitsForASlowMember(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ms := meshOf(t, 2)
 			r := ms[0].router
-			p := &creation{Router: r, cfg: room.Config{RoomID: "r", Dialect: dialect}, candidates: r.members.candidates(time.Now())}
+			p := &creation{Router: r, cfg: room.Config{RoomID: "r", Dialect: dialect}, candidates: r.members.Candidates(time.Now())}
 			ms[1].hook(func(string) { time.Sleep(3 * time.Second) })
 			_, err := p.createOn(t.Context(), "f2@h", func(placement.Outcome) {})
 			ms[1].hook(nil)

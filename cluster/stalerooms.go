@@ -55,7 +55,7 @@ func (d *staleRooms) take(node string) []room.ID {
 
 // deleteStaleRooms deletes the stale rooms of a member.
 func (r *Router) deleteStaleRooms(name string) {
-	to, ok := r.members.find(name)
+	to, ok := r.members.Remote(name)
 	if !ok {
 		return // at its next link
 	}

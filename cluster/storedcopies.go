@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/room"
 )
@@ -38,8 +39,8 @@ func newStoredCopies(opts Options) *storedCopies {
 	return &storedCopies{disk: roomstore.Rooms{Store: opts.Store}, began: time.Now().UnixMicro()}
 }
 
-func (s *storedCopies) withRequest(others Questions) Questions {
-	all := Questions{storedRead: serveJSON(s.read)}
+func (s *storedCopies) withRequest(others members.Handlers) members.Handlers {
+	all := members.Handlers{storedRead: members.ServeJSON(s.read)}
 	maps.Copy(all, others)
 	return all
 }
@@ -94,7 +95,7 @@ func (a *absence) compareDisks(ctx context.Context, name string, holdings map[ro
 	}
 	for page := range slices.Chunk(ids, tombstonePage) {
 		var found storedRooms
-		if err = a.askJSON(ctx, name, storedRead, page, &found); errors.Is(err, ErrUnknownQuestion) {
+		if err = a.client.AskJSON(ctx, name, storedRead, page, &found); errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
 		for id, theirs := range found.Rooms {
@@ -120,8 +121,8 @@ func (a *absence) compareDisks(ctx context.Context, name string, holdings map[ro
 // Both nodes compare the same values, which do not change while they have the room.
 func (a *absence) prevails(ctx context.Context, name string, id room.ID) (bool, error) {
 	var found storedRooms
-	err := a.askJSON(ctx, name, storedRead, []room.ID{id}, &found)
-	if errors.Is(err, ErrUnknownQuestion) {
+	err := a.client.AskJSON(ctx, name, storedRead, []room.ID{id}, &found)
+	if errors.Is(err, members.ErrUnknownRequest) {
 		return name > a.self, nil
 	}
 	own, ownErr := a.copies.disk.Status(id)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
@@ -43,9 +44,9 @@ func (check tokenCheck) during(ctx context.Context, reserved func() (*reservatio
 // keepNodesWithIdentities drops the candidates that could not admit the peer of a join token, or
 // lack the dialect of the room.
 func (p *creation) keepNodesWithIdentities(ctx context.Context) {
-	p.awaitProbes(ctx, func(x *member) bool { return x.Server && !x.Probed })
+	p.client.AwaitProbes(ctx, func(x *members.Node) bool { return x.Server && !x.Probed })
 	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool {
-		x := p.members.get(l.Node)
+		x := p.members.Get(l.Node)
 		return !x.Identities || p.cfg.Dialect != "" && !slices.Contains(x.Info.Dialects, p.cfg.Dialect)
 	})
 }

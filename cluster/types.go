@@ -1,10 +1,22 @@
 package cluster
 
-import "github.com/fjord-media/fjord/cluster/internal/gateway"
+import (
+	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/members"
+)
 
 // What lets other nodes reach the actors of this one.
 type (
 	Gateway   = gateway.Gateway   // exposes actors under the registered names that BEAM nodes call
 	Envelope  = gateway.Envelope  // what came from another node for an exposed actor
 	ExitError = gateway.ExitError // ends an exposed actor with a term as its reason
+)
+
+// What this package tells of other members, and how it calls them.
+type (
+	MemberStatus = members.MemberStatus // what is known of a connected node
+	Member       = members.Member       // the way to the rooms of one media server
+	NodeRooms    = members.NodeRooms    // the rooms of one node
+	Questions    = members.Handlers     // the requests that this node serves for other Fjord nodes, by name
+	Answer       = members.Answer       // the response of one node
 )

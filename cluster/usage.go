@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/node"
 )
@@ -20,7 +21,7 @@ import (
 // many that differ by chance.
 type usagePoll struct {
 	view     uint64 // of the balancer, when it began
-	asked    []member
+	asked    []members.Node
 	loads    []Load        // valid once done is closed
 	done     chan struct{} // closed by who asks
 	complete bool          // valid once done is closed; false if the poll has panicked, and must be repeated
@@ -33,7 +34,7 @@ type usagePolls struct {
 	running map[string]*usagePoll // by pollKey
 }
 
-func pollKey(asked []member) string {
+func pollKey(asked []members.Node) string {
 	names := make([]string, len(asked))
 	for i := range asked {
 		names[i] = asked[i].Node
@@ -43,7 +44,7 @@ func pollKey(asked []member) string {
 }
 
 // join returns the poll in flight for key. If there is none, it begins one, which the caller must run.
-func (all *usagePolls) join(key string, asked []member, view func() uint64) (q *usagePoll, first bool) {
+func (all *usagePolls) join(key string, asked []members.Node, view func() uint64) (q *usagePoll, first bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.running == nil {
@@ -61,7 +62,7 @@ func (all *usagePolls) join(key string, asked []member, view func() uint64) (q *
 
 // ask joins the poll in flight or begins one, and waits for its responses.
 // leave must be called when the creation is over.
-func (r *Router) ask(ctx context.Context, asked []member) (*usagePoll, error) {
+func (r *Router) ask(ctx context.Context, asked []members.Node) (*usagePoll, error) {
 	key := pollKey(asked)
 	q, first := r.usagePolls.join(key, asked, r.balancer.View)
 	for !first {
@@ -104,7 +105,7 @@ func (r *Router) leave(q *usagePoll) {
 
 // usages asks all candidates at once for their usage; who takes no rooms, is
 // slow or fails is missing from the result.
-func (r *Router) usages(ctx context.Context, asked []member) []Load {
+func (r *Router) usages(ctx context.Context, asked []members.Node) []Load {
 	loads := r.answers(ctx, asked)
 	r.catchUpOnCordons(ctx, loads)
 	return slices.DeleteFunc(loads, func(l Load) bool { return l.Usage.ForwardedTracks >= refusing })
@@ -112,7 +113,7 @@ func (r *Router) usages(ctx context.Context, asked []member) []Load {
 
 // answers asks all candidates at once for their usage; who is slow or fails is
 // missing from the result and logged.
-func (r *Router) answers(ctx context.Context, asked []member) []Load {
+func (r *Router) answers(ctx context.Context, asked []members.Node) []Load {
 	limited, cancel := context.WithTimeout(ctx, r.usageTimeout(asked))
 	defer cancel()
 	servers := make([]fishjam.Remote, len(asked))
@@ -124,7 +125,7 @@ func (r *Router) answers(ctx context.Context, asked []member) []Load {
 
 // usageTimeout is how long the members have to answer: longer when one is asked that
 // usually takes longer, so that it gets its share of the rooms.
-func (r *Router) usageTimeout(asked []member) time.Duration {
+func (r *Router) usageTimeout(asked []members.Node) time.Duration {
 	limit := r.limits.usage
 	for _, c := range asked {
 		limit = max(limit, r.margin(c.Node)+max(r.limits.usage, min(c.ResponseTime*3/2, r.limits.slow)))
@@ -157,7 +158,7 @@ func (r *Router) read(ctx context.Context, answers []fishjam.Answer[fishjam.Usag
 			r.failed(ctx, a.Remote, a.Err, now)
 			continue
 		}
-		r.members.answered(a.Node)
+		r.members.Answered(a.Node)
 		u := a.Value
 		site := r.siteOf(a.Node)
 		loads = append(loads, Load{
@@ -170,24 +171,24 @@ func (r *Router) read(ctx context.Context, answers []fishjam.Answer[fishjam.Usag
 
 func (r *Router) failed(ctx context.Context, of fishjam.Remote, err error, now time.Time) {
 	name := of.Node
-	current, linked := r.members.find(name)
+	current, linked := r.members.Remote(name)
 	switch {
 	case linked && current.Dialect != of.Dialect:
 		// It was asked before its probe, for a function that it does not have.
 	case ctx.Err() != nil:
 		// This node is stopping: that says nothing about the member.
 	case errors.Is(err, node.ErrUndef), errors.Is(err, fishjam.ErrTerm):
-		if r.members.record(name, func(p *membership.Probe) bool { return p.Undefined(of.Dialect, now) }) {
+		if r.members.Check(name, func(p *membership.Probe) bool { return p.Undefined(of.Dialect, now) }) {
 			r.log.Info("node is no media server and is left alone", "node", name)
 		}
 	case errors.Is(err, node.ErrNoConnection):
 		r.log.Info("member went while it was asked for its usage", "node", name)
-	case !r.members.missed(name, now):
+	case !r.members.Missed(name, now):
 		// That is known.
-	case r.members.get(name).IsServer():
-		r.memberFailed(slog.LevelWarn, "member left out: it did not answer for its usage", name, err)
+	case r.members.Get(name).IsServer():
+		r.client.LogFailure(slog.LevelWarn, "member left out: it did not answer for its usage", name, err)
 		r.measure(of)
 	default:
-		r.memberFailed(slog.LevelInfo, "node did not say whether it is a media server, and is left alone for now", name, err)
+		r.client.LogFailure(slog.LevelInfo, "node did not say whether it is a media server, and is left alone for now", name, err)
 	}
 }

@@ -2,10 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/node"
 )
@@ -25,7 +24,7 @@ func visibilityOf(opts Options) visibility {
 // neighboursOf lists the nodes to connect to because a connected node knows them. It also
 // probes a member of unknown kind.
 func (c *Cluster) neighboursOf(ctx context.Context, name string) (mesh.Neighbours, error) {
-	c.router.startProbe(name)
+	c.router.client.StartProbe(name)
 	link, up := c.links.Find(name)
 	switch {
 	case !up, c.noConnectAll:
@@ -49,20 +48,10 @@ func (c *Cluster) neighboursOf(ctx context.Context, name string) (mesh.Neighbour
 	return mesh.Neighbours{Nodes: fjords, Applications: nodes}, nil
 }
 
-// warnIfApplication follows the last probe, so that a media server has had time to start.
-func (r *Router) warnIfApplication(name string) {
-	for _, m := range r.members.status(time.Now()) {
-		if m.Node == name && m.NoServer {
-			r.log.Warn("this node is visible to a BEAM node that is not a media server, so libraries that distribute work over Node.list() "+
-				"count it: set FJ_DIST_HIDDEN_FROM_BEAM=true on all Fjord nodes, unless they share rooms with Fishjam nodes", "node", name)
-		}
-	}
-}
-
 // identifyNonMember finds out in the background whether a node that this hidden node is
 // connected to is a media server. If so, the operator probably expects them to share rooms.
 func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
-	delays := []time.Duration{0, probeSoon, probeAgain}
+	delays := []time.Duration{0, members.ProbeSoon, members.ProbeAgain}
 	if ev.PeerHidden { // a tool, or a Fjord node that dials only after it has started
 		delays = delays[:1]
 	}
@@ -76,7 +65,7 @@ func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
 			if link, up := c.links.Find(ev.Node); !up || link.ID != ev.Link {
 				return nil // a call would connect again
 			}
-			if kind := c.serverKind(ctx, ev.Node); kind != "" {
+			if kind := c.router.client.ServerKind(ctx, ev.Node); kind != "" {
 				c.log.Warn("this node is hidden from a media server, so they share no rooms or notifications", "node", ev.Node, "kind", kind)
 				c.links.SetServer(ev.Node, ev.Link, kind)
 				return nil
@@ -84,26 +73,4 @@ func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
 		}
 		return nil
 	})
-}
-
-// serverKind is "fjord" or a dialect; it is empty if the node does not respond as a media server.
-func (c *Cluster) serverKind(ctx context.Context, name string) string {
-	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
-	defer cancel()
-	_, err := c.router.client.Info(ctx, name)
-	if err == nil {
-		return "fjord"
-	}
-	for _, d := range fishjam.Dialects() {
-		if !errors.Is(err, node.ErrUndef) {
-			break // the node is gone or does not respond
-		}
-		if _, err = c.router.client.Usage(ctx, fishjam.Remote{Node: name, Dialect: d}); err == nil {
-			if _, err := c.router.client.Info(ctx, name); err == nil {
-				return "fjord" // it finished starting between the two calls
-			}
-			return d.String()
-		}
-	}
-	return ""
 }

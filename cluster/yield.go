@@ -5,9 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/room"
 )
@@ -38,14 +40,14 @@ func (a *absence) exchange(ctx context.Context, name string, info fishjam.Info) 
 	if a == nil {
 		return
 	}
-	a.table.RaiseClusterSize(len(a.members.allFjord()) + 1)
+	a.table.RaiseClusterSize(len(a.members.AllFjord()) + 1)
 	a.table.Begin(time.Now())
 	applied := a.applyFrom(name)
-	ctx, cancel := context.WithTimeout(ctx, listLimit+a.margin(name)) // the rest of the probe needs time too
+	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+a.margin(name)) // the rest of the probe needs time too
 	defer cancel()
 	if !info.Spans {
 		// After a failure, that node's own probe still starts it.
-		_ = a.askJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize()}, new(bool))
+		_ = a.client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize()}, new(bool))
 	}
 	select {
 	case <-applied:
@@ -58,8 +60,8 @@ func (a *absence) exchange(ctx context.Context, name string, info fishjam.Info) 
 func (a *absence) exchangeAgain(ctx context.Context, name string) {
 	a.applyAll(ctx, name)
 	a.retry(ctx, name, "cannot make a member apply the tombstones that it has missed, retrying", func() error {
-		err := a.askJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize(), Again: true}, new(bool))
-		if errors.Is(err, ErrUnknownQuestion) {
+		err := a.client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize(), Again: true}, new(bool))
+		if errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
 		return err
@@ -79,15 +81,22 @@ func (a *absence) applyFor(ctx context.Context, request applyRequest) (bool, err
 	}
 }
 
+// application is the state of applyFrom on one connection.
+type application struct {
+	once    sync.Once
+	applied chan struct{}
+}
+
 // applyFrom applies the tombstones of a node once for each connection, and closes the channel afterwards.
 func (a *absence) applyFrom(name string) <-chan struct{} {
-	c := a.members.connection(name)
-	if c == nil {
+	connection := a.members.Connection(name)
+	if connection == nil {
 		disconnected := make(chan struct{})
 		close(disconnected)
 		return disconnected
 	}
-	c.applyOnce.Do(func() {
+	c := members.StateOf[application](connection)
+	c.once.Do(func() {
 		c.applied = make(chan struct{})
 		a.group.GoOwned("tombstones", nil, func(ctx context.Context) error {
 			defer close(c.applied)
@@ -104,13 +113,13 @@ func (a *absence) applyAll(ctx context.Context, name string) {
 
 // retry repeats a request to a node until it succeeds, or the connection ends.
 func (a *absence) retry(ctx context.Context, name, warning string, request func() error) {
-	c := a.members.connection(name)
-	for c != nil && a.members.connection(name) == c {
+	c := a.members.Connection(name)
+	for c != nil && a.members.Connection(name) == c {
 		err := request()
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		a.memberFailed(slog.LevelWarn, warning, name, err)
+		a.client.LogFailure(slog.LevelWarn, warning, name, err)
 		select {
 		case <-ctx.Done():
 			return
@@ -132,8 +141,8 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 	}
 	for page := range slices.Chunk(keys, tombstonePage) {
 		var found []foundTombstone
-		err := a.askJSON(ctx, name, tombstoneRead, tombstoneQuery{a.self, page, relay}, &found)
-		if errors.Is(err, ErrUnknownQuestion) {
+		err := a.client.AskJSON(ctx, name, tombstoneRead, tombstoneQuery{a.self, page, relay}, &found)
+		if errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
 		for _, x := range found {
@@ -195,13 +204,13 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) err
 		return nil
 	}
 	h, held := a.rooms.Holding(id)
-	other, connected := a.members.find(name)
+	other, connected := a.members.Remote(name)
 	if !held || !connected {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, forwardLimit+a.margin(name))
+	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+a.margin(name))
 	defer cancel()
-	life, err := roomsOn(a.client, other).Life(ctx, id)
+	life, err := a.client.RoomsOn(other).Life(ctx, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
 	yields := life == 0 && h.Suspended
 	if err == nil && life > h.Life {
@@ -251,7 +260,7 @@ func (a *absence) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holdin
 	if action == nil {
 		return err
 	}
-	return roomsOn(a.client, to).Moderate(ctx, h.ID, action)
+	return a.client.RoomsOn(to).Moderate(ctx, h.ID, action)
 }
 
 // awaitCluster returns when the stored rooms may run. A silent host delays the node by returnDelay at most.
@@ -259,15 +268,15 @@ func (a *absence) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holdin
 // every connected node gets each of them.
 func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
 	defer a.rejoining.Store(false)
-	applied := func(x member) bool { return x.Fjord && x.Identified && isClosed(a.applyFrom(x.Node)) }
+	applied := func(x members.Node) bool { return x.Fjord && x.Identified && isClosed(a.applyFrom(x.Node)) }
 	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil; time.Sleep(returnPoll) {
 		switch waited := time.Since(began); {
 		case waited < returnDelay:
-		case a.table.ClusterSize() <= 1 || slices.ContainsFunc(a.members.list((*member).IsServer), applied):
+		case a.table.ClusterSize() <= 1 || slices.ContainsFunc(a.members.List((*members.Node).IsServer), applied):
 			return
 		case waited > returnLimit:
 			a.log.Warn("no other node has responded, so this node runs alone; stored rooms that were deleted meanwhile end when a node connects")
-			if len(a.members.allFjord()) == 0 {
+			if len(a.members.AllFjord()) == 0 {
 				a.table.ResetClusterSize()
 			}
 			return
@@ -285,8 +294,8 @@ func (a *absence) caughtUp(explored func() (done, named bool)) bool {
 		return false
 	}
 	now := time.Now()
-	for _, x := range a.members.list(func(*member) bool { return true }) {
-		if isProbing(&x, now) || x.Probed && !x.NotServer() && !x.Identified || x.Fjord && !isClosed(a.applyFrom(x.Node)) {
+	for _, x := range a.members.List(func(*members.Node) bool { return true }) {
+		if members.IsProbing(&x, now) || x.Probed && !x.NotServer() && !x.Identified || x.Fjord && !isClosed(a.applyFrom(x.Node)) {
 			return false
 		}
 	}

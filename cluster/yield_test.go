@@ -17,7 +17,7 @@ func TestSuspectNodeAppliesTheTombstonesThatItHasMissed(t *testing.T) {
 		t.Fatal(err)
 	}
 	deleter.set(deleter.newEntry("r", "", time.Now().Add(time.Millisecond)))
-	err = deleter.askJSON(t.Context(), paused.name, tombstoneApply, applyRequest{From: nodes[0].name}, new(bool))
+	err = deleter.client.AskJSON(t.Context(), paused.name, tombstoneApply, applyRequest{From: nodes[0].name}, new(bool))
 	if err != nil || !paused.rooms.Has("r") {
 		t.Fatalf("a request without Again has applied the tombstones a second time, or has failed: %v", err)
 	}

@@ -1,8 +1,7 @@
-package cluster
+package members
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
@@ -11,48 +10,12 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// listLimit bounds the question for a member's rooms.
-const listLimit = 2 * time.Second
-
 // NodeRooms are the rooms of one node.
 type NodeRooms struct {
 	Node    string
 	Address string // where its peers connect; "" when it does not tell
 	Rooms   []room.Room
 	Err     error // why they are not known
-}
-
-// MemberRooms lists the rooms of all other linked media servers, by node, whatever
-// Routing says.
-func (c *Cluster) MemberRooms(ctx context.Context) []NodeRooms {
-	return c.roomsOf(ctx, func(string) bool { return true })
-}
-
-// RoomsOf is MemberRooms of some nodes only.
-func (c *Cluster) RoomsOf(ctx context.Context, names []string) []NodeRooms {
-	return c.roomsOf(ctx, func(name string) bool { return slices.Contains(names, name) })
-}
-
-func (c *Cluster) roomsOf(ctx context.Context, want func(node string) bool) []NodeRooms {
-	if c.node == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, listLimit+c.Margin())
-	defer cancel()
-	now := time.Now()
-	asked := c.router.members.list(func(x *member) bool { return x.IsServer() && x.Responds(now) && want(x.Node) })
-	list := make([]NodeRooms, len(asked))
-	var g run.Parallel
-	for i, member := range asked {
-		g.Go(func() error {
-			list[i].Node = member.Node
-			list[i].Rooms, list[i].Err = roomsOn(c.router.client, member.Remote).List(ctx)
-			list[i].Address, _ = c.router.client.PeerAddress(ctx, member.Remote) // some do not tell
-			return nil
-		})
-	}
-	_ = g.Wait() // never fails: errors are in list
-	return list
 }
 
 // Member is the way to the rooms of one linked media server. What it does goes over the
@@ -64,17 +27,9 @@ type Member struct {
 	limit  time.Duration // of one request
 }
 
-func (r *Router) memberAt(server fishjam.Remote) *Member {
-	return &Member{client: r.client, server: server, rooms: roomsOn(r.client, server), limit: forwardLimit + r.margin(server.Node)}
-}
-
-// Member finds one; false when it is not linked, or no media server.
-func (c *Cluster) Member(name string) (*Member, bool) {
-	if c.node == nil || !c.router.members.get(name).IsServer() {
-		return nil, false
-	}
-	server, linked := c.router.members.find(name)
-	return c.router.memberAt(server), linked
+// MemberAt returns the way to the rooms of a media server.
+func (c *Client) MemberAt(server fishjam.Remote) *Member {
+	return &Member{client: c.Client, server: server, rooms: c.RoomsOn(server), limit: ForwardLimit + c.members.Margin(server.Node)}
 }
 
 // Fjord says whether the node is one, and not of the original.
@@ -114,7 +69,7 @@ func (m *Member) DeletePeer(ctx context.Context, id room.ID, peer string) error 
 	return m.RemovePeer(ctx, id, peer, "")
 }
 
-// RemovePeer removes a peer with a reason; see Router.RemovePeer.
+// RemovePeer removes a peer with a reason; a node other than Fjord removes it without.
 func (m *Member) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
@@ -157,15 +112,22 @@ func (m *Member) Invitation(ctx context.Context, id room.ID, until time.Time) (s
 	return m.client.Invitation(ctx, m.server, id, until)
 }
 
-// BindsInvitations reports whether every node that may receive an invitation of this node reads
-// those that are bound to the life of a room. With routing, that is every connected Fjord node.
-func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.bindsInvitations() }
-
-func (r *Router) bindsInvitations() bool {
-	return !r.locator.routes() || len(r.members.list(func(x *member) bool { return x.Fjord && !x.Lives })) == 0
-}
-
-// RevokesInvitations reports whether every connected Fjord node refuses revoked invitations.
-func (c *Cluster) RevokesInvitations() bool {
-	return c.node == nil || len(c.router.members.list(func(x *member) bool { return x.Fjord && !x.Info.Revokes })) == 0
+// ListRooms lists the rooms of the chosen media servers that respond, by node.
+func (c *Client) ListRooms(ctx context.Context, want func(node string) bool) []NodeRooms {
+	ctx, cancel := context.WithTimeout(ctx, ListLimit+c.members.MaxMargin())
+	defer cancel()
+	now := time.Now()
+	asked := c.members.List(func(x *Node) bool { return x.IsServer() && x.Responds(now) && want(x.Node) })
+	list := make([]NodeRooms, len(asked))
+	var g run.Parallel
+	for i, member := range asked {
+		g.Go(func() error {
+			list[i].Node = member.Node
+			list[i].Rooms, list[i].Err = c.RoomsOn(member.Remote).List(ctx)
+			list[i].Address, _ = c.PeerAddress(ctx, member.Remote) // some do not tell
+			return nil
+		})
+	}
+	_ = g.Wait() // never fails: errors are in list
+	return list
 }

@@ -1,0 +1,155 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/node"
+)
+
+// StartProbe finds out in the background what a member is, unless that is known.
+func (c *Client) StartProbe(name string) {
+	if x := c.members.Get(name); x.Connected && x.Due(time.Now()) {
+		c.group.GoOwned("probe", nil, func(ctx context.Context) error {
+			c.ProbeRepeatedly(ctx, name)
+			return nil
+		})
+	}
+}
+
+// ProbeRepeatedly probes a node, and when it is not known to be a media server then, once
+// more after probeSoon and after probeAgain: nodes of either kind are linked
+// before all of them has started.
+func (c *Client) ProbeRepeatedly(ctx context.Context, name string) {
+	if c.Probe(ctx, name); !c.members.Check(name, (*membership.Probe).Reprobe) {
+		return
+	}
+	for _, pause := range []time.Duration{ProbeSoon, ProbeAgain} {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		if !c.members.Get(name).Connected {
+			return // a call would connect again
+		}
+		c.Probe(ctx, name)
+		if x := c.members.Get(name); !x.Connected || x.Settled() {
+			return
+		}
+	}
+	c.warnIfApplication(name)
+}
+
+// AwaitProbes probes the chosen members that are not identified yet, and waits for findLimit
+// at most. A node that was still starting at one probe may serve rooms seconds before the next.
+func (c *Client) AwaitProbes(ctx context.Context, chosen func(*Node) bool) {
+	c.AwaitProbesFor(ctx, FindLimit, chosen)
+}
+
+// AwaitProbesFor is AwaitProbes with another limit.
+func (c *Client) AwaitProbesFor(ctx context.Context, limit time.Duration, chosen func(*Node) bool) {
+	pending := c.members.List(func(x *Node) bool { return !x.Identified && chosen(x) })
+	if len(pending) == 0 {
+		return
+	}
+	done := make(chan struct{}, len(pending))
+	for _, x := range pending {
+		// Not with the caller's context: a probe that ends halfway leaves the rooms unread.
+		if !c.group.GoOwned("probe", nil, func(ctx context.Context) error {
+			defer func() { done <- struct{}{} }()
+			c.Probe(ctx, x.Node)
+			return nil
+		}) {
+			return
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit+c.members.MaxMargin())
+	defer cancel()
+	for range pending {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Probe finds out whether a node is a Fjord, a Fishjam of either generation, a
+// Jellyfish or no media server at all.
+func (c *Client) Probe(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit+2*c.members.Margin(name)) // several requests in turn
+	defer cancel()
+	c.members.runProbe(ctx, name, func() bool { return c.probeFjord(ctx, name) || c.probeDialects(ctx, name) })
+}
+
+// probeDialects says whether a node answers the calls of Fishjam or Jellyfish, and notes that.
+func (c *Client) probeDialects(ctx context.Context, name string) bool {
+	for _, d := range fishjam.Dialects() {
+		server := fishjam.Remote{Node: name, Dialect: d}
+		switch _, err := c.Usage(ctx, server); {
+		case err == nil:
+			if c.probeFjord(ctx, name) {
+				return true // it was just starting when it was asked first
+			}
+			c.members.RecordProbe(name, d, nil)
+			c.members.Answered(name)
+			c.observer.Probed(ctx, server, fishjam.Info{})
+			return true
+		case !errors.Is(err, node.ErrUndef) && !errors.Is(err, fishjam.ErrTerm):
+			return false // it is asked again at the next visit
+		}
+	}
+	if c.members.Check(name, func(p *membership.Probe) bool { return p.FoundNone(time.Now()) }) {
+		c.log.Info("node is no media server and is left alone", "node", name)
+	}
+	return false
+}
+
+// probeFjord says whether a node is a Fjord, and if so notes it.
+func (c *Client) probeFjord(ctx context.Context, name string) bool {
+	info, err := c.Info(ctx, name)
+	if err != nil {
+		return false
+	}
+	c.observer.FoundFjord(ctx, name)
+	c.members.RecordProbe(name, fishjam.Released, &info)
+	c.observer.Probed(ctx, fishjam.Remote{Node: name, Fjord: true}, info)
+	return true
+}
+
+// warnIfApplication follows the last probe, so that a media server has had time to start.
+func (c *Client) warnIfApplication(name string) {
+	for _, m := range c.members.Status(time.Now()) {
+		if m.Node == name && m.NoServer {
+			c.log.Warn("this node is visible to a BEAM node that is not a media server, so libraries that distribute work over Node.list() "+
+				"count it: set FJ_DIST_HIDDEN_FROM_BEAM=true on all Fjord nodes, unless they share rooms with Fishjam nodes", "node", name)
+		}
+	}
+}
+
+// ServerKind is "fjord" or a dialect; it is empty if the node does not respond as a media server.
+func (c *Client) ServerKind(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, mesh.NeighboursLimit)
+	defer cancel()
+	_, err := c.Info(ctx, name)
+	if err == nil {
+		return "fjord"
+	}
+	for _, d := range fishjam.Dialects() {
+		if !errors.Is(err, node.ErrUndef) {
+			break // the node is gone or does not respond
+		}
+		if _, err = c.Usage(ctx, fishjam.Remote{Node: name, Dialect: d}); err == nil {
+			if _, err := c.Info(ctx, name); err == nil {
+				return "fjord" // it finished starting between the two calls
+			}
+			return d.String()
+		}
+	}
+	return ""
+}
