@@ -74,7 +74,7 @@ func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	all := newLab(t).fjords(t, 2)
 	hearEach(t, all)
 	from, to := all[0], all[1]
-	receiver := to.resending.receiver(from.name)
+	receiver := to.resending.Receiver(from.name)
 	// A catch-up that is still running would renew the subscription that each round ends.
 	settled := func() bool {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -84,15 +84,15 @@ func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	for _, id := range []room.ID{"a", "b", "c", "d", "e"} {
 		const peers = 100
 		wait.For(t, "the subscription", settled)
-		from.resending.unsubscribe(to.name)
+		from.resending.Unsubscribe(to.name)
 		receiver.Restart()
-		from.bus.broadcast(room.RoomCreated{ID: id})
+		from.bus.Broadcast(room.RoomCreated{ID: id})
 		for i := range peers {
-			from.bus.broadcast(room.PeerAdded{ID: id, Peer: strconv.Itoa(i)})
+			from.bus.Broadcast(room.PeerAdded{ID: id, Peer: strconv.Itoa(i)})
 		}
-		from.resending.source.Serve(receiver.Request(to.name))
-		from.bus.broadcast(room.RoomDeleted{ID: id})
-		if err := to.resending.catchUp(t.Context(), from.name); err != nil {
+		from.resending.Source.Serve(receiver.Request(to.name))
+		from.bus.Broadcast(room.RoomDeleted{ID: id})
+		if err := to.resending.CatchUp(t.Context(), from.name); err != nil {
 			t.Fatal(err)
 		}
 		wait.For(t, "the events", func() bool { return len(to.heard.events(id)) >= peers+2 })
@@ -192,20 +192,6 @@ func TestLateNodeLearnsOfRooms(t *testing.T) {
 	wait.For(t, "webhook", func() bool { return len(late.hooks.events("old")) == 1 })
 }
 
-func TestBusAlone(t *testing.T) {
-	b := NewBus()
-	e := &ear{}
-	cancel := b.Subscribe(e.hear)
-	b.Publish(room.RoomCreated{ID: "1"})
-	b.PublishMetrics(map[string]any{"a": 1})
-	b.PublishMetrics(nil)
-	cancel()
-	b.Publish(room.RoomDeleted{ID: "1"})
-	if len(e.all) != 3 || !e.all[0].Own || e.all[1].Metrics != `{"a":1}` || e.all[2].Metrics != "{}" {
-		t.Errorf("heard %+v", e.all)
-	}
-}
-
 // Who made a room hears of it when the other nodes will, whatever happens to its
 // owner next.
 func TestAnnouncedBeforeAnswered(t *testing.T) {
@@ -213,7 +199,7 @@ func TestAnnouncedBeforeAnswered(t *testing.T) {
 	all := newLab(t).fjords(t, 3)
 	hearEach(t, all)
 	x := all[0]
-	x.bus.announceWait = 30 * time.Second // on a busy machine, too
+	x.bus.AnnounceWait = 30 * time.Second // on a busy machine, too
 	for i := range 100 {
 		if _, err := x.router.createHere(t.Context(), room.Config{RoomID: room.NewID()}, true); err != nil {
 			t.Fatal(err)
@@ -245,15 +231,13 @@ func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
 	hearEach(t, all)
 	from, to := all[0], all[1]
 	wait.For(t, "the subscription", func() bool {
-		return to.router.members.Get(from.name).Identified && !to.resending.receiver(from.name).Behind()
+		return to.router.members.Get(from.name).Identified && !to.resending.Receiver(from.name).Behind()
 	})
 	if _, err := from.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
 		t.Fatal(err)
 	}
 	wait.For(t, "the creation", func() bool { return len(to.heard.events("r")) == 1 })
-	from.bus.mu.Lock()
-	from.pubsub.Numbering = stillQueued{from.pubsub.Numbering}
-	from.bus.mu.Unlock()
+	from.bus.Relay(func(func(Notification)) { from.pubsub.Numbering = stillQueued{from.pubsub.Numbering} }) // under the lock of the bus
 	if _, err := from.rooms.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC}); err != nil {
 		t.Fatal(err)
 	}

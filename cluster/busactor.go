@@ -35,14 +35,14 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 	}
 	self.SendAfter(reportEvery, wake{})
 	c := a.cluster
-	c.report(time.Now())
+	c.reports.Send(time.Now())
 	if c.node != nil {
 		c.router.members.Tick()
 		a.ticks++
 		c.router.client.Ping(a.ticks)
 		c.others.change((*failover.Rooms).Tick)
 		c.tellWebhooks(time.Now())
-		c.resending.tick(time.Now())
+		c.resending.Tick(time.Now())
 		c.router.spreadCordons()
 	}
 	return nil

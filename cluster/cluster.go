@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
@@ -71,7 +73,7 @@ type Options struct {
 	UsageLimit time.Duration
 	// Bus carries the rooms' events (room.LocalOptions.Events is its Publish);
 	// nil: one that nobody hears.
-	Bus *Bus
+	Bus *bus.Bus
 	// Grace is how long a node whose link is lost may come back before its rooms
 	// are given up, when nothing else proves its end; default 10 s.
 	Grace time.Duration
@@ -109,10 +111,9 @@ type Cluster struct {
 	node     erlang // nil: standalone
 	system   *actor.System
 	local    *capacity
-	bus      *Bus
-	metrics  func() map[string]any
+	bus      *bus.Port
 	ownCalls func(note func(kind string, id room.ID))
-	reportDemand
+	reports  *bus.Reports
 	visibility
 	others      *otherRooms
 	anywhere    *anywhere
@@ -128,7 +129,7 @@ type Cluster struct {
 	server      *fishjam.Server
 	api         atomic.Pointer[erlangapi.Server] // nil without a real node
 	router      *Router
-	resending   *resending
+	resending   *bus.Resender
 	peers       atomic.Pointer[[]PeerStatus]
 	cancel      func() // ends the subscription
 	stopped     atomic.Bool
@@ -157,17 +158,18 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	if opts.Bus == nil {
-		opts.Bus = NewBus()
+		opts.Bus = bus.New()
 	}
 	c := &Cluster{
 		node: n, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
-		bus: opts.Bus, metrics: opts.Metrics, reportDemand: reportDemand{listening: opts.Listening}, cancel: func() {}, failed: make(chan error, 1),
+		bus: bus.PortOf(opts.Bus), cancel: func() {}, failed: make(chan error, 1),
 		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
 	}
 	c.group.OwnedBy(c.fail)
 	if n == nil {
 		c.local = hostedRooms(opts.Local, opts)
-		c.bus.connect("", c.local.note, nil)
+		c.reports = &bus.Reports{Bus: opts.Bus, Metrics: opts.Metrics, Listening: opts.Listening}
+		c.bus.Connect("", c.local.note, nil)
 		c.measureResources(opts) // only for the log
 	} else if err := c.distribute(opts); err != nil {
 		c.group.Stop()
@@ -233,7 +235,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.webhooks = failover.NewWebhooks(opts.Orphan)
 	c.webhooks.WithoutURL = opts.OrphanWithoutWebhook
 	c.exploration = exploration{began: time.Now(), strategies: len(opts.Strategies)}
-	parts := routerParts{members: members.NewView(opts.Grace, opts.Spanning != nil), cordons: c.cordons, announced: c.bus.announced, group: c.group}
+	parts := routerParts{members: members.NewView(opts.Grace, opts.Spanning != nil), cordons: c.cordons, announced: c.bus.Announced, group: c.group}
 	parts.members.MeasureRecentWith(func(name string) time.Duration {
 		path := c.node.LinkPath(name)
 		return path.RTT + path.RTTVariation
@@ -250,7 +252,10 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	if opts.Unreachable != nil {
 		c.local.unreachable = opts.Unreachable
 	}
-	c.resending = newResending(c, parts.members, opts.Missed)
+	parts.client = members.NewClient(c.node, parts.members, c.group, c.log)
+	if err := c.startNotifications(opts, parts.members, parts.client); err != nil {
+		return err
+	}
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
 	c.router = newRouter(c.node, parts, opts)
 	c.router.reportLost = c.reportLost
@@ -262,21 +267,11 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
-		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(c.resending.withResend(c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
+		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, gateway.AnyPid(c.gateway), c.log)
-	var out outward
-	if opts.Node != nil {
-		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, c.router.members.AllMaybeFjord, c.log); err != nil {
-			return err
-		}
-		c.pubsub.ReadsIdentities = func(name string) bool { return c.router.members.Get(name).Identities }
-		c.pubsub.Numbering, c.pubsub.Replicas = c.resending.source, c.resending.replicas
-		c.pubsub.SendsReasons = opts.DisconnectReasons
-		out = outgoing{c.pubsub, &c.reportDemand}
-	}
-	c.bus.connect(c.node.Name(), c.local.note, out)
+	c.bus.Connect(c.node.Name(), c.local.note, c.reports.Outward())
 	if c.pubsub != nil {
 		c.pubsub.Listen(incoming{c})
 	}
@@ -394,7 +389,7 @@ func (c *Cluster) dismiss(name string) {
 func (c *Cluster) Gateway() *Gateway { return c.gateway }
 
 // Bus is the bus of notifications.
-func (c *Cluster) Bus() *Bus { return c.bus }
+func (c *Cluster) Bus() *bus.Bus { return c.bus.Bus }
 
 // Address is the FJ_HOST of the node that has a room, where its peers connect.
 // room.ErrNotFound, room.ErrInvalidID, room.ErrUnreachable.
@@ -437,4 +432,36 @@ func (c *Cluster) Stop(ctx context.Context) error {
 		return fmt.Errorf("stop cluster: %w", err)
 	}
 	return nil
+}
+
+// startNotifications joins the PubSub of the other nodes. Nothing is received before its Listen.
+func (c *Cluster) startNotifications(opts Options, view *members.View, client *members.Client) (err error) {
+	if opts.Node != nil {
+		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, view.AllMaybeFjord, c.log); err != nil {
+			return err
+		}
+	}
+	c.reports = &bus.Reports{Bus: c.bus.Bus, PubSub: c.pubsub, Metrics: opts.Metrics, Listening: opts.Listening}
+	c.resending = bus.NewResender(bus.ResenderOptions{
+		Self: c.node.Name(), Members: view, Client: client, Bus: c.bus, PubSub: c.pubsub, Group: c.group, Log: c.log,
+		Spans: opts.Spanning != nil, FlushLimit: deadlinesFor(opts.UsageLimit).usage,
+		Gap: func(lost bool) {
+			c.endSubscriptions()
+			if lost && opts.Missed != nil {
+				opts.Missed()
+			}
+		},
+	})
+	if c.pubsub != nil {
+		c.pubsub.ReadsIdentities = func(name string) bool { return view.Get(name).Identities }
+		c.pubsub.Numbering, c.pubsub.Replicas = c.resending.Source, c.resending.Replicas
+		c.pubsub.SendsReasons = opts.DisconnectReasons
+	}
+	return nil
+}
+
+// withOthers joins the handlers of two parts.
+func withOthers(own, others Questions) Questions {
+	maps.Copy(own, others)
+	return own
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
@@ -20,7 +21,7 @@ import (
 func (c *Cluster) serveAPI(opts Options) {
 	api := erlangapi.Serve(opts.Node, allRooms{c.router, opts.Signer}, c.group, c.log)
 	c.api.Store(api)
-	c.bus.Subscribe(func(n Notification) {
+	c.bus.Subscribe(func(n bus.Notification) {
 		if n.Event != nil && !n.Quiet {
 			api.Notify(n.Event, n.Origin)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
@@ -427,7 +428,8 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	})
 	capacity := newCapacity(m.local, Limits{})
 	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordon.Open("", log), announced: func() {}, group: group}
-	parts.others = newOtherRooms(parts.members, 0, NewBus(), func([]failover.Change) {})
+	parts.others = newOtherRooms(parts.members, 0, bus.PortOf(bus.New()), func([]failover.Change) {})
+	parts.client = members.NewClient(n, parts.members, group, log)
 	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})
 	server := fishjam.Serve(n, &roomServer{
 		ids: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.withCordons(nil), log: log,

@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
@@ -16,7 +17,7 @@ var _ fishjam.Listener = incoming{}
 
 func (c incoming) Event(from string, e room.Event) {
 	if room.OutlivesRoom(e) { // it is valid whatever became of its room, and changes no room's state
-		c.bus.relay(func(tell func(Notification)) { tell(Notification{Event: e, Origin: from}) })
+		c.bus.Relay(func(tell func(bus.Notification)) { tell(bus.Notification{Event: e, Origin: from}) })
 		return
 	}
 	if c.router.members.Replicates(from) { // the replica derives these events itself
@@ -26,11 +27,11 @@ func (c incoming) Event(from string, e room.Event) {
 }
 
 func (c incoming) Numbered(from string, number int64, message []byte) {
-	c.resending.receive(from, number, message)
+	c.resending.Receive(from, number, message)
 }
 
 func (c incoming) Metrics(from, report string) {
-	c.bus.relay(func(tell func(Notification)) { tell(Notification{Metrics: report, Origin: from}) })
+	c.bus.Relay(func(tell func(bus.Notification)) { tell(bus.Notification{Metrics: report, Origin: from}) })
 }
 
 func (c incoming) Webhook(from string, id room.ID, url string) {
@@ -59,15 +60,4 @@ func (c incoming) Leaves(from string) {
 
 func (c incoming) Forget(node string) { c.dismiss(node) }
 
-func (c incoming) Reports(from string, wanted bool) { c.reportDemand.set(from, wanted, time.Now()) }
-
-// outgoing sends what the bus has to other nodes.
-type outgoing struct {
-	*fishjam.PubSub
-	audience *reportDemand
-}
-
-func (o outgoing) Metrics(report string) {
-	now := time.Now()
-	o.PubSub.Metrics(report, func(node string) bool { return o.audience.refuses(node, now) })
-}
+func (c incoming) Reports(from string, wanted bool) { c.reports.Set(from, wanted, time.Now()) }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/component"
@@ -89,10 +90,10 @@ type labNode struct {
 // ear keeps notifications.
 type ear struct {
 	mu  sync.Mutex
-	all []Notification
+	all []bus.Notification
 }
 
-func (e *ear) hear(n Notification) {
+func (e *ear) hear(n bus.Notification) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.all = append(e.all, n)
@@ -140,8 +141,8 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	t.Helper()
 	x := &labNode{name: name, log: &logtest.Book{}, heard: &ear{}, hooks: &ear{}, sys: newSystem(t)}
 	x.erl = l.node(t, name, "cookie")
-	bus := NewBus()
-	bus.Subscribe(x.heard.hear)
+	notifications := NewBus()
+	notifications.Subscribe(x.heard.hear)
 	store := l.store(t, name)
 	ofLocal := store
 	if l.spans {
@@ -149,17 +150,17 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	}
 	x.rooms = room.NewLocal(room.LocalOptions{
 		Store:   ofLocal,
-		Address: name + ":4000", System: x.sys, Events: bus.Publish, Media: silentMedia{},
+		Address: name + ":4000", System: x.sys, Events: notifications.Publish, Media: silentMedia{},
 		Components: map[string]component.Kind{room.ComponentRTSP: rtsp.Kind{}},
 	})
 	spec := x.rooms.SupervisorSpec()
 	opts := Options{
 		Node: x.erl, System: x.sys, Local: x.rooms, Rooms: &spec, Topology: TopologyNodesList, Address: name + ":4000",
-		Version: "test", Logger: slog.New(x.log), Grace: time.Second, Strategies: []Strategy{NewNodesList(others, name)}, Bus: bus,
+		Version: "test", Logger: slog.New(x.log), Grace: time.Second, Strategies: []Strategy{NewNodesList(others, name)}, Bus: notifications,
 		Store:      store,
 		UsageLimit: wait.Timeout, // with the default, a member that stalls for half a second gets no rooms
 		Orphan: func(url string, e room.Event) bool {
-			x.hooks.hear(Notification{Event: e, Origin: url})
+			x.hooks.hear(bus.Notification{Event: e, Origin: url})
 			return true
 		},
 	}

@@ -72,7 +72,7 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	}
 	was := c.router.members.Get(ev.Node)
 	c.router.members.Down(ev.Node)
-	c.reportDemand.forget(ev.Node)
+	c.reports.Forget(ev.Node)
 	_ = c.system.SendName(membershipName, mesh.LinkDown{Node: ev.Node, Reason: ev.Reason, Server: was.IsServer(), Application: was.NotServer(), Left: was.Leaving})
 }
 

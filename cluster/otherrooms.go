@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
@@ -18,12 +19,12 @@ import (
 // of this one.
 type otherRooms struct {
 	*failover.Rooms
-	bus   *Bus
+	bus   *bus.Port
 	after func([]failover.Change) // what a change asks of this node besides; the bus is locked
 }
 
-func newOtherRooms(m *members.View, grace time.Duration, bus *Bus, after func([]failover.Change)) *otherRooms {
-	o := &otherRooms{Rooms: failover.New(grace), bus: bus, after: after}
+func newOtherRooms(m *members.View, grace time.Duration, port *bus.Port, after func([]failover.Change)) *otherRooms {
+	o := &otherRooms{Rooms: failover.New(grace), bus: port, after: after}
 	m.Subscribe(func(c membership.Change) {
 		o.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Apply(c, now) })
 	})
@@ -33,10 +34,10 @@ func newOtherRooms(m *members.View, grace time.Duration, bus *Bus, after func([]
 // change tells this node's listeners what a change of other nodes' rooms means, in the
 // order of changes.
 func (o *otherRooms) change(fn func(*failover.Rooms, time.Time) []failover.Change) {
-	o.bus.relay(func(tell func(Notification)) {
+	o.bus.Relay(func(tell func(bus.Notification)) {
 		changes := fn(o.Rooms, time.Now())
 		for _, c := range changes {
-			tell(Notification{Event: c.Event, Origin: c.Node})
+			tell(bus.Notification{Event: c.Event, Origin: c.Node})
 		}
 		o.after(changes)
 	})
@@ -128,7 +129,7 @@ func (r *Router) fetchRooms(ctx context.Context, from fishjam.Remote) {
 	list, err := r.client.Webhooks(ctx, from)
 	if err == nil && from.Fjord && r.others.Lacks(from.Node, asked, list) {
 		// The list can overtake the last events of a room. Listeners would then get RoomDeleted in place of them.
-		err = r.resending.awaitSent(ctx, from.Node)
+		err = r.resending.AwaitSent(ctx, from.Node)
 	}
 	if err != nil {
 		r.log.Debug("rooms of a node are not known", "node", from.Node, "error", err)

@@ -29,7 +29,7 @@ func (r probeObserver) FoundFjord(ctx context.Context, name string) { r.fetchCor
 
 func (r probeObserver) Probed(ctx context.Context, server fishjam.Remote, info fishjam.Info) {
 	name := server.Node
-	r.resending.probed(ctx, name, server.Fjord)
+	r.resending.Probed(ctx, name, server.Fjord)
 	switch {
 	case !server.Fjord:
 		r.fetchRooms(ctx, server)

@@ -27,7 +27,7 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 
 	wait.For(t, "both know that nobody listens", func() bool {
 		now := time.Now()
-		return all[0].reportDemand.refuses("f2@localhost", now) && all[1].reportDemand.refuses("f1@localhost", now)
+		return all[0].reports.Refuses("f2@localhost", now) && all[1].reports.Refuses("f1@localhost", now)
 	})
 	time.Sleep(reportEvery)
 	before, unwanted := made.Load(), heard(1, 0)
@@ -41,27 +41,5 @@ func TestReportsWhereSomebodyListens(t *testing.T) {
 	wait.For(t, "reports of both nodes", func() bool { return heard(0, 0) > mine+1 && heard(0, 1) > others+1 })
 	if n := heard(1, 0) - unwanted; n > 1 { // one may have been in flight
 		t.Errorf("a node that wants no reports got %d", n)
-	}
-}
-
-func TestAudience(t *testing.T) {
-	now := time.Now()
-	var a reportDemand
-	a.set("f", false, now)
-	if !a.refuses("f", now) || a.refuses("other", now) || a.refuses("f", now.Add(refusedFor)) {
-		t.Error("wrong about who refuses")
-	}
-	a.set("f", true, now)
-	if a.refuses("f", now) {
-		t.Error("still refuses")
-	}
-	if _, tell := a.local(now); !tell {
-		t.Error("says nothing at first")
-	}
-	if _, tell := a.local(now.Add(repeatEvery - 1)); tell {
-		t.Error("repeats itself too soon")
-	}
-	if _, tell := a.local(now.Add(repeatEvery)); !tell {
-		t.Error("does not repeat itself")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
@@ -68,7 +69,7 @@ type Router struct {
 	forwarder
 	limits        deadlines
 	others        *otherRooms
-	resending     *resending    // nil without a Cluster
+	resending     *bus.Resender // nil without a Cluster
 	waitAnnounced func()        // waits until the other nodes are notified of a new room
 	reportLost    func(room.ID) // sends the webhook of a lost room that is about to get a successor
 	members       *members.View
@@ -91,9 +92,10 @@ var _ Rooms = (*Router)(nil)
 // routerParts are what a Router shares with the rest of its Cluster.
 type routerParts struct {
 	local     *capacity
+	client    *members.Client
 	members   *members.View
 	others    *otherRooms
-	resending *resending
+	resending *bus.Resender
 	cordons   *cordon.Store
 	spanning  *span.Service // nil: a room is on one node
 	announced func()
@@ -102,7 +104,7 @@ type routerParts struct {
 
 // newRouter makes a Router with all that it owns.
 func newRouter(n erlang, p routerParts, opts Options) *Router {
-	client, local, limits := members.NewClient(n, p.members, p.group, opts.Logger), p.local, deadlinesFor(opts.UsageLimit)
+	client, local, limits := p.client, p.local, deadlinesFor(opts.UsageLimit)
 	local.cordoned = func() bool { return p.cordons.Has(n.Name()) }
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory{self: n.Name(), client: client, members: p.members, others: p.others, has: local.Has, trouble: trouble}

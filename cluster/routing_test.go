@@ -56,7 +56,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 	for _, x := range all {
 		for _, name := range x.Nodes() {
 			wait.For(t, "the subscription to notifications, which uses fjord:ask", func() bool {
-				return x.router.members.Get(name).Identified && !x.resending.receiver(name).Behind()
+				return x.router.members.Get(name).Identified && !x.resending.Receiver(name).Behind()
 			})
 		}
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 )
@@ -20,3 +21,12 @@ type (
 	Questions    = members.Handlers     // the requests that this node serves for other Fjord nodes, by name
 	Answer       = members.Answer       // the response of one node
 )
+
+// The notifications of all nodes.
+type (
+	Bus          = bus.Bus          // carries them to the subscribers of this node
+	Notification = bus.Notification // an event of a room, or a node's metrics report
+)
+
+// NewBus makes a bus that carries the notifications of this node only.
+func NewBus() *Bus { return bus.New() }

@@ -1,4 +1,8 @@
-package cluster
+// Package bus carries notifications and metrics reports between the nodes and to the subscribers of this one.
+//
+// Invariant: all subscribers see one order, and each notification once, in the order of its origin. The
+// Resender repeats what a broken connection between Fjord nodes has lost, or reports the gap.
+package bus
 
 import (
 	"context"
@@ -32,23 +36,21 @@ type Notification struct {
 
 // Bus carries the notifications of all nodes to the subscribers of this one,
 // each once and in the order of their origin. Room events of this node go in by
-// Publish; Start connects the bus with the other nodes.
+// Publish; cluster.Start connects the bus with the other nodes.
 type Bus struct {
 	mu   sync.Mutex // held while a notification is handed out: all see one order
 	self string
 	subs []*listener
 	tap  func(room.Event) // what the cluster itself wants to know of own events
-	out  outward          // nil: not distributed
+	out  Outward          // nil: not distributed
 
-	announceWait time.Duration
-	// divert gets the events of local rooms first, and keeps those for which it reports true.
-	divert atomic.Pointer[func(room.Event) bool]
+	divert atomic.Pointer[func(room.Event) bool] // see Port.Divert
 }
 
 type listener struct{ fn func(Notification) }
 
-// outward sends to the other nodes.
-type outward interface {
+// Outward sends to the other nodes.
+type Outward interface {
 	// Event sends an event of this node to all.
 	Event(e room.Event)
 	// Metrics sends a report to all but those that want none.
@@ -58,8 +60,8 @@ type outward interface {
 	Sent(ctx context.Context)
 }
 
-// NewBus makes a bus that carries the notifications of this node only.
-func NewBus() *Bus { return &Bus{announceWait: announceWait, tap: func(room.Event) {}} }
+// New makes a bus that carries the notifications of this node only.
+func New() *Bus { return &Bus{tap: func(room.Event) {}} }
 
 // Publish takes an event of a room of this node: give it to
 // room.LocalOptions.Events. It does not block.
@@ -125,15 +127,27 @@ func (b *Bus) hand(n Notification) {
 	}
 }
 
-// relay has fn hand out notifications of other nodes, while nobody else hands out any.
-func (b *Bus) relay(fn func(tell func(Notification))) {
+// Port is the side of a Bus that faces the other nodes. It is a type of its own because Bus is public in package cluster.
+type Port struct {
+	*Bus
+	AnnounceWait time.Duration // bounds Announced
+}
+
+// PortOf makes one.
+func PortOf(b *Bus) *Port { return &Port{b, announceWait} }
+
+// Divert gives fn the events of local rooms first. It keeps those for which it reports true.
+func (b *Port) Divert(fn func(room.Event) bool) { b.divert.Store(&fn) }
+
+// Relay has fn hand out notifications of other nodes, while nobody else hands out any.
+func (b *Port) Relay(fn func(tell func(Notification))) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	fn(b.hand)
 }
 
-// broadcast sends an event to the other nodes only.
-func (b *Bus) broadcast(e room.Event) {
+// Broadcast sends an event to the other nodes only.
+func (b *Port) Broadcast(e room.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.out != nil {
@@ -141,12 +155,12 @@ func (b *Bus) broadcast(e room.Event) {
 	}
 }
 
-// announced waits until the other nodes will hear of what was published, even if
-// this process is killed next: bounded by announceWait.
-func (b *Bus) announced() { b.flush(b.announceWait) }
+// Announced waits until the other nodes will hear of what was published, even if
+// this process is killed next: bounded by AnnounceWait.
+func (b *Port) Announced() { b.flush(b.AnnounceWait) }
 
 // flush waits until what was published has been handed to the connections.
-func (b *Bus) flush(limit time.Duration) {
+func (b *Port) flush(limit time.Duration) {
 	b.mu.Lock()
 	out := b.out
 	b.mu.Unlock()
@@ -158,8 +172,8 @@ func (b *Bus) flush(limit time.Duration) {
 	out.Sent(ctx)
 }
 
-// connect joins the bus with a cluster. out is nil when nothing is sent to other nodes.
-func (b *Bus) connect(self string, tap func(room.Event), out outward) {
+// Connect joins the bus with a cluster. out is nil when nothing is sent to other nodes.
+func (b *Port) Connect(self string, tap func(room.Event), out Outward) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.self, b.tap, b.out = self, tap, out
