@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
@@ -125,26 +126,26 @@ var errFoundOnFjord = errors.New("a connected node has the room")
 
 // recordDeletion precedes the response "not found" to a deletion. If a node is known to be absent, the
 // tombstone is the deletion's only effect, so the response waits until all others have stored it.
-func (a *absence) recordDeletion(ctx context.Context, d deletion) error {
+func (a *absence) recordDeletion(ctx context.Context, d localrooms.Deletion) error {
 	if a == nil {
 		return nil
 	}
 	// Not every routing mode has searched, and a tombstone must not end a room of a connected node. A room
 	// that only lacks the peer may yet absorb one that has it.
-	if errors.Is(d.result, room.ErrNotFound) {
-		err := a.findOnFjord(ctx, d.room)
+	if errors.Is(d.Result, room.ErrNotFound) {
+		err := a.findOnFjord(ctx, d.Room)
 		if !errors.Is(err, room.ErrNotFound) {
 			return cmp.Or(err, errFoundOnFjord)
 		}
 	}
-	entry := a.newEntry(d.room, d.member, d.began)
+	entry := a.newEntry(d.Room, d.Member, d.Began)
 	if !a.anyAbsent() {
 		a.record(entry)
 		a.awaitRecord(ctx, entry)
 		return a.enforce(ctx, entry)
 	}
-	if d.member == "" && a.local.revoke != nil && a.others.EndedOnAbsentNode(d.room) {
-		a.local.revoke(ctx, d.room, d.began.UnixMilli()) // as its own node would have
+	if d.Member == "" && a.local.Revoke != nil && a.others.EndedOnAbsentNode(d.Room) {
+		a.local.Revoke(ctx, d.Room, d.Began.UnixMilli()) // as its own node would have
 	}
 	if _, err := a.add(ctx, entry); err != nil {
 		return err
@@ -192,13 +193,13 @@ func (a *absence) withoutSuspects(id room.ID, err error) error {
 }
 
 // recordTwinDeletion follows a successful deletion. That of a peer matters only while its room is being handed over.
-func (a *absence) recordTwinDeletion(ctx context.Context, d deletion) {
+func (a *absence) recordTwinDeletion(ctx context.Context, d localrooms.Deletion) {
 	if a == nil {
 		return
 	}
-	if entry := a.newEntry(d.room, d.member, d.began); d.member == "" || entry.Merging {
+	if entry := a.newEntry(d.Room, d.Member, d.Began); d.Member == "" || entry.Merging {
 		a.record(entry)
-		if a.isCustom(d.room) { // other ids are rarely used again
+		if a.isCustom(d.Room) { // other ids are rarely used again
 			a.awaitRecord(ctx, entry)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/room"
@@ -65,7 +66,7 @@ func TestDeletionOfAPeerIsRecordedDuringAHandover(t *testing.T) {
 	a := newLab(t).fjords(t, 1)[0].router.absence
 	a.merging.Store(room.ID("merging"), true)
 	for id, want := range map[room.ID]bool{"merging": true, "other": false} {
-		a.recordTwinDeletion(t.Context(), deletion{room: id, member: "peer", began: time.Now()})
+		a.recordTwinDeletion(t.Context(), localrooms.Deletion{Room: id, Member: "peer", Began: time.Now()})
 		if got := a.table.Deleted(id, "peer") != 0; got != want {
 			t.Errorf("%s: recorded: %t", id, got)
 		}
@@ -103,7 +104,7 @@ func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
 func TestRejoiningNodeRefusesTheDeletionOfAnUnknownRoom(t *testing.T) {
 	a := newLab(t).fjords(t, 1)[0].router.absence
 	a.rejoining.Store(true)
-	err := a.recordDeletion(t.Context(), deletion{room: "r", began: time.Now(), result: room.ErrNotFound})
+	err := a.recordDeletion(t.Context(), localrooms.Deletion{Room: "r", Began: time.Now(), Result: room.ErrNotFound})
 	if at := a.table.Deleted("r", ""); !errors.Is(err, room.ErrCatchingUp) || at != 0 {
 		t.Errorf("%v, with a tombstone at %d", err, at)
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/fjord-media/fjord/node/etf"
@@ -14,7 +13,7 @@ import (
 func limitedMesh(t *testing.T, limits Limits) []*fakeMember {
 	t.Helper()
 	ms := newFakeNet().mesh(t, "f1@h", "f2@h")
-	ms[0].router.local.limits = limits
+	ms[0].router.local.Limits = limits
 	return ms
 }
 
@@ -22,7 +21,7 @@ func limitedMesh(t *testing.T, limits Limits) []*fakeMember {
 // when all are full.
 func TestFullNodesAreLeftOut(t *testing.T) {
 	ms := limitedMesh(t, Limits{Rooms: 2})
-	ms[1].router.local.limits = Limits{Rooms: 3}
+	ms[1].router.local.Limits = Limits{Rooms: 3}
 	for i := range 5 {
 		if _, err := ms[i%2].router.Create(t.Context(), room.Config{}); err != nil {
 			t.Fatalf("room %d: %v", i+1, err)
@@ -36,7 +35,7 @@ func TestFullNodesAreLeftOut(t *testing.T) {
 			t.Errorf("beyond the limit: %v", err)
 		}
 	}
-	ms[0].router.local.note(room.RoomDeleted{ID: anyRoom(ms[0].local)})
+	ms[0].router.local.Note(room.RoomDeleted{ID: anyRoom(ms[0].local)})
 	if c, err := ms[1].router.Create(t.Context(), room.Config{}); err != nil || c.Address != "f1@h:4000" {
 		t.Errorf("after a room has ended: %v at %q", err, c.Address)
 	}
@@ -58,38 +57,6 @@ func TestTracksLimit(t *testing.T) {
 		if c, err := ms[0].router.Create(t.Context(), room.Config{}); err != nil || c.Address != "f2@h:4000" {
 			t.Fatalf("%v at %q", err, c.Address)
 		}
-	}
-}
-
-// Many creations at once never exceed the limit, and fill it.
-func TestLimitHoldsUnderLoad(t *testing.T) {
-	local := newFakeLocal("x")
-	c := newCapacity(local, Limits{Rooms: 50})
-	var wg sync.WaitGroup
-	for range 200 {
-		wg.Go(func() {
-			if _, err := c.Create(t.Context(), room.Config{}); err != nil && !errors.Is(err, room.ErrDraining) {
-				t.Error(err)
-			}
-		})
-	}
-	wg.Wait()
-	if n := local.count(); n != 50 {
-		t.Errorf("%d rooms", n)
-	}
-}
-
-// A creation that fails releases its reservation.
-func TestFailedCreationHoldsNoSeat(t *testing.T) {
-	local := newFakeLocal("x")
-	c := newCapacity(local, Limits{Rooms: 2})
-	for range 5 {
-		if _, err := c.Create(t.Context(), room.Config{RoomID: "one"}); err != nil && !errors.Is(err, room.ErrExists) {
-			t.Fatal(err)
-		}
-	}
-	if _, err := c.Create(t.Context(), room.Config{}); err != nil {
-		t.Error(err)
 	}
 }
 

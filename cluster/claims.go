@@ -160,3 +160,6 @@ func (c *customRooms) list() []room.ID {
 	}
 	return ids
 }
+
+// isCustom reports whether a client may have chosen the id of a room of this node.
+func (r *Router) isCustom(id room.ID) bool { return !serverMade(id) || r.custom.contains(id) }

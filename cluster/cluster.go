@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,12 +18,17 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/saturation"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/statestore"
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
@@ -104,13 +110,31 @@ type Options struct {
 	Store *statestore.Store
 }
 
+func (o Options) region() string {
+	if o.Spanning != nil {
+		return cmp.Or(o.Region, o.Spanning.Region)
+	}
+	return o.Region
+}
+
+// mediaLoad is nil for a node without media.
+type mediaLoad = unexported.Value[mediaload.Source]
+
+// localOptions are those that apply with and without distribution.
+func (o Options) localOptions() localrooms.Options {
+	return localrooms.Options{
+		Local: o.Local, Limits: o.Limits, Revoke: o.Revoke, Decide: o.Decide, WebhookURL: o.WebhookURL, Address: o.Address, Region: o.region(),
+		Stores: o.Store != nil, Unwritable: func() bool { return o.Store.Unwritable() != nil },
+	}
+}
+
 // Cluster is this node's view of the cluster, and its part in it.
 type Cluster struct {
 	leaveFunc
 
 	node     erlang // nil: standalone
 	system   *actor.System
-	local    *capacity
+	local    *localrooms.Rooms
 	bus      *bus.Port
 	ownCalls func(note func(kind string, id room.ID))
 	reports  *bus.Reports
@@ -167,9 +191,9 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 	}
 	c.group.OwnedBy(c.fail)
 	if n == nil {
-		c.local = hostedRooms(opts.Local, opts)
+		c.local = localrooms.New(opts.localOptions())
 		c.reports = &bus.Reports{Bus: opts.Bus, Metrics: opts.Metrics, Listening: opts.Listening}
-		c.bus.Connect("", c.local.note, nil)
+		c.bus.Connect("", c.local.Note, nil)
 		c.measureResources(opts) // only for the log
 	} else if err := c.distribute(opts); err != nil {
 		c.group.Stop()
@@ -242,15 +266,19 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	})
 	parts.members.MeasureWith(func(name string) time.Duration { return c.node.LinkPath(name).BaseRTT() })
 	c.others = newOtherRooms(parts.members, opts.Grace, c.bus, c.afterChange)
-	resources := c.measureResources(opts)
-	if opts.Spanning == nil {
-		c.local = hostedRooms(opts.Local, opts)
-	} else if parts.spanning, err = c.startSpanning(opts, parts.members, resources); err != nil {
-		return err
+	local := opts.localOptions()
+	local.Resources, local.Unreachable = c.measureResources(opts), opts.Unreachable
+	local.Cordoned = func() bool { return c.cordons.Has(c.node.Name()) }
+	if opts.Spanning != nil {
+		s, err := c.startSpanning(opts, parts.members, local.Resources)
+		if err != nil {
+			return err
+		}
+		parts.spanning, local.Local, local.Starting = s, s.Rooms, func() bool { return !s.Startup().Ready() }
 	}
-	c.local.resources = resources
-	if opts.Unreachable != nil {
-		c.local.unreachable = opts.Unreachable
+	c.local = localrooms.New(local)
+	if c.spanning != nil {
+		c.bus.Divert(c.spanning.Event)
 	}
 	parts.client = members.NewClient(c.node, parts.members, c.group, c.log)
 	if err := c.startNotifications(opts, parts.members, parts.client); err != nil {
@@ -267,11 +295,11 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
-		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(c.local.withDiscard(withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
+		ids: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, gateway.AnyPid(c.gateway), c.log)
-	c.bus.Connect(c.node.Name(), c.local.note, c.reports.Outward())
+	c.bus.Connect(c.node.Name(), c.local.Note, c.reports.Outward())
 	if c.pubsub != nil {
 		c.pubsub.Listen(incoming{c})
 	}
@@ -464,4 +492,9 @@ func (c *Cluster) startNotifications(opts Options, view *members.View, client *m
 func withOthers(own, others Questions) Questions {
 	maps.Copy(own, others)
 	return own
+}
+
+func (c *Cluster) measureResources(opts Options) func() placement.Resources {
+	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), Log: c.log, Standalone: c.node == nil}
+	return localrooms.MeasureResources(c.group, watcher, opts.Limits.ForwardedTracks)
 }

@@ -80,7 +80,7 @@ func (c *Cluster) CordonFileError() error { return c.cordons.FileError() }
 func (c *Cluster) setCordon(name string, nodes []NodeReport) error {
 	c.cordoning.Lock()
 	defer c.cordoning.Unlock()
-	alternative := name != c.node.Name() && !c.local.refuses()
+	alternative := name != c.node.Name() && !c.local.Refuses()
 	for _, n := range nodes {
 		switch other := n.PeerStatus.Node; {
 		case other != name:

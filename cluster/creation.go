@@ -46,7 +46,7 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Nod
 			held.close("")
 		}
 	}()
-	regions := []string{cfg.Region, r.local.region}
+	regions := []string{cfg.Region, r.local.Region}
 	nearest, distant, here := r.splitByDistance(asked, regions)
 	q, err := r.ask(ctx, nearest)
 	if q != nil {
@@ -83,7 +83,7 @@ func (p *creation) addCandidates(ctx context.Context, q *usagePoll) {
 // widen polls the distant members once none of the nearest nodes can take the room.
 func (p *creation) widen(ctx context.Context) {
 	suits := func(l Load) bool {
-		return !l.Resources.Busy() && (l.Node != p.self || p.localNearest && !p.local.unwritable() && (p.local.stores || !p.cfg.Persistent))
+		return !l.Resources.Busy() && (l.Node != p.self || p.localNearest && !p.local.Unwritable() && (p.local.Stores || !p.cfg.Persistent))
 	}
 	if len(p.distant) == 0 || p.attemptTimeout(ctx) < p.limits.usage || slices.ContainsFunc(p.remainingLoads(ctx), suits) {
 		return
@@ -100,7 +100,7 @@ func (p *creation) widen(ctx context.Context) {
 func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 	p.widen(ctx)
 	last := error(room.ErrUnreachable)
-	if p.local.refusesAll() && len(p.uncordonedLoads()) == 0 {
+	if p.local.RefusesAll() && len(p.uncordonedLoads()) == 0 {
 		last = p.noNodeLeft()
 	}
 	for {
@@ -155,8 +155,8 @@ func (p *creation) remainingLoads(ctx context.Context) []Load {
 		p.loads = nil
 	}
 	loads := p.uncordonedLoads()
-	if !p.localFailed && !p.local.refusesAll() && (len(loads) == 0 || !p.local.unwritable()) {
-		loads = append(loads, Load{Node: p.self, Served: -1, Peers: new(p.local.peers.Count()), Region: p.local.region, Resources: p.local.resources()})
+	if !p.localFailed && !p.local.RefusesAll() && (len(loads) == 0 || !p.local.Unwritable()) {
+		loads = append(loads, Load{Node: p.self, Served: -1, Peers: new(p.local.Peers.Count()), Region: p.local.Region, Resources: p.local.Resources()})
 	}
 	return loads
 }

@@ -50,7 +50,7 @@ func (panickingLocal) Create(context.Context, room.Config) (room.Created, error)
 
 func TestPanicInCreationFreesCapacity(t *testing.T) {
 	m := newFakeNet().mesh(t, "f1@h")[0]
-	m.router.local.limits = Limits{Rooms: 1}
+	m.router.local.Limits = Limits{Rooms: 1}
 	m.router.local.Local = panickingLocal{m.local}
 	createUntilPanic(t, m.router, room.Config{RoomID: "x"})
 	m.router.local.Local = m.local

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node"
@@ -119,7 +120,7 @@ func (a allRooms) AtOwner(ctx context.Context, id room.ID, do func(erlangapi.Own
 
 func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig, retry bool) (added erlangapi.Admission, err error) {
 	if a.signer == nil {
-		return added, errNoSigner
+		return added, localrooms.ErrNoSigner
 	}
 	err = a.atOwner(ctx, id, func(host roomHost, server fishjam.Remote) (err error) {
 		if m, remote := host.(*members.Member); remote && retry && !server.Sessions {
@@ -127,7 +128,7 @@ func (a allRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig, 
 		} else if remote {
 			added, err = a.addRemotePeer(ctx, m, server, id, cfg)
 		} else if added.Peer, err = a.router.local.AddPeer(ctx, id, cfg); err == nil {
-			added.Address, added.Token = a.router.address, peerToken(a.signer, id, added.Peer.ID, cfg.Identity.Hidden)
+			added.Address, added.Token = a.router.address, localrooms.PeerToken(a.signer, id, added.Peer.ID, cfg.Identity.Hidden)
 		}
 		return err
 	})

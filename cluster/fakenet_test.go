@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -426,8 +427,9 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 			t.Error(err)
 		}
 	})
-	capacity := newCapacity(m.local, Limits{})
-	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordon.Open("", log), announced: func() {}, group: group}
+	cordons := cordon.Open("", log)
+	capacity := localrooms.New(localrooms.Options{Local: m.local, Cordoned: func() bool { return cordons.Has(name) }})
+	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordons, announced: func() {}, group: group}
 	parts.others = newOtherRooms(parts.members, 0, bus.PortOf(bus.New()), func([]failover.Change) {})
 	parts.client = members.NewClient(n, parts.members, group, log)
 	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})

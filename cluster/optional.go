@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/room"
 )
@@ -17,13 +18,13 @@ type optionalRooms interface {
 var (
 	_ optionalRooms = (*room.Local)(nil)
 	_ optionalRooms = (*span.Rooms)(nil)
-	_ optionalRooms = (*capacity)(nil)
+	_ optionalRooms = (*localrooms.Rooms)(nil)
 	_ optionalRooms = (*Router)(nil)
 	_ optionalRooms = (*anywhere)(nil)
 
-	_ tokenTimer = (*room.Local)(nil)
-	_ tokenTimer = (*span.Rooms)(nil)
+	_ localrooms.TokenTimer = (*room.Local)(nil)
+	_ localrooms.TokenTimer = (*span.Rooms)(nil)
 
-	_ room.RegionLister = (*capacity)(nil)
+	_ room.RegionLister = (*localrooms.Rooms)(nil)
 	_ room.RegionLister = (*Router)(nil)
 )

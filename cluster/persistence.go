@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -113,28 +114,10 @@ func (c *Cluster) AwaitRestored(ctx context.Context) {
 	}
 }
 
-// recreatable are the rooms of one node, or of all.
-type recreatable interface {
-	room.Moderator
-	Get(ctx context.Context, id room.ID) (room.Room, error)
-}
-
-// recreate responds to the creation of a room that exists: see room.Recreate. room.ErrExists.
-func recreate(ctx context.Context, rooms recreatable, cfg room.Config) (room.Room, error) {
-	err := rooms.Moderate(ctx, cfg.RoomID, room.Recreate{Config: cfg})
-	if err == nil {
-		return rooms.Get(ctx, cfg.RoomID)
-	}
-	if errors.Is(err, room.ErrNotStored) || errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrSuspended) {
-		return room.Room{}, err
-	}
-	return room.Room{}, fmt.Errorf("create room %s: %w", cfg.RoomID, room.ErrExists)
-}
-
 // recreateAnywhere is recreate for a room of any Fjord node, whatever the routing mode.
 func (r *Router) recreateAnywhere(ctx context.Context, cfg room.Config) (room.Created, error) {
 	search := r.searching(false)
-	existing, err := recreate(ctx, search, cfg)
+	existing, err := localrooms.Recreate(ctx, search, cfg)
 	if err != nil {
 		return room.Created{}, err
 	}
@@ -148,5 +131,5 @@ func (r *Router) ownAddress() (string, error) { return r.address, nil }
 // one without a file only if there is no other.
 func (p *creation) keepStoringNodes() {
 	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return !p.members.Get(l.Node).Info.Stores })
-	p.localFailed = p.localFailed || !p.local.stores && len(p.loads) > 0
+	p.localFailed = p.localFailed || !p.local.Stores && len(p.loads) > 0
 }

@@ -11,14 +11,6 @@ import (
 )
 
 // Regions implements room.RegionLister.
-func (c *capacity) Regions() []string {
-	if c.region == "" {
-		return nil
-	}
-	return []string{c.region}
-}
-
-// Regions implements room.RegionLister.
 func (r *Router) Regions() []string {
 	regions := r.local.Regions()
 	for _, m := range r.members.List(func(x *members.Node) bool { return x.Info.Region != "" }) {
@@ -36,7 +28,7 @@ func (a allRooms) Regions() []string { return a.router.Regions() }
 func (r *Router) siteOf(name string) placement.Node {
 	site := placement.Node{Name: name, Region: r.members.Get(name).Info.Region, RTT: r.members.RTT(name)}
 	if site.Region == "" && placement.Near(site.RTT, 0) {
-		site.Region = r.local.region
+		site.Region = r.local.Region
 	}
 	return site
 }
@@ -48,7 +40,7 @@ func (r *Router) splitByDistance(all []members.Node, regions []string) (nearest,
 	for _, m := range all {
 		nodes = append(nodes, r.siteOf(m.Node))
 	}
-	ranking := r.balancer.RankSites(append(nodes, placement.Node{Name: r.self, Region: r.local.region}), regions)
+	ranking := r.balancer.RankSites(append(nodes, placement.Node{Name: r.self, Region: r.local.Region}), regions)
 	count := ranking.Nearest()
 	for place, ranked := range ranking {
 		switch {
@@ -70,7 +62,7 @@ func (p *creation) explainOtherRegion(owner string) {
 		return
 	}
 	names := p.members.Names(func(x *members.Node) bool { return x.Info.Region == wanted })
-	if p.local.region == wanted {
+	if p.local.Region == wanted {
 		names = append(names, p.self)
 	}
 	for _, name := range names {
@@ -88,9 +80,9 @@ func (p *creation) obstacle(name string) string {
 		return "cordoned"
 	case !own && !p.members.Get(name).Responds(time.Now()):
 		return "does not respond"
-	case own && p.local.refuses(), !own && i < 0:
+	case own && p.local.Refuses(), !own && i < 0:
 		return "full, draining or unable to host the room"
-	case own && p.local.resources().Busy(), !own && p.loads[i].Resources.Busy():
+	case own && p.local.Resources().Busy(), !own && p.loads[i].Resources.Busy():
 		return "short of CPU"
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/room"
 )
@@ -56,7 +57,7 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 	}
 	for name, usage := range usages {
 		r := find(name)
-		r.Refusing = usage.ForwardedTracks >= refusing
+		r.Refusing = usage.ForwardedTracks >= localrooms.Refusing
 		r.Usage = &usage
 	}
 	list := make([]NodeReport, 0, len(byName))
@@ -78,4 +79,4 @@ func (r *Router) usageOfAll(ctx context.Context) map[string]room.Usage {
 }
 
 // Usage is the load of this node, and whether it takes new rooms.
-func (c *Cluster) Usage() (u room.Usage, refuses bool) { return c.local.Usage(), c.local.refuses() }
+func (c *Cluster) Usage() (u room.Usage, refuses bool) { return c.local.Usage(), c.local.Refuses() }

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/span"
@@ -91,7 +92,7 @@ var _ Rooms = (*Router)(nil)
 
 // routerParts are what a Router shares with the rest of its Cluster.
 type routerParts struct {
-	local     *capacity
+	local     *localrooms.Rooms
 	client    *members.Client
 	members   *members.View
 	others    *otherRooms
@@ -105,7 +106,6 @@ type routerParts struct {
 // newRouter makes a Router with all that it owns.
 func newRouter(n erlang, p routerParts, opts Options) *Router {
 	client, local, limits := p.client, p.local, deadlinesFor(opts.UsageLimit)
-	local.cordoned = func() bool { return p.cordons.Has(n.Name()) }
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory{self: n.Name(), client: client, members: p.members, others: p.others, has: local.Has, trouble: trouble}
 	linger := func() time.Duration { return 4 * (limits.reserve + p.members.MaxMargin()) }
@@ -126,7 +126,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 		withoutSuspects: func(id room.ID, err error) error { return r.absence.withoutSuspects(id, err) },
 	}
 	client.Subscribe(probeObserver{r})
-	local.deleted = r.deleteTwin
+	local.OnDeleted(r.deleteTwin)
 	return r
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -33,12 +35,12 @@ type forwarder struct {
 	self    string
 	address string // FJ_HOST
 	client  *members.Client
-	local   *capacity
+	local   *localrooms.Rooms
 	locator locator
 	margin  func(names ...string) time.Duration
 	remote  func(ctx context.Context, name string) fishjam.Remote
 	// missing makes the deletion of something that was not found last. nil: the node of the client does that.
-	missing func(ctx context.Context, d deletion) error
+	missing func(ctx context.Context, d localrooms.Deletion) error
 	// withoutSuspects is the method of absence. It applies only with missing, which stores the tombstone.
 	withoutSuspects func(id room.ID, err error) error
 }
@@ -77,21 +79,21 @@ func changeAtOwner(ctx context.Context, r *forwarder, id room.ID, do func(contex
 
 // deleteAtOwner is changeAtOwner for the deletion of a room, or of its peer or component.
 func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string, do func(context.Context, command.Rooms) error) error {
-	d := deletion{room: id, member: member, began: time.Now()}
+	d := localrooms.Deletion{Room: id, Member: member, Began: time.Now()}
 	for repeats := r.locator.routes(); ; repeats = false {
-		d.result = changeAtOwner(ctx, r, id, do)
+		d.Result = changeAtOwner(ctx, r, id, do)
 		if r.missing == nil {
-			return d.result
+			return d.Result
 		}
-		d.result = r.withoutSuspects(id, d.result)
-		if !errors.Is(d.result, room.ErrNotFound) && !errors.Is(d.result, room.ErrPeerNotFound) {
-			return d.result
+		d.Result = r.withoutSuspects(id, d.Result)
+		if !errors.Is(d.Result, room.ErrNotFound) && !errors.Is(d.Result, room.ErrPeerNotFound) {
+			return d.Result
 		}
 		// The room's node may have connected since the first attempt, and the client takes "not found" for success.
 		if err := r.missing(ctx, d); !errors.Is(err, errFoundOnFjord) {
-			return cmp.Or(err, d.result)
+			return cmp.Or(err, d.Result)
 		} else if !repeats {
-			return d.result
+			return d.Result
 		}
 	}
 }
@@ -234,4 +236,40 @@ func (r *forwarder) Address(ctx context.Context, id room.ID) (string, error) {
 	}
 	return routed(ctx, r, id, func() (string, error) { return r.address, nil },
 		func(ctx context.Context, on fishjam.Remote) (string, error) { return r.client.PeerAddress(ctx, on) })
+}
+
+// Call implements room.Phones.
+func (r *forwarder) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
+	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.CallStatus, error) {
+		return rooms.Call(ctx, id, component)
+	})
+}
+
+// SendDTMF implements room.Phones.
+func (r *forwarder) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
+	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
+		return rooms.SendDTMF(ctx, id, component, digits)
+	})
+}
+
+// deleteMissing keeps a node that is absent from bringing back what a client takes for deleted. It
+// returns an error unless it has stored a tombstone or none is needed.
+func (r *Router) deleteMissing(ctx context.Context, d localrooms.Deletion) error {
+	if errors.Is(d.Result, errOnFishjam) || !tombstone.Valid(tombstone.Key(d.Room, d.Member)) {
+		return nil
+	}
+	if spanning, ok := r.locator.(spanningRooms); ok {
+		return spanning.span.Writer().DeleteUnknown(ctx, d.Room, d.Member)
+	}
+	return r.absence.recordDeletion(ctx, d)
+}
+
+// deleteTwin extends a successful deletion to an earlier room of that id that an absent node may have.
+func (r *Router) deleteTwin(ctx context.Context, d localrooms.Deletion) {
+	spanning, spans := r.locator.(spanningRooms)
+	if !spans {
+		r.absence.recordTwinDeletion(ctx, d)
+	} else if d.Member == "" && r.isCustom(d.Room) {
+		spanning.span.Writer().DeleteTwin(d.Room)
+	}
 }

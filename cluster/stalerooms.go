@@ -2,10 +2,13 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -77,4 +80,13 @@ func (r *Router) deleteStaleRooms(name string) {
 		}
 		return nil
 	})
+}
+
+func (r *Router) discardRemote(ctx context.Context, on fishjam.Remote, id room.ID) error {
+	if !on.Sessions { // such a node revokes nothing
+		return r.client.Rooms(on).Delete(ctx, id)
+	}
+	request, _ := json.Marshal(id) // a string
+	_, err := r.client.AskNode(ctx, on.Node, localrooms.DiscardRequest, request)
+	return err
 }

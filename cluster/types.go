@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 )
 
@@ -30,3 +31,11 @@ type (
 
 // NewBus makes a bus that carries the notifications of this node only.
 func NewBus() *Bus { return bus.New() }
+
+// What the rooms of this node work with.
+type (
+	Limits        = localrooms.Limits        // of a node; 0: none
+	Signer        = localrooms.Signer        // signs what clients enter this node's rooms with
+	BindingSigner = localrooms.BindingSigner // a Signer whose invitations end with their room
+	HidingSigner  = localrooms.HidingSigner  // a Signer that has tokens for hidden viewers
+)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/node"
@@ -108,7 +109,7 @@ func (r *Router) leave(q *usagePoll) {
 func (r *Router) usages(ctx context.Context, asked []members.Node) []Load {
 	loads := r.answers(ctx, asked)
 	r.catchUpOnCordons(ctx, loads)
-	return slices.DeleteFunc(loads, func(l Load) bool { return l.Usage.ForwardedTracks >= refusing })
+	return slices.DeleteFunc(loads, func(l Load) bool { return l.Usage.ForwardedTracks >= localrooms.Refusing })
 }
 
 // answers asks all candidates at once for their usage; who is slow or fails is

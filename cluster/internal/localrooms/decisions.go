@@ -1,4 +1,4 @@
-package cluster
+package localrooms
 
 import (
 	"context"
@@ -14,19 +14,19 @@ import (
 // Options.Decide before it responds.
 
 // AddPeer implements room.PeerService.
-func (c *capacity) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+func (c *Rooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
 	p, err := c.Local.AddPeer(ctx, id, cfg)
 	if err != nil || p.Identity.Subject == "" || cfg.Step == admit.Find {
 		return p, err
 	}
 	if s, found := c.decisions(ctx, id, p.ID); found {
-		c.decide(ctx, admit.Decided{Room: string(id), Subject: p.Identity.Subject, Summary: s, Awaited: !cfg.IsAdmission()})
+		c.Decide(ctx, admit.Decided{Room: string(id), Subject: p.Identity.Subject, Summary: s, Awaited: !cfg.IsAdmission()})
 	}
 	return p, nil
 }
 
 // keepDecision follows an action, also one that has failed, because it may have taken effect.
-func (c *capacity) keepDecision(ctx context.Context, id room.ID, action room.Action) {
+func (c *Rooms) keepDecision(ctx context.Context, id room.ID, action room.Action) {
 	peer := roomtype.DecidesAbout(action)
 	if peer == "" {
 		return
@@ -37,12 +37,12 @@ func (c *capacity) keepDecision(ctx context.Context, id room.ID, action room.Act
 	}
 	r, _ := c.Get(ctx, id) // the end of the room or the peer revokes the tokens itself
 	if i := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer }); i >= 0 {
-		c.decide(ctx, admit.Decided{Room: string(id), Subject: r.Peers[i].Identity.Subject, Summary: s, Awaited: true})
+		c.Decide(ctx, admit.Decided{Room: string(id), Subject: r.Peers[i].Identity.Subject, Summary: s, Awaited: true})
 	}
 }
 
-func (c *capacity) decisions(ctx context.Context, id room.ID, peer string) (s grant.Summary, found bool) {
-	if c.decide == nil {
+func (c *Rooms) decisions(ctx context.Context, id room.ID, peer string) (s grant.Summary, found bool) {
+	if c.Decide == nil {
 		return s, false
 	}
 	times, _ := c.tokenTimes(ctx, id, peer)

@@ -1,4 +1,4 @@
-package cluster
+package localrooms
 
 import (
 	"context"
@@ -40,11 +40,11 @@ func TestDeletionRevokesEarlierTokensAndNoLaterOne(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			second, until := time.Now().UnixMilli(), int64(0)
 			local := &roomWithTokens{issued: second + c.issued}
-			rooms := &capacity{Local: local, revoke: func(_ context.Context, _ room.ID, at int64) {
+			rooms := New(Options{Local: local, Revoke: func(_ context.Context, _ room.ID, at int64) {
 				if until = at - second; local.deleted {
 					t.Error("a client can reconnect between the end of the room and the revocation")
 				}
-			}}
+			}})
 			time.Sleep(300 * time.Millisecond)
 			err := rooms.Delete(t.Context(), c.id)
 			if responds := time.Now().UnixMilli() - second; until != c.until || responds != c.responds || err != nil {
