@@ -245,7 +245,7 @@ func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	to.router.fetchRooms(t.Context(), fishjam.Remote{Node: from.name, Fjord: true})
+	to.router.watcher.FetchRooms(t.Context(), fishjam.Remote{Node: from.name, Fjord: true})
 	want := []string{"RoomCreated " + from.name, "PeerAdded " + from.name, "PeerDeleted " + from.name, "RoomCrashed " + from.name}
 	if got := to.heard.events("r"); !slices.Equal(got, want) {
 		t.Errorf("%s hears %q, want %q", to.name, got, want)

@@ -40,8 +40,10 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 		c.router.members.Tick()
 		a.ticks++
 		c.router.client.Ping(a.ticks)
-		c.others.change((*failover.Rooms).Tick)
-		c.tellWebhooks(time.Now())
+		c.others.Change((*failover.Rooms).Tick)
+		if !c.stopped.Load() { // a node that stops leaves them to the others
+			c.router.watcher.SendDueWebhooks(time.Now())
+		}
 		c.resending.Tick(time.Now())
 		c.router.spreadCordons()
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/saturation"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -139,7 +140,7 @@ type Cluster struct {
 	ownCalls func(note func(kind string, id room.ID))
 	reports  *bus.Reports
 	visibility
-	others      *otherRooms
+	others      *remoterooms.Table
 	anywhere    *anywhere
 	spanning    *spanning // nil: a room is on one node
 	exploration exploration
@@ -265,7 +266,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		return path.RTT + path.RTTVariation
 	})
 	parts.members.MeasureWith(func(name string) time.Duration { return c.node.LinkPath(name).BaseRTT() })
-	c.others = newOtherRooms(parts.members, opts.Grace, c.bus, c.afterChange)
+	c.others = remoterooms.NewTable(parts.members, opts.Grace, c.bus)
 	local := opts.localOptions()
 	local.Resources, local.Unreachable = c.measureResources(opts), opts.Unreachable
 	local.Cordoned = func() bool { return c.cordons.Has(c.node.Name()) }
@@ -286,11 +287,15 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	}
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
 	c.router = newRouter(c.node, parts, opts)
-	c.router.reportLost = c.reportLost
 	copies := newStoredCopies(opts)
 	if c.router.absence, err = newAbsence(c, opts, copies); err != nil {
 		return err
 	}
+	c.router.watcher = &remoterooms.Watcher{
+		Self: c.node.Name(), Table: c.others, Members: parts.members, Client: parts.client, Resender: c.resending, PubSub: c.pubsub, Webhooks: c.webhooks,
+		Created: c.router.absence.announced, Listed: c.router.absence.listed, Group: c.group, Log: c.log,
+	}
+	c.router.watcher.Subscribe()
 	c.anywhere = newAnywhere(c.router)
 	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()

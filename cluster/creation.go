@@ -62,7 +62,7 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Nod
 		return room.Created{}, fmt.Errorf("create room: %w", err)
 	}
 	if held != nil {
-		r.reportLost(cfg.RoomID)
+		r.watcher.ReportLost(cfg.RoomID)
 	}
 	p.usageClock = q.view
 	p.addCandidates(ctx, q)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
@@ -25,7 +26,7 @@ type directory struct {
 	self    string
 	client  *members.Client
 	members *members.View
-	others  *otherRooms
+	others  *remoterooms.Table
 	has     func(room.ID) bool // on this node
 	trouble *logx.Repeats
 	// rejoining reports whether the node has yet to find the other members after its start.

@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -430,9 +431,12 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	cordons := cordon.Open("", log)
 	capacity := localrooms.New(localrooms.Options{Local: m.local, Cordoned: func() bool { return cordons.Has(name) }})
 	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordons, announced: func() {}, group: group}
-	parts.others = newOtherRooms(parts.members, 0, bus.PortOf(bus.New()), func([]failover.Change) {})
+	parts.others = remoterooms.NewTable(parts.members, 0, bus.PortOf(bus.New()))
 	parts.client = members.NewClient(n, parts.members, group, log)
 	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})
+	m.router.watcher = &remoterooms.Watcher{
+		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.listed, Log: log,
+	}
 	server := fishjam.Serve(n, &roomServer{
 		ids: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.withCordons(nil), log: log,
 		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, ready: func() bool { return true },

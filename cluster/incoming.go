@@ -23,7 +23,7 @@ func (c incoming) Event(from string, e room.Event) {
 	if c.router.members.Replicates(from) { // the replica derives these events itself
 		return
 	}
-	c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
+	c.others.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
 }
 
 func (c incoming) Numbered(from string, number int64, message []byte) {
@@ -41,7 +41,7 @@ func (c incoming) Webhook(from string, id room.ID, url string) {
 }
 
 func (c incoming) RoomsMoved(owner string, ids []room.ID) {
-	c.others.change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Moved(owner, ids, now) })
+	c.others.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Moved(owner, ids, now) })
 }
 
 func (c incoming) WebhooksSent(node string, ids []room.ID) {

@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/node"
@@ -97,4 +99,11 @@ func (e *exploration) record(all bool, strategies int) {
 func (e *exploration) done() bool {
 	covered := int(e.covered.Load()) - 1
 	return covered >= e.strategies || covered >= 0 && time.Since(e.began) > quietStrategyWait
+}
+
+// unreachable takes the failure of an attempt to reach a node.
+func (c *Cluster) unreachable(name string, err error) {
+	c.router.members.Update(func(t *membership.Table, now time.Time) {
+		t.DialFailed(name, errors.Is(err, node.ErrNotRegistered), now)
+	})
 }

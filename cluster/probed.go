@@ -32,10 +32,10 @@ func (r probeObserver) Probed(ctx context.Context, server fishjam.Remote, info f
 	r.resending.Probed(ctx, name, server.Fjord)
 	switch {
 	case !server.Fjord:
-		r.fetchRooms(ctx, server)
+		r.watcher.FetchRooms(ctx, server)
 	case !r.members.Replicates(name): // the replica has its rooms, and merges duplicates
 		r.absence.exchange(ctx, name, info)
-		r.fetchRooms(ctx, server)
+		r.watcher.FetchRooms(ctx, server)
 		r.reportTwins(ctx, name)
 	}
 	r.deleteStaleRooms(name)

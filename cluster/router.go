@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -69,10 +70,10 @@ func deadlinesFor(usage time.Duration) deadlines {
 type Router struct {
 	forwarder
 	limits        deadlines
-	others        *otherRooms
+	others        *remoterooms.Table
 	resending     *bus.Resender // nil without a Cluster
 	waitAnnounced func()        // waits until the other nodes are notified of a new room
-	reportLost    func(room.ID) // sends the webhook of a lost room that is about to get a successor
+	watcher       *remoterooms.Watcher
 	members       *members.View
 	cordons       *cordon.Store
 	balancer      *placement.Balancer
@@ -95,7 +96,7 @@ type routerParts struct {
 	local     *localrooms.Rooms
 	client    *members.Client
 	members   *members.View
-	others    *otherRooms
+	others    *remoterooms.Table
 	resending *bus.Resender
 	cordons   *cordon.Store
 	spanning  *span.Service // nil: a room is on one node
@@ -117,7 +118,6 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 			reserved: room.NewReservations(local.Has), group: p.group, log: opts.Logger,
 		},
 		custom: newCustomRooms(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
-		reportLost: func(room.ID) {},
 	}
 	rooms.rejoining = func() bool { return r.absence.isRejoining() }
 	r.forwarder = forwarder{
@@ -187,7 +187,7 @@ func (r *Router) createAlone(ctx context.Context, cfg room.Config, token tokenCh
 		return room.Created{}, err
 	}
 	defer held.close(r.self)
-	r.reportLost(cfg.RoomID)
+	r.watcher.ReportLost(cfg.RoomID)
 	return r.createHere(ctx, cfg, true)
 }
 

@@ -310,3 +310,10 @@ func isClosed(c <-chan struct{}) bool {
 		return false
 	}
 }
+
+// listed takes a room that the probe of another node has found.
+func (a *absence) listed(ctx context.Context, name string, id room.ID) {
+	if a.compareTwins(ctx, name, id) != nil {
+		a.announced(name, id) // retries
+	}
+}
