@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
@@ -56,11 +57,9 @@ type absence struct {
 	moved  func(owner string, id room.ID) // notifies the other nodes
 	// endAbsorbed applies the table to the older rooms that a room has taken over.
 	endAbsorbed func(context.Context, room.ID) error
-	// rejoining is true from the start of a node that was in a cluster until it is ready.
-	rejoining atomic.Bool
-	waiting   chan struct{} // closed when the node is ready, but still holds its stored rooms
-	missed    atomic.Int64  // the tombstones since all nodes were last present
-	merging   sync.Map      // the ids of the rooms that this node is handing over
+	waiting     chan struct{} // closed when the node is ready, but still holds its stored rooms
+	missed      atomic.Int64  // the tombstones since all nodes were last present
+	merging     sync.Map      // the ids of the rooms that this node is handing over
 }
 
 type tombstoneEntry struct {
@@ -92,12 +91,9 @@ func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error
 	}
 	local.OnTimeout(func(id room.ID) { a.record(a.newEntry(id, "", time.Now())) })
 	a.endAbsorbed = local.SetDeletions(table)
-	a.rejoining.Store(table.ClusterSize() > 1)
+	a.directory.Rejoining.Store(table.ClusterSize() > 1)
 	return a, err
 }
-
-// isRejoining reports whether rooms may exist on nodes that this one does not know yet.
-func (a *absence) isRejoining() bool { return a != nil && a.rejoining.Load() }
 
 // withRequests adds the requests of other nodes.
 func (a *absence) withRequests(others members.Handlers) members.Handlers {
@@ -161,9 +157,9 @@ func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
 	if a.local.Has(id) {
 		return nil
 	}
-	rejoining := a.isRejoining()
-	servers := slices.DeleteFunc(a.directory.servers(id), func(x members.Node) bool { return x.Identified && !x.Fjord })
-	_, err := a.directory.query(ctx, id, servers, members.SearchLimit)
+	rejoining := a.directory.Rejoining.Load()
+	servers := slices.DeleteFunc(a.directory.Servers(id), func(x members.Node) bool { return x.Identified && !x.Fjord })
+	_, err := a.directory.Query(ctx, id, servers, members.SearchLimit)
 	err = a.withoutSuspects(id, err)
 	if rejoining && errors.Is(err, room.ErrNotFound) {
 		err = room.ErrCatchingUp
@@ -178,12 +174,12 @@ func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
 // That is no conclusion from a timeout, because they apply the tombstone when they return. A node that has
 // announced the room may still run its call, so the deletion keeps failing until that node responds or is dead.
 func (a *absence) withoutSuspects(id room.ID, err error) error {
-	undecided, ok := errors.AsType[undecidedError](err)
-	if a == nil || !ok || !undecided.suspect {
+	undecided, ok := errors.AsType[directory.UndecidedError](err)
+	if a == nil || !ok || !undecided.Suspect {
 		return err
 	}
 	holders := a.others.Holders(id)
-	for _, name := range undecided.nodes {
+	for _, name := range undecided.Nodes {
 		x, _ := a.members.Find(name)
 		if !x.Fjord || x.Spans || x.Info.Spans || slices.Contains(holders, name) {
 			return err

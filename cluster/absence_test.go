@@ -103,7 +103,7 @@ func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
 // The room may run on a node that this one has not connected to yet.
 func TestRejoiningNodeRefusesTheDeletionOfAnUnknownRoom(t *testing.T) {
 	a := newLab(t).fjords(t, 1)[0].router.absence
-	a.rejoining.Store(true)
+	a.directory.Rejoining.Store(true)
 	err := a.recordDeletion(t.Context(), localrooms.Deletion{Room: "r", Began: time.Now(), Result: room.ErrNotFound})
 	if at := a.table.Deleted("r", ""); !errors.Is(err, room.ErrCatchingUp) || at != 0 {
 		t.Errorf("%v, with a tombstone at %d", err, at)

@@ -117,7 +117,7 @@ func (c *Cluster) NodeOf(ctx context.Context, id room.ID) (name, address string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*(members.FindLimit+c.Margin()))
 	defer cancel()
-	if name, found = c.router.directory.hint(ctx, id); !found || name == c.router.self {
+	if name, found = c.router.directory.Hint(ctx, id); !found || name == c.router.self {
 		return "", "", false
 	}
 	address, err := c.router.client.PeerAddress(ctx, c.router.client.RemoteOf(ctx, name))

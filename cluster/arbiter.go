@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -28,7 +29,7 @@ type ids struct {
 	self      string
 	client    *members.Client
 	members   *members.View
-	directory *directory
+	directory *directory.Directory
 	limits    deadlines
 	claims    *claims
 	recent    recentClaims
@@ -69,7 +70,7 @@ func (d *ids) reserve(ctx context.Context, id room.ID) (*reservation, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*d.limits.reserve+4*d.members.MaxMargin()) // enough to replace one frozen arbiter
 	defer cancel()
 	// The arbiter does not query a disconnected owner, and up to release 915440e2 no Fishjam node either.
-	if err := d.directory.checkAnnounced(ctx, id, d.limits.reserve); err != nil {
+	if err := d.directory.CheckAnnounced(ctx, id, d.limits.reserve); err != nil {
 		return nil, err
 	}
 	r := &reservation{ids: d, id: id, token: string(room.NewID())}
@@ -188,7 +189,7 @@ func (d *ids) Release(id room.ID, token string) { d.reserved.Release(id, token) 
 
 func (d *ids) Claim(id room.ID, token, arbiter string) fishjam.Claim {
 	c := d.claims.query(id, token, arbiter)
-	_, elsewhere := d.directory.known(id)
+	_, elsewhere := d.directory.Known(id)
 	c.Contested = d.recent.add(id, token, time.Now()) || elsewhere
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
@@ -44,7 +45,7 @@ func (d *ids) check(ctx context.Context, id room.ID, token string) error {
 	for _, name := range late {
 		c.responded[name] = false
 	}
-	for _, x := range d.directory.servers(id) {
+	for _, x := range d.directory.Servers(id) {
 		if x.Fjord || x.State() == membership.Suspect {
 			continue
 		}
@@ -102,7 +103,7 @@ func (c *idCheck) query(ctx context.Context, names []string) {
 	others := d.members.List(func(x *members.Node) bool { return !x.Fjord && slices.Contains(names, x.Node) })
 	var g run.Parallel
 	g.Go(func() error {
-		_, err := d.directory.query(ctx, c.id, others, d.limits.claim)
+		_, err := d.directory.Query(ctx, c.id, others, d.limits.claim)
 		return err
 	})
 	c.queryClaims(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -114,8 +115,8 @@ func (c *idCheck) query(ctx context.Context, names []string) {
 	for _, name := range names {
 		delete(c.unchecked, name)
 	}
-	if undecided := (undecidedError{}); errors.As(err, &undecided) {
-		for _, name := range undecided.nodes {
+	if undecided := (directory.UndecidedError{}); errors.As(err, &undecided) {
+		for _, name := range undecided.Nodes {
 			c.unchecked[name] = true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
+	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
@@ -77,7 +78,7 @@ type Router struct {
 	members       *members.View
 	cordons       *cordon.Store
 	balancer      *placement.Balancer
-	directory     *directory
+	directory     *directory.Directory
 	ids           *ids
 	custom        *customRooms
 	stale         *staleRooms
@@ -108,7 +109,7 @@ type routerParts struct {
 func newRouter(n erlang, p routerParts, opts Options) *Router {
 	client, local, limits := p.client, p.local, deadlinesFor(opts.UsageLimit)
 	trouble := logx.NewRepeats(opts.Logger)
-	rooms := &directory{self: n.Name(), client: client, members: p.members, others: p.others, has: local.Has, trouble: trouble}
+	rooms := &directory.Directory{Self: n.Name(), Client: client, Members: p.members, Others: p.others, Has: local.Has, Trouble: trouble}
 	linger := func() time.Duration { return 4 * (limits.reserve + p.members.MaxMargin()) }
 	r := &Router{
 		limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members, cordons: p.cordons,
@@ -119,7 +120,6 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 		},
 		custom: newCustomRooms(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
 	}
-	rooms.rejoining = func() bool { return r.absence.isRejoining() }
 	r.forwarder = forwarder{
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: client.RemoteOf,
 		margin: p.members.Margin, missing: r.deleteMissing,
@@ -158,7 +158,7 @@ func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenChec
 	if r.locator.namesOwner() && cfg.Dialect == "" {
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
-	if cfg.RoomID != "" && r.absence.isRejoining() {
+	if cfg.RoomID != "" && r.directory.Rejoining.Load() {
 		return room.Created{}, room.ErrCatchingUp
 	}
 	asked := r.members.Candidates(time.Now())
@@ -260,7 +260,7 @@ func (r *Router) listByNode(ctx context.Context, mode locator) ([]members.NodeRo
 	if err := r.locator.ready(ctx); err != nil {
 		return nil, err
 	}
-	if mode.routes() && r.absence.isRejoining() {
+	if mode.routes() && r.directory.Rejoining.Load() {
 		return nil, room.ErrCatchingUp
 	}
 	rooms, err := r.local.List(ctx)
@@ -293,7 +293,7 @@ func (r *Router) listOthers(ctx context.Context, mode locator) ([]members.NodeRo
 		return fmt.Errorf("list the rooms of %s: %w", name, room.ErrUnreachable)
 	}
 	var asked []fishjam.Remote
-	for _, x := range r.directory.servers("") {
+	for _, x := range r.directory.Servers("") {
 		switch {
 		case r.members.Replicates(x.Node) && (!x.Probed || !x.Responds(now)):
 		case !x.Probed:

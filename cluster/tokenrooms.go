@@ -14,7 +14,7 @@ type tokenCheck func(context.Context) error
 
 // Knows reports whether this node has a room or has been notified of it.
 func (a *anywhere) Knows(id room.ID) bool {
-	_, known := a.router.directory.known(id)
+	_, known := a.router.directory.Known(id)
 	return known
 }
 

@@ -267,7 +267,7 @@ func (a *absence) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holdin
 // One that has been in a cluster holds its rooms for longer, until it has the tombstones of any other node:
 // every connected node gets each of them.
 func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
-	defer a.rejoining.Store(false)
+	defer a.directory.Rejoining.Store(false)
 	applied := func(x members.Node) bool { return x.Fjord && x.Identified && isClosed(a.applyFrom(x.Node)) }
 	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil; time.Sleep(returnPoll) {
 		switch waited := time.Since(began); {
@@ -281,7 +281,7 @@ func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named
 			}
 			return
 		case !isClosed(a.waiting):
-			a.rejoining.Store(false)
+			a.directory.Rejoining.Store(false)
 			close(a.waiting)
 			a.log.Info("No other node has responded yet; until one does, requests about stored rooms get 503", "limit", returnLimit)
 		}
