@@ -195,7 +195,7 @@ func (a *absence) recordTwinDeletion(ctx context.Context, d localrooms.Deletion)
 	}
 	if entry := a.newEntry(d.Room, d.Member, d.Began); d.Member == "" || entry.Merging {
 		a.record(entry)
-		if a.isCustom(d.Room) { // other ids are rarely used again
+		if a.custom.Chosen(d.Room) { // other ids are rarely used again
 			a.awaitRecord(ctx, entry)
 		}
 	}

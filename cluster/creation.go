@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
@@ -21,10 +22,10 @@ type creation struct {
 	cfg         room.Config
 	usageClock  uint64
 	candidates  []members.Node
-	loads       []Load       // of other members
-	localFailed bool         // creation here failed
-	reservation *reservation // of a client-given id
-	forToken    bool         // a join token creates the room
+	loads       []Load              // of other members
+	localFailed bool                // creation here failed
+	reservation *roomid.Reservation // of a client-given id
+	forToken    bool                // a join token creates the room
 
 	regions      []string       // the one that the request names, and this node's
 	distant      []members.Node // not polled yet
@@ -36,14 +37,14 @@ type creation struct {
 func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Node, token tokenCheck) (created room.Created, err error) {
 	r.balancer.Begin()
 	defer r.balancer.End()
-	reserved := r.ids.startReserve(ctx, cfg.RoomID)
+	reserved := r.ids.StartReserve(ctx, cfg.RoomID)
 	defer func() {
 		if err != nil || created.Room.ID != "" {
 			return
 		}
 		// Only a panic gives no result. The ID would stay reserved until the node restarts.
 		if held, _ := reserved(); held != nil {
-			held.close("")
+			held.Close("")
 		}
 	}()
 	regions := []string{cfg.Region, r.local.Region}
@@ -190,7 +191,7 @@ func (p *creation) drop(name string) {
 
 func (p *creation) release(owner string) {
 	if p.reservation != nil {
-		p.reservation.close(owner)
+		p.reservation.Close(owner)
 		p.reservation = nil
 	}
 }

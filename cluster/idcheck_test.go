@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
 )
@@ -90,7 +91,7 @@ func TestFrozenMemberBlocksOnlyItsOwnIDs(t *testing.T) {
 				if i%3 == 2 {
 					id, want = "old", room.ErrUnreachable
 				}
-				if size == 2 && arbiterOf(id, entry.self, []string{frozen.name}) == frozen.name { // it may be creating the room
+				if size == 2 && roomid.ArbiterOf(id, entry.self, []string{frozen.name}) == frozen.name { // it may be creating the room
 					want = room.ErrUnreachable
 				}
 				expectError(t, "a generated id", errorOf(entry.Create(t.Context(), room.Config{})), nil)
@@ -102,19 +103,5 @@ func TestFrozenMemberBlocksOnlyItsOwnIDs(t *testing.T) {
 				time.Sleep(4 * time.Second)
 			}
 		})
-	}
-}
-
-func TestRetriesDoNotExtendARecentClaim(t *testing.T) {
-	var recent recentClaims
-	began := time.Now()
-	for _, step := range []struct {
-		after     time.Duration
-		token     string
-		contested bool
-	}{{0, "a", false}, {0, "a", false}, {room.Lease - 1, "b", true}, {room.Lease - 1, "a", true}, {room.Lease, "c", false}} {
-		if recent.add("room", step.token, began.Add(step.after)) != step.contested {
-			t.Errorf("want %+v", step)
-		}
 	}
 }

@@ -77,7 +77,7 @@ func (c *Cluster) restore(ctx context.Context, local *room.Local, store *statest
 	}
 	for _, id := range ids {
 		if c.router != nil { // a client may have chosen an id that looks generated
-			c.router.custom.add(id)
+			c.router.custom.Add(id)
 		}
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
@@ -37,7 +38,7 @@ type remoteCreation struct {
 	to     fishjam.Remote
 	cfg    room.Config // with an id
 	custom bool        // the client chose the id
-	held   *reservation
+	held   *roomid.Reservation
 	finish func(placement.Outcome)
 	began  time.Time
 
@@ -140,6 +141,6 @@ func (o *remoteCreation) handleLateAnswer(out outcome) {
 		r.stale.add(o.to.Node, o.cfg.RoomID)
 	}
 	if o.held != nil {
-		o.held.close("")
+		o.held.Close("")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -79,8 +80,8 @@ type Router struct {
 	cordons       *cordon.Store
 	balancer      *placement.Balancer
 	directory     *directory.Directory
-	ids           *ids
-	custom        *customRooms
+	ids           *roomid.Arbiter
+	custom        *roomid.Custom
 	stale         *staleRooms
 	absence       *absence // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
@@ -110,15 +111,13 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 	client, local, limits := p.client, p.local, deadlinesFor(opts.UsageLimit)
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory.Directory{Self: n.Name(), Client: client, Members: p.members, Others: p.others, Has: local.Has, Trouble: trouble}
-	linger := func() time.Duration { return 4 * (limits.reserve + p.members.MaxMargin()) }
 	r := &Router{
 		limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members, cordons: p.cordons,
 		balancer: placement.New(n.Name(), opts.PlainRule, local.Usage, limits.total),
-		ids: &ids{
-			self: n.Name(), client: client, members: p.members, directory: rooms, limits: limits, claims: newClaims(local.Has, linger),
-			reserved: room.NewReservations(local.Has), group: p.group, log: opts.Logger,
-		},
-		custom: newCustomRooms(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
+		ids: roomid.New(roomid.Options{
+			Self: n.Name(), Client: client, Members: p.members, Directory: rooms, ClaimLimit: limits.claim, ReserveLimit: limits.reserve, Group: p.group, Log: opts.Logger,
+		}),
+		custom: roomid.NewCustom(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
 	}
 	r.forwarder = forwarder{
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: client.RemoteOf,
@@ -182,11 +181,11 @@ func (r *Router) createAlone(ctx context.Context, cfg room.Config, token tokenCh
 	if cfg.RoomID == "" {
 		return r.createHere(ctx, cfg, false)
 	}
-	held, err := token.during(ctx, r.ids.startReserve(ctx, cfg.RoomID))
+	held, err := token.during(ctx, r.ids.StartReserve(ctx, cfg.RoomID))
 	if err != nil {
 		return room.Created{}, err
 	}
-	defer held.close(r.self)
+	defer held.Close(r.self)
 	r.watcher.ReportLost(cfg.RoomID)
 	return r.createHere(ctx, cfg, true)
 }
@@ -229,7 +228,7 @@ func (r *Router) createCounted(ctx context.Context, cfg room.Config, custom bool
 		return room.Created{}, err
 	}
 	if custom {
-		r.custom.add(created.Room.ID)
+		r.custom.Add(created.Room.ID)
 	}
 	r.waitAnnounced()
 	return created, nil

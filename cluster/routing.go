@@ -269,7 +269,7 @@ func (r *Router) deleteTwin(ctx context.Context, d localrooms.Deletion) {
 	spanning, spans := r.locator.(spanningRooms)
 	if !spans {
 		r.absence.recordTwinDeletion(ctx, d)
-	} else if d.Member == "" && r.isCustom(d.Room) {
+	} else if d.Member == "" && r.custom.Chosen(d.Room) {
 		spanning.span.Writer().DeleteTwin(d.Room)
 	}
 }

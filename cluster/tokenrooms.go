@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/room"
 )
@@ -26,7 +27,7 @@ func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check fu
 }
 
 // during runs the check while the id is being reserved, because both wait for all other nodes.
-func (check tokenCheck) during(ctx context.Context, reserved func() (*reservation, error)) (*reservation, error) {
+func (check tokenCheck) during(ctx context.Context, reserved func() (*roomid.Reservation, error)) (*roomid.Reservation, error) {
 	if check == nil {
 		return reserved()
 	}
@@ -36,7 +37,7 @@ func (check tokenCheck) during(ctx context.Context, reserved func() (*reservatio
 		return held, err
 	}
 	if held != nil {
-		held.close("")
+		held.Close("")
 	}
 	return nil, refusal
 }

@@ -1,4 +1,4 @@
-package cluster
+package roomid
 
 import (
 	"sync"
@@ -108,9 +108,9 @@ func (c *claims) query(id room.ID, token, arbiter string) fishjam.Claim {
 	return fishjam.Claim{}
 }
 
-// customRooms remembers which rooms of this node have client-given ids: only
+// Custom remembers which rooms of this node have client-given ids: only
 // those can exist twice after a split.
-type customRooms struct {
+type Custom struct {
 	has func(room.ID) bool
 
 	mu    sync.Mutex
@@ -120,11 +120,13 @@ type customRooms struct {
 
 const customPruneMin = 1024
 
-func newCustomRooms(has func(room.ID) bool) *customRooms {
-	return &customRooms{has: has, ids: map[room.ID]struct{}{}, prune: customPruneMin}
+// NewCustom makes one. has reports whether a room is on this node.
+func NewCustom(has func(room.ID) bool) *Custom {
+	return &Custom{has: has, ids: map[room.ID]struct{}{}, prune: customPruneMin}
 }
 
-func (c *customRooms) add(id room.ID) {
+// Add records the id of a new room.
+func (c *Custom) Add(id room.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ids[id] = struct{}{}
@@ -134,14 +136,14 @@ func (c *customRooms) add(id room.ID) {
 	}
 }
 
-func (c *customRooms) contains(id room.ID) bool {
+func (c *Custom) contains(id room.ID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, found := c.ids[id]
 	return found
 }
 
-func (c *customRooms) sweep() {
+func (c *Custom) sweep() {
 	for id := range c.ids {
 		if !c.has(id) {
 			delete(c.ids, id)
@@ -149,8 +151,8 @@ func (c *customRooms) sweep() {
 	}
 }
 
-// list gives the ids of rooms that still live.
-func (c *customRooms) list() []room.ID {
+// List gives the ids of rooms that still live.
+func (c *Custom) List() []room.ID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sweep()
@@ -161,5 +163,24 @@ func (c *customRooms) list() []room.ID {
 	return ids
 }
 
-// isCustom reports whether a client may have chosen the id of a room of this node.
-func (r *Router) isCustom(id room.ID) bool { return !serverMade(id) || r.custom.contains(id) }
+// Chosen reports whether a client may have chosen the id of a room of this node.
+func (c *Custom) Chosen(id room.ID) bool { return !ServerMade(id) || c.contains(id) }
+
+// ServerMade says whether an id looks like those that servers make (UUID v4 in
+// lower case): the requests of other generations do not tell whose choice it was.
+func ServerMade(id room.ID) bool {
+	if len(id) != 36 || id[14] != '4' {
+		return false
+	}
+	for i := range len(id) {
+		c := id[i]
+		if dash := i == 8 || i == 13 || i == 18 || i == 23; dash {
+			if c != '-' {
+				return false
+			}
+		} else if (c < '0' || c > '9') && (c < 'a' || c > 'f') {
+			return false
+		}
+	}
+	return true
+}

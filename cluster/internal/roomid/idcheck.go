@@ -1,4 +1,4 @@
-package cluster
+package roomid
 
 import (
 	"context"
@@ -23,10 +23,10 @@ import (
 // without it only if a majority has responded, and none of them knows of the room or of another
 // attempt to create it. Any two majorities share a node, which reports the first attempt to the second.
 // Of two halves, only the one with the id's first arbiter counts as a majority. A suspect node does not
-// count, so a longer partition can create an id twice, and compareTwins or the replicas merge the two rooms.
+// count, so a longer partition can create an id twice, and package absence or the replicas merge the two rooms.
 // Fishjam nodes record no attempts, so they do not count towards the majority.
 type idCheck struct {
-	ids   *ids
+	ids   *Arbiter
 	id    room.ID
 	token string
 
@@ -38,14 +38,14 @@ type idCheck struct {
 }
 
 // check returns nil for a free id, room.ErrExists or fishjam.ErrUndecided.
-func (d *ids) check(ctx context.Context, id room.ID, token string) error {
+func (d *Arbiter) check(ctx context.Context, id room.ID, token string) error {
 	c := idCheck{ids: d, id: id, token: token, responded: map[string]bool{}, unchecked: map[string]bool{}, owners: map[string]bool{}}
-	c.record(d.self, d.Claim(id, token, d.self))
-	prompt, late := d.members.MaybeFjordByDelay(time.Now())
+	c.record(d.Self, d.Claim(id, token, d.Self))
+	prompt, late := d.Members.MaybeFjordByDelay(time.Now())
 	for _, name := range late {
 		c.responded[name] = false
 	}
-	for _, x := range d.directory.Servers(id) {
+	for _, x := range d.Directory.Servers(id) {
 		if x.Fjord || x.State() == membership.Suspect {
 			continue
 		}
@@ -60,7 +60,7 @@ func (d *ids) check(ctx context.Context, id room.ID, token string) error {
 		c.query(ctx, late)
 	}
 	// A creation has ended meanwhile, so its owner may have responded before it had the room.
-	delete(c.owners, d.self)
+	delete(c.owners, d.Self)
 	c.query(ctx, slices.Collect(maps.Keys(c.owners)))
 	switch {
 	case c.taken, d.claims.has(id):
@@ -82,7 +82,7 @@ func (c *idCheck) conclusive() bool {
 	if missing+len(c.unchecked) == 0 {
 		return true
 	}
-	first := arbiterOf(c.id, c.ids.self, slices.Collect(maps.Keys(c.responded)))
+	first := ArbiterOf(c.id, c.ids.Self, slices.Collect(maps.Keys(c.responded)))
 	return !c.contested && (2*missing < len(c.responded) || 2*missing == len(c.responded) && c.responded[first])
 }
 
@@ -100,14 +100,14 @@ func (c *idCheck) query(ctx context.Context, names []string) {
 		return
 	}
 	d := c.ids
-	others := d.members.List(func(x *members.Node) bool { return !x.Fjord && slices.Contains(names, x.Node) })
+	others := d.Members.List(func(x *members.Node) bool { return !x.Fjord && slices.Contains(names, x.Node) })
 	var g run.Parallel
 	g.Go(func() error {
-		_, err := d.directory.Query(ctx, c.id, others, d.limits.claim)
+		_, err := d.Directory.Query(ctx, c.id, others, d.ClaimLimit)
 		return err
 	})
 	c.queryClaims(ctx, slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		x := d.members.Get(name)
+		x := d.Members.Get(name)
 		return x.Settled() && !x.Fjord
 	}))
 	err := g.Wait()
@@ -124,11 +124,11 @@ func (c *idCheck) query(ctx context.Context, names []string) {
 
 func (c *idCheck) queryClaims(ctx context.Context, names []string) {
 	d := c.ids
-	limit := d.limits.claim + d.members.Margin(names...)
+	limit := d.ClaimLimit + d.Members.Margin(names...)
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	for _, res := range d.client.Claims(limited, names, c.id, c.token) {
-		x := d.members.Get(res.Node)
+	for _, res := range d.Client.Claims(limited, names, c.id, c.token) {
+		x := d.Members.Get(res.Node)
 		switch {
 		case res.Err == nil:
 			c.record(res.Node, res.Value)
@@ -139,8 +139,8 @@ func (c *idCheck) queryClaims(ctx context.Context, names []string) {
 		}
 		// An exclusion is not extended, because the member may be fast enough for placement.
 		if errors.Is(res.Err, context.DeadlineExceeded) && ctx.Err() == nil && !x.LeftOut(time.Now()) {
-			d.members.Missed(res.Node, time.Now())
-			d.log.Warn("room ID check timed out", "node", res.Node, "limit", limit)
+			d.Members.Missed(res.Node, time.Now())
+			d.Log.Warn("room ID check timed out", "node", res.Node, "limit", limit)
 		}
 	}
 }
