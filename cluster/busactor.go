@@ -45,7 +45,7 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 			c.router.watcher.SendDueWebhooks(time.Now())
 		}
 		c.resending.Tick(time.Now())
-		c.router.spreadCordons()
+		c.router.cordons.Spread()
 	}
 	return nil
 }

@@ -300,7 +300,7 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
-		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: c.router.withCordons(c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
+		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, gateway.AnyPid(c.gateway), c.log)
@@ -393,7 +393,7 @@ func (c *Cluster) Forget(name string) error {
 		return err
 	}
 	err = c.cordons.Decide(name, false)
-	c.router.spreadCordons()
+	c.router.cordons.Spread()
 	return err
 }
 

@@ -176,7 +176,7 @@ func (c *Cluster) exchangeWithAll(ctx context.Context, nodes []NodeReport) (room
 	for i, n := range nodes {
 		if n.Fjord {
 			g.Go(func() error {
-				rooms[i], errs[i] = c.router.exchangeCordons(ctx, n.PeerStatus.Node)
+				rooms[i], errs[i] = c.router.cordons.Exchange(ctx, n.PeerStatus.Node)
 				return nil
 			})
 		}

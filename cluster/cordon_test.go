@@ -37,7 +37,7 @@ func (m *fakeMember) createRooms(t *testing.T, n int) {
 func spreadAll(all []*fakeMember) {
 	for range all {
 		for _, m := range all {
-			m.router.spreadCordons()
+			m.router.cordons.Spread()
 		}
 		synctest.Wait()
 	}

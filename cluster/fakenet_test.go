@@ -438,7 +438,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.listed, Log: log,
 	}
 	server := fishjam.Serve(n, &roomServer{
-		Arbiter: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.withCordons(nil), log: log,
+		Arbiter: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.cordons.Handlers(), log: log,
 		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, ready: func() bool { return true },
 	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {

@@ -25,7 +25,7 @@ func (r *Router) reportTwins(ctx context.Context, name string) {
 // probeObserver states what follows a probe, in its order.
 type probeObserver struct{ *Router }
 
-func (r probeObserver) FoundFjord(ctx context.Context, name string) { r.fetchCordons(ctx, name) }
+func (r probeObserver) FoundFjord(ctx context.Context, name string) { r.cordons.Fetch(ctx, name) }
 
 func (r probeObserver) Probed(ctx context.Context, server fishjam.Remote, info fishjam.Info) {
 	name := server.Node

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
+	"github.com/fjord-media/fjord/cluster/internal/cordonsync"
 	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
@@ -77,7 +77,7 @@ type Router struct {
 	waitAnnounced func()        // waits until the other nodes are notified of a new room
 	watcher       *remoterooms.Watcher
 	members       *members.View
-	cordons       *cordon.Store
+	cordons       *cordonsync.Syncer
 	balancer      *placement.Balancer
 	directory     *directory.Directory
 	ids           *roomid.Arbiter
@@ -85,7 +85,6 @@ type Router struct {
 	stale         *staleRooms
 	absence       *absence // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
-	cordonMu      sync.Mutex
 	group         *run.Group
 	log           *slog.Logger
 	trouble       *logx.Repeats // with members
@@ -112,7 +111,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory.Directory{Self: n.Name(), Client: client, Members: p.members, Others: p.others, Has: local.Has, Trouble: trouble}
 	r := &Router{
-		limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members, cordons: p.cordons,
+		limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members,
 		balancer: placement.New(n.Name(), opts.PlainRule, local.Usage, limits.total),
 		ids: roomid.New(roomid.Options{
 			Self: n.Name(), Client: client, Members: p.members, Directory: rooms, ClaimLimit: limits.claim, ReserveLimit: limits.reserve, Group: p.group, Log: opts.Logger,
@@ -124,6 +123,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 		margin: p.members.Margin, missing: r.deleteMissing,
 		withoutSuspects: func(id room.ID, err error) error { return r.absence.withoutSuspects(id, err) },
 	}
+	r.cordons = &cordonsync.Syncer{Store: p.cordons, Members: p.members, Client: client, Occupied: r.locator.occupied, Group: p.group}
 	client.Subscribe(probeObserver{r})
 	local.OnDeleted(r.deleteTwin)
 	return r

@@ -108,7 +108,7 @@ func (r *Router) leave(q *usagePoll) {
 // slow or fails is missing from the result.
 func (r *Router) usages(ctx context.Context, asked []members.Node) []Load {
 	loads := r.answers(ctx, asked)
-	r.catchUpOnCordons(ctx, loads)
+	r.cordons.CatchUp(ctx, loads)
 	return slices.DeleteFunc(loads, func(l Load) bool { return l.Usage.ForwardedTracks >= localrooms.Refusing })
 }
 

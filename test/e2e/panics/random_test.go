@@ -57,16 +57,16 @@ func knownFunctions(t *testing.T, program *panics.Program) {
 		function string
 		exits    bool
 	}{
-		{"internal/rooms/roomrecord.Edit.Do", false},           // a room
-		{"sfu/transport.Socket.demux", false},                  // a packet
-		{"cluster.members.withCordonSync", false},              // a request, for which others wait
-		{"cluster/internal/span.placer.regionOf", false},       // a connection, under the node's lock
-		{"http/internal/metrics.distributions.Collect", false}, // a scrape
-		{"internal/base/rawio.transfer", false},                // a link, on the goroutine of a request
-		{"cluster/internal/saturation.judge", false},           // a loop that restarts
-		{"cluster/internal/span.exchange.receiveLocked", true}, // a registered process
-		{"internal/state/statestore.Store.writeQueued", true},  // a permanent loop
-		{"cluster/internal/span.Service.tick", true},           // another
+		{"internal/rooms/roomrecord.Edit.Do", false},                 // a room
+		{"sfu/transport.Socket.demux", false},                        // a packet
+		{"cluster/internal/cordonsync.Syncer.withCordonSync", false}, // a request, for which others wait
+		{"cluster/internal/span.placer.regionOf", false},             // a connection, under the node's lock
+		{"http/internal/metrics.distributions.Collect", false},       // a scrape
+		{"internal/base/rawio.transfer", false},                      // a link, on the goroutine of a request
+		{"cluster/internal/saturation.judge", false},                 // a loop that restarts
+		{"cluster/internal/span.exchange.receiveLocked", true},       // a registered process
+		{"internal/state/statestore.Store.writeQueued", true},        // a permanent loop
+		{"cluster/internal/span.Service.tick", true},                 // another
 	} {
 		switch o := l.panicOnce(l.Nodes[0], c.function, 15*time.Second); {
 		case !o.fired:

@@ -1,16 +1,20 @@
-package cluster
+// Package cordonsync gives every Fjord node the cordons of all others. Package cordon merges and stores them.
+//
+// Invariant: an exchange repeats until a member has confirmed the current cordons on its current connection.
+package cordonsync
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -24,7 +28,7 @@ const catchUpLimit = 200 * time.Millisecond
 // cordonReply is the response to questionCordons.
 type cordonReply struct {
 	Cordons json.RawMessage `json:"cordons"`
-	Rooms   int             `json:"rooms"` // locator.occupied
+	Rooms   int             `json:"rooms"` // Occupied
 }
 
 // cordonSync is the state of the exchange with one member, on its current connection.
@@ -35,25 +39,34 @@ type cordonSync struct {
 	retrying    bool
 }
 
-// withCordons adds the handler of questionCordons.
-func (r *Router) withCordons(others members.Handlers) members.Handlers {
-	all := members.Handlers{questionCordons: func(_ context.Context, args []byte) ([]byte, error) {
+// Syncer exchanges the cordons of its Store with the other Fjord nodes.
+type Syncer struct {
+	*cordon.Store
+	Members  *members.View
+	Client   *members.Client
+	Occupied func() int // counts the rooms that this node owns or carries media for
+	Group    *run.Group
+
+	mu sync.Mutex // guards each cordonSync
+}
+
+// Handlers serve the requests of other nodes.
+func (r *Syncer) Handlers() members.Handlers {
+	return members.Handlers{questionCordons: func(_ context.Context, args []byte) ([]byte, error) {
 		theirs, err := cordon.Decode(args)
 		if err != nil {
 			return nil, err
 		}
-		r.cordons.Merge(theirs)
-		return json.Marshal(cordonReply{Cordons: r.cordons.Set().Encode(), Rooms: r.locator.occupied()})
+		r.Merge(theirs)
+		return json.Marshal(cordonReply{Cordons: r.Set().Encode(), Rooms: r.Occupied()})
 	}}
-	maps.Copy(all, others)
-	return all
 }
 
-// exchangeCordons merges the cordons of this node and a member, and returns that member's
-// locator.occupied. ErrUnknownQuestion means that it has no cordons.
-func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, err error) {
+// Exchange merges the cordons of this node and a member, and returns that member's
+// Occupied. ErrUnknownRequest means that it has no cordons.
+func (r *Syncer) Exchange(ctx context.Context, name string) (rooms int, err error) {
 	record := r.cordonRecorder(name)
-	text, err := r.client.AskNode(ctx, name, questionCordons, r.cordons.Set().Encode())
+	text, err := r.Client.AskNode(ctx, name, questionCordons, r.Set().Encode())
 	if errors.Is(err, members.ErrUnknownRequest) {
 		record(func(s *cordonSync) { s.unsupported = true })
 	}
@@ -71,16 +84,16 @@ func (r *Router) exchangeCordons(ctx context.Context, name string) (rooms int, e
 	if err != nil {
 		return 0, err
 	}
-	r.cordons.Merge(theirs)
+	r.Merge(theirs)
 	record(func(s *cordonSync) { s.agreed, s.unsupported = theirs, false })
 	return reply.Rooms, nil
 }
 
-// spreadCordons starts an exchange with each Fjord member that is not known to have the current
+// Spread starts an exchange with each Fjord member that is not known to have the current
 // cordons. It runs every second, which retries failures and relays a decision to nodes that its
 // origin cannot reach.
-func (r *Router) spreadCordons() {
-	current := r.cordons.Set()
+func (r *Syncer) Spread() {
+	current := r.Set()
 	behind := r.withCordonSync(func(x *members.Node, s *cordonSync) bool {
 		due := x.Fjord && !s.unsupported && !s.retrying && (s.agreed == nil || !current.Agrees(s.agreed))
 		s.retrying = s.retrying || due
@@ -88,57 +101,57 @@ func (r *Router) spreadCordons() {
 	})
 	for _, m := range behind {
 		record := r.cordonRecorder(m.Node)
-		r.group.GoOwned("cordons", nil, func(ctx context.Context) error {
+		r.Group.GoOwned("cordons", nil, func(ctx context.Context) error {
 			defer record(func(s *cordonSync) { s.retrying = false })
-			_, err := r.exchangeCordons(ctx, m.Node)
+			_, err := r.Exchange(ctx, m.Node)
 			if err != nil && len(current) > 0 && !errors.Is(err, members.ErrUnknownRequest) && ctx.Err() == nil {
-				r.client.LogFailure(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
+				r.Client.LogFailure(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
 			}
 			return nil
 		})
 	}
 }
 
-// catchUpOnCordons covers the moment between a new connection and its probe, in which a node that
+// CatchUp covers the moment between a new connection and its probe, in which a node that
 // has just joined would otherwise place rooms without knowing the cordons.
-func (r *Router) catchUpOnCordons(ctx context.Context, answered []Load) {
+func (r *Syncer) CatchUp(ctx context.Context, answered []placement.Load) {
 	fresh := r.withCordonSync(func(x *members.Node, s *cordonSync) bool {
 		due := x.MaybeFjord() && s.agreed == nil && !s.unsupported && !s.awaited &&
-			slices.ContainsFunc(answered, func(l Load) bool { return l.Node == x.Node })
+			slices.ContainsFunc(answered, func(l placement.Load) bool { return l.Node == x.Node })
 		s.awaited = s.awaited || due
 		return due
 	})
 	var g run.Parallel
 	for _, m := range fresh {
-		g.Go(func() error { r.fetchCordons(ctx, m.Node); return nil })
+		g.Go(func() error { r.Fetch(ctx, m.Node); return nil })
 	}
 	_ = g.Wait() // never fails
 }
 
-// fetchCordons is the first exchange on a connection.
-func (r *Router) fetchCordons(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpLimit+r.margin(name))
+// Fetch is the first exchange on a connection.
+func (r *Syncer) Fetch(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpLimit+r.Members.Margin(name))
 	defer cancel()
-	_, _ = r.exchangeCordons(ctx, name) // spreadCordons retries and logs
+	_, _ = r.Exchange(ctx, name) // Spread retries and logs
 }
 
 // withCordonSync lists the members for which want, which may change their cordonSync, is true.
-func (r *Router) withCordonSync(want func(*members.Node, *cordonSync) bool) []members.Node {
-	r.cordonMu.Lock()
-	defer r.cordonMu.Unlock()
-	return r.members.List(func(x *members.Node) bool {
-		c := r.members.Connection(x.Node)
+func (r *Syncer) withCordonSync(want func(*members.Node, *cordonSync) bool) []members.Node {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.Members.List(func(x *members.Node) bool {
+		c := r.Members.Connection(x.Node)
 		return c != nil && want(x, members.StateOf[cordonSync](c))
 	})
 }
 
 // cordonRecorder returns a function that updates a member's cordonSync. It is bound to the current
 // connection: a node that reconnects may have restarted without its cordons.
-func (r *Router) cordonRecorder(name string) func(update func(*cordonSync)) {
-	x := r.members.Connection(name)
+func (r *Syncer) cordonRecorder(name string) func(update func(*cordonSync)) {
+	x := r.Members.Connection(name)
 	return func(update func(*cordonSync)) {
-		r.cordonMu.Lock()
-		defer r.cordonMu.Unlock()
+		r.mu.Lock()
+		defer r.mu.Unlock()
 		if x != nil {
 			update(members.StateOf[cordonSync](x))
 		}
