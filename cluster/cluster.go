@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/absence"
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
@@ -287,20 +288,31 @@ func (c *Cluster) distribute(opts Options) (err error) {
 	}
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
 	c.router = newRouter(c.node, parts, opts)
-	copies := newStoredCopies(opts)
-	if c.router.absence, err = newAbsence(c, opts, copies); err != nil {
-		return err
+	copies := absence.NewCopies(opts.Store)
+	if rooms, ok := opts.Local.(*room.Local); ok && opts.Spanning == nil { // the replica has tombstones of its own
+		c.router.absence, err = absence.New(absence.Options{
+			Self: c.node.Name(), Rooms: rooms, Copies: copies, Custom: c.router.custom, Revoke: opts.Revoke,
+			Members: parts.members, Client: parts.client, Directory: c.router.directory, Group: c.group, Log: c.log, Trouble: c.router.trouble,
+		})
+		if err != nil {
+			return err
+		}
+		c.router.absence.OnMoved(func(owner string, id room.ID) {
+			if c.pubsub != nil {
+				c.pubsub.TellRoomsMoved(parts.members.AllFjord(), owner, []room.ID{id})
+			}
+		})
 	}
 	c.router.watcher = &remoterooms.Watcher{
 		Self: c.node.Name(), Table: c.others, Members: parts.members, Client: parts.client, Resender: c.resending, PubSub: c.pubsub, Webhooks: c.webhooks,
-		Created: c.router.absence.announced, Listed: c.router.absence.listed, Group: c.group, Log: c.log,
+		Created: c.router.absence.Announced, Listed: c.router.absence.Listed, Group: c.group, Log: c.log,
 	}
 	c.router.watcher.Subscribe()
 	c.anywhere = newAnywhere(c.router)
 	c.anywhere.spanning = c.spanning
 	served := c.router.servedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
-		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), c.router.absence.withRequests(withCommands(served, copies.withRequest(opts.Questions))))))), log: c.log,
+		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), withOthers(c.router.absence.Handlers(), withCommands(served, withOthers(copies.Handlers(), opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, gateway.AnyPid(c.gateway), c.log)
@@ -495,8 +507,10 @@ func (c *Cluster) startNotifications(opts Options, view *members.View, client *m
 
 // withOthers joins the handlers of two parts.
 func withOthers(own, others Questions) Questions {
-	maps.Copy(own, others)
-	return own
+	all := Questions{}
+	maps.Copy(all, own)
+	maps.Copy(all, others)
+	return all
 }
 
 func (c *Cluster) measureResources(opts Options) func() placement.Resources {

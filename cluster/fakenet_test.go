@@ -435,7 +435,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	parts.client = members.NewClient(n, parts.members, group, log)
 	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})
 	m.router.watcher = &remoterooms.Watcher{
-		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.listed, Log: log,
+		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.Listed, Log: log,
 	}
 	server := fishjam.Serve(n, &roomServer{
 		Arbiter: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.cordons.Handlers(), log: log,

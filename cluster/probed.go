@@ -34,7 +34,7 @@ func (r probeObserver) Probed(ctx context.Context, server fishjam.Remote, info f
 	case !server.Fjord:
 		r.watcher.FetchRooms(ctx, server)
 	case !r.members.Replicates(name): // the replica has its rooms, and merges duplicates
-		r.absence.exchange(ctx, name, info)
+		r.absence.Exchange(ctx, name, info)
 		r.watcher.FetchRooms(ctx, server)
 		r.reportTwins(ctx, name)
 	}
@@ -43,6 +43,6 @@ func (r probeObserver) Probed(ctx context.Context, server fishjam.Remote, info f
 
 func (r probeObserver) Recovered(ctx context.Context, name string) {
 	if r.absence != nil {
-		r.absence.exchangeAgain(ctx, name)
+		r.absence.ExchangeAgain(ctx, name)
 	}
 }

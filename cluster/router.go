@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/absence"
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/cordonsync"
@@ -83,7 +84,7 @@ type Router struct {
 	ids           *roomid.Arbiter
 	custom        *roomid.Custom
 	stale         *staleRooms
-	absence       *absence // nil: rooms span, or are not a room.Local's
+	absence       *absence.Reconciler // nil: rooms span, or are not a room.Local's
 	usagePolls    usagePolls
 	group         *run.Group
 	log           *slog.Logger
@@ -121,7 +122,7 @@ func newRouter(n erlang, p routerParts, opts Options) *Router {
 	r.forwarder = forwarder{
 		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: client.RemoteOf,
 		margin: p.members.Margin, missing: r.deleteMissing,
-		withoutSuspects: func(id room.ID, err error) error { return r.absence.withoutSuspects(id, err) },
+		withoutSuspects: func(id room.ID, err error) error { return r.absence.WithoutSuspects(id, err) },
 	}
 	r.cordons = &cordonsync.Syncer{Store: p.cordons, Members: p.members, Client: client, Occupied: r.locator.occupied, Group: p.group}
 	client.Subscribe(probeObserver{r})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/absence"
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
@@ -90,7 +91,7 @@ func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string,
 			return d.Result
 		}
 		// The room's node may have connected since the first attempt, and the client takes "not found" for success.
-		if err := r.missing(ctx, d); !errors.Is(err, errFoundOnFjord) {
+		if err := r.missing(ctx, d); !errors.Is(err, absence.ErrFoundOnFjord) {
 			return cmp.Or(err, d.Result)
 		} else if !repeats {
 			return d.Result
@@ -261,14 +262,14 @@ func (r *Router) deleteMissing(ctx context.Context, d localrooms.Deletion) error
 	if spanning, ok := r.locator.(spanningRooms); ok {
 		return spanning.span.Writer().DeleteUnknown(ctx, d.Room, d.Member)
 	}
-	return r.absence.recordDeletion(ctx, d)
+	return r.absence.RecordDeletion(ctx, d)
 }
 
 // deleteTwin extends a successful deletion to an earlier room of that id that an absent node may have.
 func (r *Router) deleteTwin(ctx context.Context, d localrooms.Deletion) {
 	spanning, spans := r.locator.(spanningRooms)
 	if !spans {
-		r.absence.recordTwinDeletion(ctx, d)
+		r.absence.RecordTwinDeletion(ctx, d)
 	} else if d.Member == "" && r.custom.Chosen(d.Room) {
 		spanning.span.Writer().DeleteTwin(d.Room)
 	}

@@ -1,4 +1,4 @@
-package cluster
+package absence
 
 import (
 	"errors"
@@ -13,12 +13,12 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-func createHeld(t *testing.T, a *absence) room.Holding {
+func createHeld(t *testing.T, a *Reconciler) room.Holding {
 	t.Helper()
-	if _, err := a.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
+	if _, err := a.Rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
 		t.Fatal(err)
 	}
-	h, _ := a.rooms.Holding("r")
+	h, _ := a.Rooms.Holding("r")
 	return h
 }
 
@@ -46,27 +46,27 @@ func TestWhichRoomsEndWithANewTombstone(t *testing.T) {
 
 // The tombstone is from release 0.5.0, whose clock is ahead, and stands for the creation of this room.
 func TestRoomOutlastsATombstoneThatItsNodeHasSeen(t *testing.T) {
-	a := newLab(t).fjords(t, 1)[0].router.absence
+	a := connected(t, 1)[0]
 	h := createHeld(t, a)
 	seen := foundTombstone{tombstoneEntry: tombstoneEntry{Key: "r", Time: h.Life + time.Minute.Microseconds()}}
-	if _, err := a.add(t.Context(), seen.tombstoneEntry); err != nil || !a.rooms.Has("r") {
+	if _, err := a.add(t.Context(), seen.tombstoneEntry); err != nil || !a.Rooms.Has("r") {
 		t.Fatalf("the room has ended with the new tombstone: %v", err)
 	}
-	if err := a.applyOne(t.Context(), seen, h); err != nil || !a.rooms.Has("r") {
+	if err := a.applyOne(t.Context(), seen, h); err != nil || !a.Rooms.Has("r") {
 		t.Fatalf("the room has ended with the same tombstone after a reconnect: %v", err)
 	}
 	seen.Time++
-	if err := a.applyOne(t.Context(), seen, h); err != nil || a.rooms.Has("r") {
+	if err := a.applyOne(t.Context(), seen, h); err != nil || a.Rooms.Has("r") {
 		t.Errorf("the room outlasts a later tombstone: %v", err)
 	}
 }
 
 // The newer room may already have a copy of the peer.
 func TestDeletionOfAPeerIsRecordedDuringAHandover(t *testing.T) {
-	a := newLab(t).fjords(t, 1)[0].router.absence
+	a := connected(t, 1)[0]
 	a.merging.Store(room.ID("merging"), true)
 	for id, want := range map[room.ID]bool{"merging": true, "other": false} {
-		a.recordTwinDeletion(t.Context(), localrooms.Deletion{Room: id, Member: "peer", Began: time.Now()})
+		a.RecordTwinDeletion(t.Context(), localrooms.Deletion{Room: id, Member: "peer", Began: time.Now()})
 		if got := a.table.Deleted(id, "peer") != 0; got != want {
 			t.Errorf("%s: recorded: %t", id, got)
 		}
@@ -74,7 +74,7 @@ func TestDeletionOfAPeerIsRecordedDuringAHandover(t *testing.T) {
 }
 
 func TestTableIsIncompleteWhenAnAbsentNodeHasMissedTooMuch(t *testing.T) {
-	a := newLab(t).fjords(t, 1)[0].router.absence
+	a := connected(t, 1)[0]
 	a.table.Begin(time.Now())
 	a.table.RaiseClusterSize(2)
 	a.missed.Store(tombstone.Limit - 2)
@@ -88,11 +88,11 @@ func TestTableIsIncompleteWhenAnAbsentNodeHasMissedTooMuch(t *testing.T) {
 
 // The other node has no room with that id, so room.ErrNotFound shows that the room was sent.
 func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
-	nodes := newLab(t).fjords(t, 2)
-	a := nodes[0].router.absence
+	nodes := connected(t, 2)
+	a := nodes[0]
 	a.table.Begin(time.Now())
 	h := createHeld(t, a)
-	other, _ := a.members.Remote(nodes[1].name)
+	other, _ := a.Members.Remote(nodes[1].Self)
 	for newer, want := range map[int64]error{a.table.CompleteSince() - 1: nil, math.MaxInt64: room.ErrNotFound} {
 		if err := a.handOver(t.Context(), other, h, newer); !errors.Is(err, want) {
 			t.Errorf("to a room from %d: %v, want %v", newer, err, want)
@@ -102,33 +102,53 @@ func TestRoomIsHandedOverOnlyIfNoDeletionCanBeMissing(t *testing.T) {
 
 // The room may run on a node that this one has not connected to yet.
 func TestRejoiningNodeRefusesTheDeletionOfAnUnknownRoom(t *testing.T) {
-	a := newLab(t).fjords(t, 1)[0].router.absence
-	a.directory.Rejoining.Store(true)
-	err := a.recordDeletion(t.Context(), localrooms.Deletion{Room: "r", Began: time.Now(), Result: room.ErrNotFound})
+	a := connected(t, 1)[0]
+	a.Directory.Rejoining.Store(true)
+	err := a.RecordDeletion(t.Context(), localrooms.Deletion{Room: "r", Began: time.Now(), Result: room.ErrNotFound})
 	if at := a.table.Deleted("r", ""); !errors.Is(err, room.ErrCatchingUp) || at != 0 {
 		t.Errorf("%v, with a tombstone at %d", err, at)
 	}
 }
 
 func TestNewTombstoneRemovesAPeerOfARunningRoom(t *testing.T) {
-	a := newLab(t).fjords(t, 1)[0].router.absence
+	a := connected(t, 1)[0]
 	createHeld(t, a)
-	peer, err := a.rooms.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
+	peer, err := a.Rooms.AddPeer(t.Context(), "r", room.PeerConfig{Type: room.PeerWebRTC})
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, err = a.add(t.Context(), a.newEntry("r", peer.ID, time.Now()))
-	if h, held := a.rooms.Holding("r"); err != nil || !held || len(h.Members) != 0 {
+	if h, held := a.Rooms.Holding("r"); err != nil || !held || len(h.Members) != 0 {
 		t.Errorf("%v, and the room has %q", err, h.Members)
 	}
 }
 
 func TestNodeRelaysTheTombstonesOfOthers(t *testing.T) {
-	nodes := newLab(t).fjords(t, 2)
-	relay, deleter := nodes[0].router.absence, nodes[1].router.absence
+	nodes := connected(t, 2)
+	relay, deleter := nodes[0], nodes[1]
 	deleter.set(deleter.newEntry("r", "", time.Now()))
 	found, err := relay.read(t.Context(), tombstoneQuery{From: "third@localhost", Keys: []string{"r"}, Relay: true})
 	if err != nil || len(found) != 1 || found[0].Time != deleter.table.Time("r") {
 		t.Errorf("%+v, %v", found, err)
+	}
+}
+
+// A node that was paused has kept its connection, and has not seen the other node as suspect.
+func TestSuspectNodeAppliesTheTombstonesThatItHasMissed(t *testing.T) {
+	nodes := connected(t, 2)
+	deleter, paused := nodes[0], nodes[1]
+	<-paused.applyFrom(nodes[0].Self) // once for the connection
+	_, err := paused.Rooms.Create(t.Context(), room.Config{RoomID: "r"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	deleter.set(deleter.newEntry("r", "", time.Now().Add(time.Millisecond)))
+	err = deleter.Client.AskJSON(t.Context(), paused.Self, tombstoneApply, applyRequest{From: nodes[0].Self}, new(bool))
+	if err != nil || !paused.Rooms.Has("r") {
+		t.Fatalf("a request without Again has applied the tombstones a second time, or has failed: %v", err)
+	}
+	deleter.ExchangeAgain(t.Context(), paused.Self)
+	if paused.Rooms.Has("r") {
+		t.Error("the deleted room still runs")
 	}
 }

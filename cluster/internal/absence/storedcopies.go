@@ -1,4 +1,4 @@
-package cluster
+package absence
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -26,8 +27,8 @@ type storedRooms struct {
 	Rooms map[room.ID]roomstore.Status
 }
 
-// storedCopies reads the disk for other nodes, in every routing mode.
-type storedCopies struct {
+// Copies reads the disk for other nodes, in every routing mode.
+type Copies struct {
 	disk  roomstore.Rooms
 	began int64
 
@@ -35,17 +36,17 @@ type storedCopies struct {
 	unused map[room.ID]roomstore.Copy // see roomstore.Claimed
 }
 
-func newStoredCopies(opts Options) *storedCopies {
-	return &storedCopies{disk: roomstore.Rooms{Store: opts.Store}, began: time.Now().UnixMicro()}
+// NewCopies reads a store, which may be nil.
+func NewCopies(store *statestore.Store) *Copies {
+	return &Copies{disk: roomstore.Rooms{Store: store}, began: time.Now().UnixMicro()}
 }
 
-func (s *storedCopies) withRequest(others members.Handlers) members.Handlers {
-	all := members.Handlers{storedRead: members.ServeJSON(s.read)}
-	maps.Copy(all, others)
-	return all
+// Handlers serve the requests of other nodes.
+func (s *Copies) Handlers() members.Handlers {
+	return members.Handlers{storedRead: members.ServeJSON(s.read)}
 }
 
-func (s *storedCopies) read(_ context.Context, ids []room.ID) (storedRooms, error) {
+func (s *Copies) read(_ context.Context, ids []room.ID) (storedRooms, error) {
 	found := storedRooms{s.began, map[room.ID]roomstore.Status{}}
 	for _, id := range ids {
 		status, err := s.disk.Status(id)
@@ -59,13 +60,13 @@ func (s *storedCopies) read(_ context.Context, ids []room.ID) (storedRooms, erro
 	return found, nil
 }
 
-func (s *storedCopies) keep(copies map[room.ID]roomstore.Copy) {
+func (s *Copies) keep(copies map[room.ID]roomstore.Copy) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unused = copies
 }
 
-func (s *storedCopies) ids() []room.ID {
+func (s *Copies) ids() []room.ID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.unused))
@@ -73,7 +74,7 @@ func (s *storedCopies) ids() []room.ID {
 
 // dropIfSettled drops a copy only when another node has taken or ended the room. If its last owner has
 // lost its disk, or takes this node for the owner, the copy is all that is left.
-func (s *storedCopies) dropIfSettled(id room.ID, theirs roomstore.Status) bool {
+func (s *Copies) dropIfSettled(id room.ID, theirs roomstore.Status) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, found := s.unused[id]
@@ -86,8 +87,8 @@ func (s *storedCopies) dropIfSettled(id room.ID, theirs roomstore.Status) bool {
 }
 
 // compareDisks drops the copies that a node has made unnecessary, and ends the rooms that it has deleted.
-func (a *absence) compareDisks(ctx context.Context, name string, holdings map[room.ID]room.Holding) (err error) {
-	ids, dropped := a.copies.ids(), 0
+func (a *Reconciler) compareDisks(ctx context.Context, name string, holdings map[room.ID]room.Holding) (err error) {
+	ids, dropped := a.Copies.ids(), 0
 	for id, h := range holdings {
 		if h.Stored {
 			ids = append(ids, id)
@@ -95,11 +96,11 @@ func (a *absence) compareDisks(ctx context.Context, name string, holdings map[ro
 	}
 	for page := range slices.Chunk(ids, tombstonePage) {
 		var found storedRooms
-		if err = a.client.AskJSON(ctx, name, storedRead, page, &found); errors.Is(err, members.ErrUnknownRequest) {
+		if err = a.Client.AskJSON(ctx, name, storedRead, page, &found); errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
 		for id, theirs := range found.Rooms {
-			if a.copies.dropIfSettled(id, theirs) {
+			if a.Copies.dropIfSettled(id, theirs) {
 				dropped++
 			}
 			if h := holdings[id]; theirs.Ended && theirs.Life == h.Life { // other lives would need equal clocks
@@ -111,7 +112,7 @@ func (a *absence) compareDisks(ctx context.Context, name string, holdings map[ro
 		}
 	}
 	if dropped > 0 {
-		a.log.Info("Dropped the copies of formerly spanning rooms that another node has taken or deleted", "node", name, "rooms", dropped)
+		a.Log.Info("Dropped the copies of formerly spanning rooms that another node has taken or deleted", "node", name, "rooms", dropped)
 	}
 	return err
 }
@@ -119,13 +120,13 @@ func (a *absence) compareDisks(ctx context.Context, name string, holdings map[ro
 // prevails reports whether another node keeps a room that both have with the same life. The later owner
 // does, and otherwise the node that has run longer, because a copy of its file lacks its changes since.
 // Both nodes compare the same values, which do not change while they have the room.
-func (a *absence) prevails(ctx context.Context, name string, id room.ID) (bool, error) {
+func (a *Reconciler) prevails(ctx context.Context, name string, id room.ID) (bool, error) {
 	var found storedRooms
-	err := a.client.AskJSON(ctx, name, storedRead, []room.ID{id}, &found)
+	err := a.Client.AskJSON(ctx, name, storedRead, []room.ID{id}, &found)
 	if errors.Is(err, members.ErrUnknownRequest) {
-		return name > a.self, nil
+		return name > a.Self, nil
 	}
-	own, ownErr := a.copies.disk.Status(id)
-	order := cmp.Or(cmp.Compare(found.Rooms[id].Owned, own.Owned), cmp.Compare(a.copies.began, found.Began), cmp.Compare(name, a.self))
+	own, ownErr := a.Copies.disk.Status(id)
+	order := cmp.Or(cmp.Compare(found.Rooms[id].Owned, own.Owned), cmp.Compare(a.Copies.began, found.Began), cmp.Compare(name, a.Self))
 	return order > 0, errors.Join(err, ownErr)
 }

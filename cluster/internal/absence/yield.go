@@ -1,4 +1,4 @@
-package cluster
+package absence
 
 import (
 	"context"
@@ -34,20 +34,20 @@ type applyRequest struct {
 	Again bool `json:",omitzero"`
 }
 
-// exchange has this node and one that has connected apply each other's tombstones. It precedes the
+// Exchange has this node and one that has connected apply each other's tombstones. It precedes the
 // request for that node's rooms, so that no room is announced only to yield.
-func (a *absence) exchange(ctx context.Context, name string, info fishjam.Info) {
+func (a *Reconciler) Exchange(ctx context.Context, name string, info fishjam.Info) {
 	if a == nil {
 		return
 	}
-	a.table.RaiseClusterSize(len(a.members.AllFjord()) + 1)
+	a.table.RaiseClusterSize(len(a.Members.AllFjord()) + 1)
 	a.table.Begin(time.Now())
 	applied := a.applyFrom(name)
-	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+a.margin(name)) // the rest of the probe needs time too
+	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+a.Members.Margin(name)) // the rest of the probe needs time too
 	defer cancel()
 	if !info.Spans {
 		// After a failure, that node's own probe still starts it.
-		_ = a.client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize()}, new(bool))
+		_ = a.Client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.Self, ClusterSize: a.table.ClusterSize()}, new(bool))
 	}
 	select {
 	case <-applied:
@@ -55,12 +55,12 @@ func (a *absence) exchange(ctx context.Context, name string, info fishjam.Info) 
 	}
 }
 
-// exchangeAgain is exchange for a node that was suspect and responds again. Either side may have deleted rooms
+// ExchangeAgain is exchange for a node that was suspect and responds again. Either side may have deleted rooms
 // meanwhile, and a node that was paused does not know that it has missed tombstones.
-func (a *absence) exchangeAgain(ctx context.Context, name string) {
+func (a *Reconciler) ExchangeAgain(ctx context.Context, name string) {
 	a.applyAll(ctx, name)
 	a.retry(ctx, name, "cannot make a member apply the tombstones that it has missed, retrying", func() error {
-		err := a.client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.self, ClusterSize: a.table.ClusterSize(), Again: true}, new(bool))
+		err := a.Client.AskJSON(ctx, name, tombstoneApply, applyRequest{From: a.Self, ClusterSize: a.table.ClusterSize(), Again: true}, new(bool))
 		if errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
@@ -68,10 +68,10 @@ func (a *absence) exchangeAgain(ctx context.Context, name string) {
 	})
 }
 
-func (a *absence) applyFor(ctx context.Context, request applyRequest) (bool, error) {
+func (a *Reconciler) applyFor(ctx context.Context, request applyRequest) (bool, error) {
 	a.table.RaiseClusterSize(request.ClusterSize)
 	if request.Again {
-		return true, a.apply(ctx, request.From, a.rooms.Holdings(), false)
+		return true, a.apply(ctx, request.From, a.Rooms.Holdings(), false)
 	}
 	select {
 	case <-a.applyFrom(request.From):
@@ -88,8 +88,8 @@ type application struct {
 }
 
 // applyFrom applies the tombstones of a node once for each connection, and closes the channel afterwards.
-func (a *absence) applyFrom(name string) <-chan struct{} {
-	connection := a.members.Connection(name)
+func (a *Reconciler) applyFrom(name string) <-chan struct{} {
+	connection := a.Members.Connection(name)
 	if connection == nil {
 		disconnected := make(chan struct{})
 		close(disconnected)
@@ -98,7 +98,7 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 	c := members.StateOf[application](connection)
 	c.once.Do(func() {
 		c.applied = make(chan struct{})
-		a.group.GoOwned("tombstones", nil, func(ctx context.Context) error {
+		a.Group.GoOwned("tombstones", nil, func(ctx context.Context) error {
 			defer close(c.applied)
 			a.applyAll(ctx, name)
 			return nil
@@ -107,19 +107,19 @@ func (a *absence) applyFrom(name string) <-chan struct{} {
 	return c.applied
 }
 
-func (a *absence) applyAll(ctx context.Context, name string) {
-	a.retry(ctx, name, "cannot apply the tombstones of a member, retrying", func() error { return a.apply(ctx, name, a.rooms.Holdings(), false) })
+func (a *Reconciler) applyAll(ctx context.Context, name string) {
+	a.retry(ctx, name, "cannot apply the tombstones of a member, retrying", func() error { return a.apply(ctx, name, a.Rooms.Holdings(), false) })
 }
 
 // retry repeats a request to a node until it succeeds, or the connection ends.
-func (a *absence) retry(ctx context.Context, name, warning string, request func() error) {
-	c := a.members.Connection(name)
-	for c != nil && a.members.Connection(name) == c {
+func (a *Reconciler) retry(ctx context.Context, name, warning string, request func() error) {
+	c := a.Members.Connection(name)
+	for c != nil && a.Members.Connection(name) == c {
 		err := request()
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		a.client.LogFailure(slog.LevelWarn, warning, name, err)
+		a.Client.LogFailure(slog.LevelWarn, warning, name, err)
 		select {
 		case <-ctx.Done():
 			return
@@ -128,7 +128,7 @@ func (a *absence) retry(ctx context.Context, name, warning string, request func(
 	}
 }
 
-func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]room.Holding, relay bool) error {
+func (a *Reconciler) apply(ctx context.Context, name string, holdings map[room.ID]room.Holding, relay bool) error {
 	if err := a.compareDisks(ctx, name, holdings); err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 	}
 	for page := range slices.Chunk(keys, tombstonePage) {
 		var found []foundTombstone
-		err := a.client.AskJSON(ctx, name, tombstoneRead, tombstoneQuery{a.self, page, relay}, &found)
+		err := a.Client.AskJSON(ctx, name, tombstoneRead, tombstoneQuery{a.Self, page, relay}, &found)
 		if errors.Is(err, members.ErrUnknownRequest) {
 			return nil
 		}
@@ -160,7 +160,7 @@ func (a *absence) apply(ctx context.Context, name string, holdings map[room.ID]r
 
 // applyOne also applies a tombstone that is older than the room, which may have absorbed an earlier room
 // while no node with that tombstone was connected.
-func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding) error {
+func (a *Reconciler) applyOne(ctx context.Context, x foundTombstone, h room.Holding) error {
 	_, member := tombstone.Split(x.Key)
 	switch {
 	case member == "" && a.outlives(x.tombstoneEntry, h):
@@ -171,26 +171,26 @@ func (a *absence) applyOne(ctx context.Context, x foundTombstone, h room.Holding
 	case x.Time <= a.table.Time(x.Key):
 		return nil
 	}
-	a.log.Info("Removing a peer or component that was deleted while this node was absent", "room_id", h.ID, "id", member)
-	return a.rooms.YieldMemberAt(ctx, h.ID, member, time.UnixMicro(x.Time))
+	a.Log.Info("Removing a peer or component that was deleted while this node was absent", "room_id", h.ID, "id", member)
+	return a.Rooms.YieldMemberAt(ctx, h.ID, member, time.UnixMicro(x.Time))
 }
 
 // yield ends a room. successor is the node of a newer room with its id, if one is known.
-func (a *absence) yield(ctx context.Context, h room.Holding, successor string) error {
-	ended, err := a.rooms.Yield(ctx, h.ID, h.Life, successor != "")
+func (a *Reconciler) yield(ctx context.Context, h room.Holding, successor string) error {
+	ended, err := a.Rooms.Yield(ctx, h.ID, h.Life, successor != "")
 	if ended {
-		a.log.Warn("room dropped here, because it was deleted while this node was absent, or continues on another node", "room_id", h.ID, "new_node", successor)
+		a.Log.Warn("room dropped here, because it was deleted while this node was absent, or continues on another node", "room_id", h.ID, "new_node", successor)
 	}
 	return err
 }
 
-// announced takes a room that another node has created or restored. It does not block.
-func (a *absence) announced(name string, id room.ID) {
+// Announced takes a room that another node has created or restored. It does not block.
+func (a *Reconciler) Announced(name string, id room.ID) {
 	if a == nil {
 		return
 	}
-	if _, held := a.rooms.Holding(id); held {
-		a.group.GoOwned("compare rooms", nil, func(ctx context.Context) error {
+	if _, held := a.Rooms.Holding(id); held {
+		a.Group.GoOwned("compare rooms", nil, func(ctx context.Context) error {
 			a.retry(ctx, name, "cannot merge a room with that of a member, retrying", func() error { return a.compareTwins(ctx, name, id) })
 			return nil
 		})
@@ -199,18 +199,18 @@ func (a *absence) announced(name string, id room.ID) {
 
 // compareTwins has a room yield to a newer one of another node, which takes over its peers and links.
 // Both nodes compare the same two lives, so exactly one yields.
-func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) error {
+func (a *Reconciler) compareTwins(ctx context.Context, name string, id room.ID) error {
 	if a == nil {
 		return nil
 	}
-	h, held := a.rooms.Holding(id)
-	other, connected := a.members.Remote(name)
+	h, held := a.Rooms.Holding(id)
+	other, connected := a.Members.Remote(name)
 	if !held || !connected {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+a.margin(name))
+	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+a.Members.Margin(name))
 	defer cancel()
-	life, err := a.client.RoomsOn(other).Life(ctx, id)
+	life, err := a.Client.RoomsOn(other).Life(ctx, id)
 	// A node that reports no life stores no rooms, so its room is newer than a suspended one.
 	yields := life == 0 && h.Suspended
 	if err == nil && life > h.Life {
@@ -234,11 +234,11 @@ func (a *absence) compareTwins(ctx context.Context, name string, id room.ID) err
 // handOver gives the newer room of another node all that the backend has not deleted. It gives nothing unless
 // both nodes were recording deletions when that room was created, which the other node checks for itself.
 // A node with an empty disk that had not yet met another cannot rule out a deletion, so the older room then ends.
-func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holding, newer int64) error {
+func (a *Reconciler) handOver(ctx context.Context, to fishjam.Remote, h room.Holding, newer int64) error {
 	if err := a.apply(ctx, to.Node, map[room.ID]room.Holding{h.ID: h}, true); err != nil {
 		return err
 	}
-	if _, held := a.rooms.Holding(h.ID); !held || a.table.Deleted(h.ID, "") > h.Life {
+	if _, held := a.Rooms.Holding(h.ID); !held || a.table.Deleted(h.ID, "") > h.Life {
 		return nil
 	}
 	var err error
@@ -248,53 +248,53 @@ func (a *absence) handOver(ctx context.Context, to fishjam.Remote, h room.Holdin
 		err = a.sendRoom(ctx, to, h)
 	}
 	if errors.Is(err, room.ErrUnsupported) || errors.Is(err, room.ErrNoModeration) {
-		a.log.Warn("the links of a room end, because its id was created again while a node ran an older release or was new to the cluster",
+		a.Log.Warn("the links of a room end, because its id was created again while a node ran an older release or was new to the cluster",
 			"room_id", h.ID, "other_node", to.Node)
 		return nil
 	}
 	return err
 }
 
-func (a *absence) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holding) error {
-	action, err := a.rooms.Handover(ctx, h)
+func (a *Reconciler) sendRoom(ctx context.Context, to fishjam.Remote, h room.Holding) error {
+	action, err := a.Rooms.Handover(ctx, h)
 	if action == nil {
 		return err
 	}
-	return a.client.RoomsOn(to).Moderate(ctx, h.ID, action)
+	return a.Client.RoomsOn(to).Moderate(ctx, h.ID, action)
 }
 
 // awaitCluster returns when the stored rooms may run. A silent host delays the node by returnDelay at most.
 // One that has been in a cluster holds its rooms for longer, until it has the tombstones of any other node:
 // every connected node gets each of them.
-func (a *absence) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
-	defer a.directory.Rejoining.Store(false)
+func (a *Reconciler) awaitCluster(ctx context.Context, explored func() (done, named bool)) {
+	defer a.Directory.Rejoining.Store(false)
 	applied := func(x members.Node) bool { return x.Fjord && x.Identified && isClosed(a.applyFrom(x.Node)) }
 	for began := time.Now(); !a.caughtUp(explored) && ctx.Err() == nil; time.Sleep(returnPoll) {
 		switch waited := time.Since(began); {
 		case waited < returnDelay:
-		case a.table.ClusterSize() <= 1 || slices.ContainsFunc(a.members.List((*members.Node).IsServer), applied):
+		case a.table.ClusterSize() <= 1 || slices.ContainsFunc(a.Members.List((*members.Node).IsServer), applied):
 			return
 		case waited > returnLimit:
-			a.log.Warn("no other node has responded, so this node runs alone; stored rooms that were deleted meanwhile end when a node connects")
-			if len(a.members.AllFjord()) == 0 {
+			a.Log.Warn("no other node has responded, so this node runs alone; stored rooms that were deleted meanwhile end when a node connects")
+			if len(a.Members.AllFjord()) == 0 {
 				a.table.ResetClusterSize()
 			}
 			return
-		case !isClosed(a.waiting):
-			a.directory.Rejoining.Store(false)
-			close(a.waiting)
-			a.log.Info("No other node has responded yet; until one does, requests about stored rooms get 503", "limit", returnLimit)
+		case !isClosed(a.Waiting):
+			a.Directory.Rejoining.Store(false)
+			close(a.Waiting)
+			a.Log.Info("No other node has responded yet; until one does, requests about stored rooms get 503", "limit", returnLimit)
 		}
 	}
 }
 
-func (a *absence) caughtUp(explored func() (done, named bool)) bool {
+func (a *Reconciler) caughtUp(explored func() (done, named bool)) bool {
 	done, named := explored()
 	if !done || !named && a.table.ClusterSize() > 1 {
 		return false
 	}
 	now := time.Now()
-	for _, x := range a.members.List(func(*members.Node) bool { return true }) {
+	for _, x := range a.Members.List(func(*members.Node) bool { return true }) {
 		if members.IsProbing(&x, now) || x.Probed && !x.NotServer() && !x.Identified || x.Fjord && !isClosed(a.applyFrom(x.Node)) {
 			return false
 		}
@@ -311,9 +311,9 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// listed takes a room that the probe of another node has found.
-func (a *absence) listed(ctx context.Context, name string, id room.ID) {
+// Listed takes a room that the probe of another node has found.
+func (a *Reconciler) Listed(ctx context.Context, name string, id room.ID) {
 	if a.compareTwins(ctx, name, id) != nil {
-		a.announced(name, id) // retries
+		a.Announced(name, id) // retries
 	}
 }

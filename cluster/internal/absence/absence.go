@@ -1,4 +1,8 @@
-package cluster
+// Package absence restores the stored rooms of a node whose rooms do not span, and reconciles them with what
+// the cluster has done while the node was stopped, paused or cut off.
+//
+// Invariant: what a client has deleted does not return, and of two rooms with one id exactly one yields.
+package absence
 
 import (
 	"cmp"
@@ -7,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,7 +20,10 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
+	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/run"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
@@ -48,16 +54,29 @@ const clockTolerance = 250 * time.Millisecond
 // storeWait bounds how long a slow disk delays the response to a deletion while no node is known to be absent.
 const storeWait = 250 * time.Millisecond
 
-// absence reconciles the rooms of nodes that were absent. A nil one does nothing.
-type absence struct {
-	*Router
-	table  *tombstone.Table
-	rooms  *room.Local
-	copies *storedCopies
-	moved  func(owner string, id room.ID) // notifies the other nodes
+// Options of New.
+type Options struct {
+	Self      string
+	Rooms     *room.Local
+	Copies    *Copies
+	Custom    *roomid.Custom
+	Revoke    func(ctx context.Context, id room.ID, until int64) // that of cluster.Options
+	Members   *members.View
+	Client    *members.Client
+	Directory *directory.Directory
+	Group     *run.Group
+	Log       *slog.Logger
+	Trouble   *logx.Repeats
+}
+
+// Reconciler reconciles the rooms of nodes that were absent. A nil one does nothing.
+type Reconciler struct {
+	Options
+	table *tombstone.Table
+	moved func(owner string, id room.ID) // see OnMoved
 	// endAbsorbed applies the table to the older rooms that a room has taken over.
 	endAbsorbed func(context.Context, room.ID) error
-	waiting     chan struct{} // closed when the node is ready, but still holds its stored rooms
+	Waiting     chan struct{} // closed when the node is ready, but still holds its stored rooms
 	missed      atomic.Int64  // the tombstones since all nodes were last present
 	merging     sync.Map      // the ids of the rooms that this node is handing over
 }
@@ -71,58 +90,49 @@ type tombstoneEntry struct {
 	Merging bool `json:",omitzero"`
 }
 
-func newAbsence(c *Cluster, opts Options, copies *storedCopies) (*absence, error) {
-	local, ok := opts.Local.(*room.Local)
-	if !ok || opts.Spanning != nil {
-		return nil, nil //nolint:nilnil // the replica has tombstones of its own
-	}
+// New opens the tombstones in the store of Options.Copies.
+func New(o Options) (*Reconciler, error) {
 	// Its own tombstone protects a room that looks older than the deletion because of an offset between clocks.
-	table, err := tombstone.Open(opts.Store, func(key string, at int64) bool {
-		h, held := local.Holding(room.ID(key))
+	table, err := tombstone.Open(o.Copies.disk.Store, func(key string, at int64) bool {
+		h, held := o.Rooms.Holding(room.ID(key))
 		return held && h.Life < at
 	})
-	a := &absence{
-		Router: c.router, table: table, rooms: local, copies: copies, waiting: make(chan struct{}),
-		moved: func(owner string, id room.ID) {
-			if c.pubsub != nil {
-				c.pubsub.TellRoomsMoved(c.router.members.AllFjord(), owner, []room.ID{id})
-			}
-		},
-	}
-	local.OnTimeout(func(id room.ID) { a.record(a.newEntry(id, "", time.Now())) })
-	a.endAbsorbed = local.SetDeletions(table)
-	a.directory.Rejoining.Store(table.ClusterSize() > 1)
+	a := &Reconciler{Options: o, table: table, Waiting: make(chan struct{}), moved: func(string, room.ID) {}}
+	o.Rooms.OnTimeout(func(id room.ID) { a.record(a.newEntry(id, "", time.Now())) })
+	a.endAbsorbed = o.Rooms.SetDeletions(table)
+	a.Directory.Rejoining.Store(table.ClusterSize() > 1)
 	return a, err
 }
 
-// withRequests adds the requests of other nodes.
-func (a *absence) withRequests(others members.Handlers) members.Handlers {
+// OnMoved sets the function that learns of a running room which has yielded to that of owner.
+func (a *Reconciler) OnMoved(fn func(owner string, id room.ID)) { a.moved = fn }
+
+// Handlers serve the requests of other nodes.
+func (a *Reconciler) Handlers() members.Handlers {
 	if a == nil {
-		return others
+		return nil
 	}
-	all := members.Handlers{tombstoneAdd: members.ServeJSON(a.add), tombstoneRead: members.ServeJSON(a.read), tombstoneApply: members.ServeJSON(a.applyFor)}
-	maps.Copy(all, others)
-	return all
+	return members.Handlers{tombstoneAdd: members.ServeJSON(a.add), tombstoneRead: members.ServeJSON(a.read), tombstoneApply: members.ServeJSON(a.applyFor)}
 }
 
 // anyAbsent reports whether a Fjord node may have rooms and is not connected, or does not respond.
-func (a *absence) anyAbsent() bool {
-	return len(a.members.AllFjord())+1 < a.table.ClusterSize() ||
-		len(a.members.Select(func(x *members.Node) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
+func (a *Reconciler) anyAbsent() bool {
+	return len(a.Members.AllFjord())+1 < a.table.ClusterSize() ||
+		len(a.Members.Select(func(x *members.Node) bool { return x.Fjord && (!x.Connected || x.PingOverdue) })) > 0
 }
 
-func (a *absence) newEntry(id room.ID, member string, at time.Time) tombstoneEntry {
+func (a *Reconciler) newEntry(id room.ID, member string, at time.Time) tombstoneEntry {
 	key := tombstone.Key(id, member)
 	_, merging := a.merging.Load(id)
 	return tombstoneEntry{Key: key, Time: a.table.Next(key, at), Deleted: true, Merging: merging}
 }
 
-// errFoundOnFjord says that a deletion has no tombstone, because a connected node has its room.
-var errFoundOnFjord = errors.New("a connected node has the room")
+// ErrFoundOnFjord says that a deletion has no tombstone, because a connected node has its room.
+var ErrFoundOnFjord = errors.New("a connected node has the room")
 
-// recordDeletion precedes the response "not found" to a deletion. If a node is known to be absent, the
+// RecordDeletion precedes the response "not found" to a deletion. If a node is known to be absent, the
 // tombstone is the deletion's only effect, so the response waits until all others have stored it.
-func (a *absence) recordDeletion(ctx context.Context, d localrooms.Deletion) error {
+func (a *Reconciler) RecordDeletion(ctx context.Context, d localrooms.Deletion) error {
 	if a == nil {
 		return nil
 	}
@@ -131,7 +141,7 @@ func (a *absence) recordDeletion(ctx context.Context, d localrooms.Deletion) err
 	if errors.Is(d.Result, room.ErrNotFound) {
 		err := a.findOnFjord(ctx, d.Room)
 		if !errors.Is(err, room.ErrNotFound) {
-			return cmp.Or(err, errFoundOnFjord)
+			return cmp.Or(err, ErrFoundOnFjord)
 		}
 	}
 	entry := a.newEntry(d.Room, d.Member, d.Began)
@@ -140,8 +150,8 @@ func (a *absence) recordDeletion(ctx context.Context, d localrooms.Deletion) err
 		a.awaitRecord(ctx, entry)
 		return a.enforce(ctx, entry)
 	}
-	if d.Member == "" && a.local.Revoke != nil && a.others.EndedOnAbsentNode(d.Room) {
-		a.local.Revoke(ctx, d.Room, d.Began.UnixMilli()) // as its own node would have
+	if d.Member == "" && a.Revoke != nil && a.Directory.Others.EndedOnAbsentNode(d.Room) {
+		a.Revoke(ctx, d.Room, d.Began.UnixMilli()) // as its own node would have
 	}
 	if _, err := a.add(ctx, entry); err != nil {
 		return err
@@ -153,14 +163,14 @@ func (a *absence) recordDeletion(ctx context.Context, d localrooms.Deletion) err
 }
 
 // findOnFjord returns nil if a node that applies tombstones has a room. room.ErrNotFound.
-func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
-	if a.local.Has(id) {
+func (a *Reconciler) findOnFjord(ctx context.Context, id room.ID) error {
+	if a.Rooms.Has(id) {
 		return nil
 	}
-	rejoining := a.directory.Rejoining.Load()
-	servers := slices.DeleteFunc(a.directory.Servers(id), func(x members.Node) bool { return x.Identified && !x.Fjord })
-	_, err := a.directory.Query(ctx, id, servers, members.SearchLimit)
-	err = a.withoutSuspects(id, err)
+	rejoining := a.Directory.Rejoining.Load()
+	servers := slices.DeleteFunc(a.Directory.Servers(id), func(x members.Node) bool { return x.Identified && !x.Fjord })
+	_, err := a.Directory.Query(ctx, id, servers, members.SearchLimit)
+	err = a.WithoutSuspects(id, err)
 	if rejoining && errors.Is(err, room.ErrNotFound) {
 		err = room.ErrCatchingUp
 	}
@@ -170,17 +180,17 @@ func (a *absence) findOnFjord(ctx context.Context, id room.ID) error {
 	return nil
 }
 
-// withoutSuspects turns the failed search of a deletion into room.ErrNotFound if only suspect nodes have not responded.
+// WithoutSuspects turns the failed search of a deletion into room.ErrNotFound if only suspect nodes have not responded.
 // That is no conclusion from a timeout, because they apply the tombstone when they return. A node that has
 // announced the room may still run its call, so the deletion keeps failing until that node responds or is dead.
-func (a *absence) withoutSuspects(id room.ID, err error) error {
+func (a *Reconciler) WithoutSuspects(id room.ID, err error) error {
 	undecided, ok := errors.AsType[directory.UndecidedError](err)
 	if a == nil || !ok || !undecided.Suspect {
 		return err
 	}
-	holders := a.others.Holders(id)
+	holders := a.Directory.Others.Holders(id)
 	for _, name := range undecided.Nodes {
-		x, _ := a.members.Find(name)
+		x, _ := a.Members.Find(name)
 		if !x.Fjord || x.Spans || x.Info.Spans || slices.Contains(holders, name) {
 			return err
 		}
@@ -188,69 +198,69 @@ func (a *absence) withoutSuspects(id room.ID, err error) error {
 	return room.ErrNotFound
 }
 
-// recordTwinDeletion follows a successful deletion. That of a peer matters only while its room is being handed over.
-func (a *absence) recordTwinDeletion(ctx context.Context, d localrooms.Deletion) {
+// RecordTwinDeletion follows a successful deletion. That of a peer matters only while its room is being handed over.
+func (a *Reconciler) RecordTwinDeletion(ctx context.Context, d localrooms.Deletion) {
 	if a == nil {
 		return
 	}
 	if entry := a.newEntry(d.Room, d.Member, d.Began); d.Member == "" || entry.Merging {
 		a.record(entry)
-		if a.custom.Chosen(d.Room) { // other ids are rarely used again
+		if a.Custom.Chosen(d.Room) { // other ids are rarely used again
 			a.awaitRecord(ctx, entry)
 		}
 	}
 }
 
 // record puts a tombstone in the table, and sends it to the other nodes. It does not block.
-func (a *absence) record(entry tombstoneEntry) {
+func (a *Reconciler) record(entry tombstoneEntry) {
 	if !tombstone.Valid(entry.Key) {
 		return
 	}
 	a.set(entry)
-	a.group.GoOwned("tombstone", nil, func(ctx context.Context) error {
+	a.Group.GoOwned("tombstone", nil, func(ctx context.Context) error {
 		a.spread(ctx, entry)
 		return nil
 	})
 }
 
 // awaitRecord does not fail the deletion, because the tombstone is in memory, and its write stays queued.
-func (a *absence) awaitRecord(ctx context.Context, entry tombstoneEntry) {
+func (a *Reconciler) awaitRecord(ctx context.Context, entry tombstoneEntry) {
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
 	if err := a.table.Await(ctx, entry.Key); err != nil && ctx.Err() == nil {
-		a.trouble.Log(slog.LevelWarn, "tombstone write", "cannot store a tombstone; after a restart, an absent node may bring back a deleted room", "error", err)
+		a.Trouble.Log(slog.LevelWarn, "tombstone write", "cannot store a tombstone; after a restart, an absent node may bring back a deleted room", "error", err)
 	}
 }
 
 // set warns only when a node has missed more than the table holds, because a busy cluster fills the table in normal use.
-func (a *absence) set(entry tombstoneEntry) {
+func (a *Reconciler) set(entry tombstoneEntry) {
 	a.table.Set(entry.Key, entry.Time)
 	if !a.anyAbsent() {
 		a.missed.Store(0)
 	} else if a.missed.Add(1)%tombstone.Limit == 0 {
 		a.table.MarkIncomplete()
-		a.log.Warn("too many rooms were deleted while a node was absent, dropping the oldest tombstones; "+
+		a.Log.Warn("too many rooms were deleted while a node was absent, dropping the oldest tombstones; "+
 			"a node that has been absent since then may bring back a deleted room", "limit", tombstone.Limit)
 	}
 }
 
 // spread reports whether all connected nodes have stored a tombstone.
-func (a *absence) spread(ctx context.Context, entry tombstoneEntry) bool {
+func (a *Reconciler) spread(ctx context.Context, entry tombstoneEntry) bool {
 	request, _ := json.Marshal(entry) // it has only plain values
 	stored := 0
-	for _, response := range a.client.AskAll(ctx, tombstoneAdd, request) {
+	for _, response := range a.Client.AskAll(ctx, tombstoneAdd, request) {
 		if response.Err == nil {
 			stored++
 		}
 	}
-	return stored == len(a.members.AllFjord())
+	return stored == len(a.Members.AllFjord())
 }
 
-func (a *absence) add(ctx context.Context, entry tombstoneEntry) (bool, error) {
+func (a *Reconciler) add(ctx context.Context, entry tombstoneEntry) (bool, error) {
 	if !tombstone.Valid(entry.Key) {
 		return false, fmt.Errorf("invalid tombstone %.64q", entry.Key)
 	}
-	if h, held := a.rooms.Holding(room.ID(entry.Key)); held && a.outlives(entry, h) && endsAtOnce(entry, h) {
+	if h, held := a.Rooms.Holding(room.ID(entry.Key)); held && a.outlives(entry, h) && endsAtOnce(entry, h) {
 		if err := a.yield(ctx, h, ""); err != nil {
 			return false, err
 		}
@@ -267,23 +277,23 @@ func endsAtOnce(entry tombstoneEntry, h room.Holding) bool {
 
 // enforce removes the member of a tombstone that is in the table. A room that absorbs another reads the table,
 // so the member is removed in either order.
-func (a *absence) enforce(ctx context.Context, entry tombstoneEntry) error {
+func (a *Reconciler) enforce(ctx context.Context, entry tombstoneEntry) error {
 	id, member := tombstone.Split(entry.Key)
 	if member == "" {
 		return nil
 	}
 	// Holding lists all members, which only a suspended room needs. A running room keeps its components,
 	// because the request may have named one as a peer.
-	_, err := a.rooms.Get(roomtype.WithAttendingPeers(ctx), id)
+	_, err := a.Rooms.Get(roomtype.WithAttendingPeers(ctx), id)
 	h, held := room.Holding{}, err == nil
 	if !held {
-		h, held = a.rooms.Holding(id)
+		h, held = a.Rooms.Holding(id)
 	}
 	if !held {
 		return nil
 	}
 	if !h.Suspended {
-		err := a.rooms.RemovePeer(ctx, id, member, "")
+		err := a.Rooms.RemovePeer(ctx, id, member, "")
 		if errors.Is(err, room.ErrNotFound) || errors.Is(err, room.ErrPeerNotFound) {
 			return nil
 		}
@@ -292,11 +302,11 @@ func (a *absence) enforce(ctx context.Context, entry tombstoneEntry) error {
 	if !slices.Contains(h.Members, member) {
 		return nil
 	}
-	return a.rooms.YieldMemberAt(ctx, id, member, time.UnixMicro(entry.Time))
+	return a.Rooms.YieldMemberAt(ctx, id, member, time.UnixMicro(entry.Time))
 }
 
 // outlives reports whether a tombstone is later than a room of this node.
-func (a *absence) outlives(entry tombstoneEntry, h room.Holding) bool {
+func (a *Reconciler) outlives(entry tombstoneEntry, h room.Holding) bool {
 	return entry.Time > max(h.Life, a.table.Time(entry.Key))
 }
 
@@ -312,10 +322,10 @@ type foundTombstone struct {
 	Owner string `json:",omitzero"` // of another room with that id
 }
 
-func (a *absence) read(ctx context.Context, q tombstoneQuery) (found []foundTombstone, _ error) {
+func (a *Reconciler) read(ctx context.Context, q tombstoneQuery) (found []foundTombstone, _ error) {
 	if q.Relay {
 		request, _ := json.Marshal(tombstoneQuery{From: q.From, Keys: q.Keys}) // strings
-		for _, response := range a.client.AskAll(ctx, tombstoneRead, request) {
+		for _, response := range a.Client.AskAll(ctx, tombstoneRead, request) {
 			var theirs []foundTombstone
 			if response.Err == nil && json.Unmarshal(response.JSON, &theirs) == nil {
 				found = append(found, theirs...)
@@ -328,13 +338,13 @@ func (a *absence) read(ctx context.Context, q tombstoneQuery) (found []foundTomb
 			continue
 		}
 		x := foundTombstone{tombstoneEntry: tombstoneEntry{Key: key, Time: at}}
-		for _, name := range a.others.Holders(room.ID(key)) {
+		for _, name := range a.Directory.Others.Holders(room.ID(key)) {
 			if name != q.From {
 				x.Owner = name
 			}
 		}
-		if a.rooms.Has(room.ID(key)) {
-			x.Owner = a.self
+		if a.Rooms.Has(room.ID(key)) {
+			x.Owner = a.Self
 		}
 		found = append(found, x)
 	}
