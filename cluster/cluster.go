@@ -24,7 +24,9 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/cluster/internal/saturation"
+	"github.com/fjord-media/fjord/cluster/internal/tunnel"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
@@ -68,7 +70,7 @@ type Options struct {
 	// PlainRule places rooms exactly as the original does: creations in flight
 	// do not count.
 	PlainRule bool
-	Routing   Routing
+	Routing   routing.Mode
 	Spanning  *Spanning // nil: a room is on one node
 	Limits    Limits
 	// Unreachable reports that clients cannot connect to this node at present, so that rooms are
@@ -135,6 +137,7 @@ type Cluster struct {
 	leaveFunc
 
 	node     erlang // nil: standalone
+	address  string
 	system   *actor.System
 	local    *localrooms.Rooms
 	bus      *bus.Port
@@ -142,7 +145,7 @@ type Cluster struct {
 	reports  *bus.Reports
 	visibility
 	others      *remoterooms.Table
-	anywhere    *anywhere
+	anywhere    *routing.Anywhere
 	spanning    *spanning // nil: a room is on one node
 	exploration exploration
 	webhooks    *failover.Webhooks
@@ -187,7 +190,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		opts.Bus = bus.New()
 	}
 	c := &Cluster{
-		node: n, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
+		node: n, address: opts.Address, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
 		bus: bus.PortOf(opts.Bus), cancel: func() {}, failed: make(chan error, 1),
 		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
 	}
@@ -287,16 +290,12 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		return err
 	}
 	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
-	c.router = newRouter(c.node, parts, opts)
 	copies := absence.NewCopies(opts.Store)
-	if rooms, ok := opts.Local.(*room.Local); ok && opts.Spanning == nil { // the replica has tombstones of its own
-		c.router.absence, err = absence.New(absence.Options{
-			Self: c.node.Name(), Rooms: rooms, Copies: copies, Custom: c.router.custom, Revoke: opts.Revoke,
-			Members: parts.members, Client: parts.client, Directory: c.router.directory, Group: c.group, Log: c.log, Trouble: c.router.trouble,
-		})
-		if err != nil {
-			return err
-		}
+	parts.copies = copies
+	if c.router, err = newRouter(c.node, parts, opts); err != nil {
+		return err
+	}
+	if c.router.absence != nil {
 		c.router.absence.OnMoved(func(owner string, id room.ID) {
 			if c.pubsub != nil {
 				c.pubsub.TellRoomsMoved(parts.members.AllFjord(), owner, []room.ID{id})
@@ -308,11 +307,10 @@ func (c *Cluster) distribute(opts Options) (err error) {
 		Created: c.router.absence.Announced, Listed: c.router.absence.Listed, Group: c.group, Log: c.log,
 	}
 	c.router.watcher.Subscribe()
-	c.anywhere = newAnywhere(c.router)
-	c.anywhere.spanning = c.spanning
-	served := c.router.servedRooms()
+	c.anywhere = routing.NewAnywhere(c.router.routes, creator{c.router}, c.group)
+	served := c.router.routes.ServedRooms()
 	c.server = fishjam.Serve(c.node, &roomServer{
-		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), c.anywhere.withTunnels(withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), withOthers(c.router.absence.Handlers(), withCommands(served, withOthers(copies.Handlers(), opts.Questions))))))), log: c.log,
+		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), withOthers(Questions{tunnel.Request: c.anywhere.Tunnels.Handle}, withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), withOthers(c.router.absence.Handlers(), withCommands(served, withOthers(copies.Handlers(), opts.Questions))))))), log: c.log,
 		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
 		ready: c.ready,
 	}, gateway.AnyPid(c.gateway), c.log)

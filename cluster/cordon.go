@@ -138,7 +138,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 	// A node that knows its own cordon reports itself as full, which every media server respects.
 	enforced := name == c.node.Name()
 	if enforced {
-		s.Connected, s.Rooms = true, new(c.router.locator.occupied())
+		s.Connected, s.Rooms = true, new(c.router.routes.Locator().Occupied())
 	}
 	for i, n := range nodes {
 		confirmed := n.Fjord && errs[i] == nil

@@ -12,22 +12,24 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
 )
 
-func routeTransparently(ms []*fakeMember) []*fakeMember {
-	for _, m := range ms {
-		m.router.locator = newLocator(m.router, RouteTransparent, nil)
-	}
-	return ms
+// transparentMesh is meshOf with RouteTransparent.
+func transparentMesh(t *testing.T, size int) []*fakeMember {
+	t.Helper()
+	net := newFakeNet()
+	net.routing = RouteTransparent
+	return net.meshOf(t, size)
 }
 
 // besideFishjam connects Fjord nodes and one that lacks Fjord's calls.
 func besideFishjam(t *testing.T, size int) (ms []*fakeMember, other *fakeMember) {
 	t.Helper()
-	ms = routeTransparently(meshOf(t, size))
+	ms = transparentMesh(t, size)
 	other = ms[0].net.addMember(t, "fishjam@h")
 	maps.DeleteFunc(other.funs, func(name string, _ fishjam.Function) bool { return !strings.HasPrefix(name, "Elixir.Fishjam") })
 	for _, m := range ms {
@@ -55,7 +57,7 @@ func TestDistantMembersRespondCorrectly(t *testing.T) {
 	for round := range 12 {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, rtt := t.Context(), time.Duration(1+round)*50*time.Millisecond
-			ms := routeTransparently(meshOf(t, 2+round%4))
+			ms := transparentMesh(t, 2+round%4)
 			for _, m := range ms {
 				m.router.members.MeasureWith(func(name string) time.Duration {
 					if name == m.name {
@@ -83,13 +85,13 @@ func TestDistantMembersRespondCorrectly(t *testing.T) {
 
 func TestNotFoundNeedsEvidence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, ms := t.Context(), routeTransparently(meshOf(t, 3))
+		ctx, ms := t.Context(), transparentMesh(t, 3)
 		entry, lost := ms[0].router, ms[2]
 		_, _ = ms[1].local.Create(ctx, room.Config{RoomID: "healthy"})
 		entry.others.Made(lost.name, "old", "", time.Now(), time.Now())
 		check := func(state string, read, other error) {
 			t.Helper()
-			expectError(t, state+": a token's new room", newAnywhere(entry).CreateForToken(ctx, room.Config{RoomID: room.ID(state)}, permitToken), nil)
+			expectError(t, state+": a token's new room", routing.NewAnywhere(entry.routes, creator{entry}, entry.group).CreateForToken(ctx, room.Config{RoomID: room.ID(state)}, permitToken), nil)
 			if took := elapsed(func() { expectError(t, state+": another node's room", errorOf(entry.Get(ctx, "healthy")), nil) }); took > 0 {
 				t.Errorf("%s: another node's room took %s", state, took)
 			}
@@ -102,7 +104,8 @@ func TestNotFoundNeedsEvidence(t *testing.T) {
 		defer lost.unfreeze()
 		check("frozen", room.ErrUnreachable, room.ErrUnreachable)
 		lost.net.kill(lost.name)
-		expectError(t, "disconnected: its HLS stream", errorOf(entry.locator.knownOwner(ctx, "old")), room.ErrUnreachable)
+		_, _, err := entry.Elsewhere(ctx, "old")
+		expectError(t, "disconnected: its HLS stream", err, room.ErrUnreachable)
 		check("disconnected", room.ErrUnreachable, room.ErrUnreachable)
 		entry.members.Update(func(table *membership.Table, now time.Time) {
 			table.Tick(now.Add(membership.DefaultGrace), time.Time{})
@@ -113,7 +116,7 @@ func TestNotFoundNeedsEvidence(t *testing.T) {
 
 func TestKnownOwnerCostsOneRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, ms := t.Context(), routeTransparently(meshOf(t, 3))
+		ctx, ms := t.Context(), transparentMesh(t, 3)
 		entry := ms[0].router
 		for i, id := range []room.ID{"known", "moved"} {
 			_, _ = ms[1+i].local.Create(ctx, room.Config{RoomID: id})
@@ -156,7 +159,7 @@ func TestFishjamKeepsItsIDs(t *testing.T) {
 func TestTokensCreateRoomsOnlyWithIdentities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms, other := besideFishjam(t, 2)
-		rooms := newAnywhere(ms[0].router)
+		rooms := routing.NewAnywhere(ms[0].router.routes, creator{ms[0].router}, ms[0].router.group)
 		for i := range 10 {
 			cfg := room.Config{RoomID: room.ID(fmt.Sprint("room", i))}
 			err := rooms.CreateForToken(t.Context(), cfg, func(context.Context) error { return room.ErrTokenRevoked })

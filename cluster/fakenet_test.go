@@ -32,6 +32,8 @@ type fakeNet struct {
 	nodes map[string]*fakeNode
 	cut   map[[2]string]bool
 
+	routing Routing // of the members that are added
+
 	waits      sync.Once
 	performing sync.WaitGroup // what nodes do for others
 }
@@ -433,7 +435,10 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordons, announced: func() {}, group: group}
 	parts.others = remoterooms.NewTable(parts.members, 0, bus.PortOf(bus.New()))
 	parts.client = members.NewClient(n, parts.members, group, log)
-	m.router = newRouter(n, parts, Options{Address: m.local.address, Logger: log})
+	var err error
+	if m.router, err = newRouter(n, parts, Options{Address: m.local.address, Routing: f.routing, Logger: log}); err != nil {
+		t.Fatal(err)
+	}
 	m.router.watcher = &remoterooms.Watcher{
 		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.Listed, Log: log,
 	}

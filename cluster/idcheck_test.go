@@ -15,7 +15,12 @@ import (
 
 func meshOf(t *testing.T, size int) []*fakeMember {
 	t.Helper()
-	return newFakeNet().mesh(t, []string{"f1@h", "f2@h", "f3@h", "f4@h", "f5@h"}[:size]...)
+	return newFakeNet().meshOf(t, size)
+}
+
+func (f *fakeNet) meshOf(t *testing.T, size int) []*fakeMember {
+	t.Helper()
+	return f.mesh(t, []string{"f1@h", "f2@h", "f3@h", "f4@h", "f5@h"}[:size]...)
 }
 
 func TestSlowMembersCauseNoDuplicate(t *testing.T) {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/room"
 )
@@ -20,7 +21,7 @@ var (
 	_ optionalRooms = (*span.Rooms)(nil)
 	_ optionalRooms = (*localrooms.Rooms)(nil)
 	_ optionalRooms = (*Router)(nil)
-	_ optionalRooms = (*anywhere)(nil)
+	_ optionalRooms = (*routing.Anywhere)(nil)
 
 	_ localrooms.TokenTimer = (*room.Local)(nil)
 	_ localrooms.TokenTimer = (*span.Rooms)(nil)

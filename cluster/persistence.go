@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/absence"
-	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -53,19 +52,6 @@ func (c *Cluster) AwaitRestored(ctx context.Context) {
 	case <-c.router.absence.Waiting:
 	}
 }
-
-// recreateAnywhere is recreate for a room of any Fjord node, whatever the routing mode.
-func (r *Router) recreateAnywhere(ctx context.Context, cfg room.Config) (room.Created, error) {
-	search := r.searching(false)
-	existing, err := localrooms.Recreate(ctx, search, cfg)
-	if err != nil {
-		return room.Created{}, err
-	}
-	address, err := routed(ctx, search, cfg.RoomID, r.ownAddress, r.client.PeerAddress)
-	return room.Created{Room: existing, Address: address}, err
-}
-
-func (r *Router) ownAddress() (string, error) { return r.address, nil }
 
 // keepStoringNodes leaves, for a persistent room, the candidates that have a state file. This node stays
 // one without a file only if there is no other.

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/room"
 )
 
 func TestOlderNodeHasNoCallStates(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = RouteTransparent })
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = routing.Transparent })
 	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)

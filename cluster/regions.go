@@ -10,19 +10,6 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 )
 
-// Regions implements room.RegionLister.
-func (r *Router) Regions() []string {
-	regions := r.local.Regions()
-	for _, m := range r.members.List(func(x *members.Node) bool { return x.Info.Region != "" }) {
-		regions = append(regions, m.Info.Region)
-	}
-	slices.Sort(regions)
-	return slices.Compact(regions)
-}
-
-// Regions implements room.RegionLister.
-func (a allRooms) Regions() []string { return a.router.Regions() }
-
 // siteOf has the region and RTT of a member. A nearby one without a region counts as in this node's.
 // Otherwise Fishjam and older nodes, which report none, would get no rooms.
 func (r *Router) siteOf(name string) placement.Node {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -28,12 +29,12 @@ func (c closeReason) Close(_ int, reason string) { c <- reason }
 // it without the reason.
 func TestRemovalReasonIsRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, RouteTransparent, removalReasonIsRouted)
+	inBothFormats(t, routing.Transparent, removalReasonIsRouted)
 }
 
 func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
 	last := "Peer removed"
-	if all[0].router.remote(t.Context(), all[2].name).Commands {
+	if all[0].router.client.RemoteOf(t.Context(), all[2].name).Commands {
 		last += ": too loud"
 	}
 	all[2].erl.Handle("Elixir.Fishjam.Local.Room", "remove_peer", 3, nil) // as before there were reasons

@@ -19,10 +19,10 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -68,10 +68,16 @@ func deadlinesFor(usage time.Duration) deadlines {
 	}
 }
 
+type forwarder = routing.Forwarder
+
 // Router is the rooms of the whole cluster: it creates rooms on the member with
 // the least load, and passes other requests on as Routing says.
 type Router struct {
 	forwarder
+	routes        *routing.Router
+	self          string
+	local         *localrooms.Rooms
+	client        *members.Client
 	limits        deadlines
 	others        *remoterooms.Table
 	resending     *bus.Resender // nil without a Cluster
@@ -102,32 +108,42 @@ type routerParts struct {
 	resending *bus.Resender
 	cordons   *cordon.Store
 	spanning  *span.Service // nil: a room is on one node
+	copies    *absence.Copies
 	announced func()
 	group     *run.Group
 }
 
 // newRouter makes a Router with all that it owns.
-func newRouter(n erlang, p routerParts, opts Options) *Router {
+func newRouter(n erlang, p routerParts, opts Options) (*Router, error) {
 	client, local, limits := p.client, p.local, deadlinesFor(opts.UsageLimit)
 	trouble := logx.NewRepeats(opts.Logger)
 	rooms := &directory.Directory{Self: n.Name(), Client: client, Members: p.members, Others: p.others, Has: local.Has, Trouble: trouble}
 	r := &Router{
-		limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members,
+		self: n.Name(), local: local, client: client, limits: limits, others: p.others, resending: p.resending, waitAnnounced: p.announced, members: p.members,
 		balancer: placement.New(n.Name(), opts.PlainRule, local.Usage, limits.total),
 		ids: roomid.New(roomid.Options{
 			Self: n.Name(), Client: client, Members: p.members, Directory: rooms, ClaimLimit: limits.claim, ReserveLimit: limits.reserve, Group: p.group, Log: opts.Logger,
 		}),
 		custom: roomid.NewCustom(local.Has), stale: newStaleRooms(), group: p.group, log: opts.Logger, trouble: trouble, directory: rooms,
 	}
-	r.forwarder = forwarder{
-		self: n.Name(), address: opts.Address, client: client, local: local, locator: newLocator(r, opts.Routing, p.spanning), remote: client.RemoteOf,
-		margin: p.members.Margin, missing: r.deleteMissing,
-		withoutSuspects: func(id room.ID, err error) error { return r.absence.WithoutSuspects(id, err) },
+	if local, ok := opts.Local.(*room.Local); ok && opts.Spanning == nil { // the replica has tombstones of its own
+		var err error
+		r.absence, err = absence.New(absence.Options{
+			Self: n.Name(), Rooms: local, Copies: p.copies, Custom: r.custom, Revoke: opts.Revoke,
+			Members: p.members, Client: client, Directory: rooms, Group: p.group, Log: opts.Logger, Trouble: trouble,
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	r.cordons = &cordonsync.Syncer{Store: p.cordons, Members: p.members, Client: client, Occupied: r.locator.occupied, Group: p.group}
+	r.routes = routing.New(routing.Options{
+		Self: n.Name(), Address: opts.Address, Mode: opts.Routing, Span: p.spanning, Absence: r.absence,
+		Local: local, Custom: r.custom, Members: p.members, Client: client, Directory: rooms,
+	})
+	r.forwarder = r.routes.Forwarder
+	r.cordons = &cordonsync.Syncer{Store: p.cordons, Members: p.members, Client: client, Occupied: r.routes.Locator().Occupied, Group: p.group}
 	client.Subscribe(probeObserver{r})
-	local.OnDeleted(r.deleteTwin)
-	return r
+	return r, nil
 }
 
 // Create places a room. Config.RoomID "" means a server-made id; then members
@@ -143,7 +159,7 @@ func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, err
 	if !known && !r.members.AnyStores() { // only a restored room can be recreated
 		return created, err
 	}
-	created, err = r.recreateAnywhere(ctx, cfg)
+	created, err = r.routes.Recreate(ctx, cfg)
 	// A spanning room that was stored only for its deletions ends when a node takes it over.
 	if errors.Is(err, room.ErrExists) && known && !r.local.Has(cfg.RoomID) {
 		return r.createNew(ctx, cfg, nil)
@@ -152,10 +168,10 @@ func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, err
 }
 
 func (r *Router) createNew(ctx context.Context, cfg room.Config, token tokenCheck) (room.Created, error) {
-	if err := r.locator.ready(ctx); err != nil {
+	if err := r.routes.Locator().Ready(ctx); err != nil {
 		return room.Created{}, err
 	}
-	if r.locator.namesOwner() && cfg.Dialect == "" {
+	if r.routes.Locator().NamesOwner() && cfg.Dialect == "" {
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
 	if cfg.RoomID != "" && r.directory.Rejoining.Load() {
@@ -193,7 +209,7 @@ func (r *Router) createAlone(ctx context.Context, cfg room.Config, token tokenCh
 
 // existing refuses the creation of a room that exists.
 func (r *Router) existing(ctx context.Context, cfg room.Config) (room.Created, error) {
-	if err := r.locator.confirm(ctx, cfg.RoomID); err != nil {
+	if err := r.routes.Locator().Confirm(ctx, cfg.RoomID); err != nil {
 		return room.Created{}, err
 	}
 	return room.Created{}, fmt.Errorf("room %s: %w", cfg.RoomID, room.ErrExists)
@@ -223,7 +239,7 @@ func (r *Router) createCounted(ctx context.Context, cfg room.Config, custom bool
 	}
 	created, err := r.local.Create(ctx, cfg)
 	if errors.Is(err, room.ErrUnconfirmed) && !custom { // no client learns its id
-		r.locator.discard(cfg.RoomID)
+		r.routes.Locator().Discard(cfg.RoomID)
 	}
 	if err != nil {
 		return room.Created{}, err
@@ -237,7 +253,7 @@ func (r *Router) createCounted(ctx context.Context, cfg room.Config, custom bool
 
 // newID is a server-made id for a room on a node.
 func (r *Router) newID(node string) room.ID {
-	if r.locator.namesOwner() {
+	if r.routes.Locator().NamesOwner() {
 		return fishjam.RoutedID(node)
 	}
 	return room.NewID()
@@ -245,80 +261,14 @@ func (r *Router) newID(node string) room.ID {
 
 // List reads all rooms: of this node, or with routing of all members. room.ErrUnreachable
 // if the list would be incomplete.
-func (r *Router) List(ctx context.Context) ([]room.Room, error) { return r.list(ctx, r.locator) }
+func (r *Router) List(ctx context.Context) ([]room.Room, error) { return r.routes.List(ctx) }
 
-func (r *Router) list(ctx context.Context, mode locator) ([]room.Room, error) {
-	lists, err := r.listByNode(ctx, mode)
-	if err != nil {
-		return nil, err
-	}
-	return r.merge(ctx, lists), nil
-}
+// Regions implements room.RegionLister.
+func (r *Router) Regions() []string { return r.routes.Regions() }
 
-// listByNode returns the list of this node first.
-func (r *Router) listByNode(ctx context.Context, mode locator) ([]members.NodeRooms, error) {
-	if err := r.locator.ready(ctx); err != nil {
-		return nil, err
-	}
-	if mode.routes() && r.directory.Rejoining.Load() {
-		return nil, room.ErrCatchingUp
-	}
-	rooms, err := r.local.List(ctx)
-	lists := []members.NodeRooms{{Node: r.self, Rooms: rooms}}
-	if err != nil || !mode.routes() {
-		return lists, err
-	}
-	others, err := r.listOthers(ctx, mode)
-	return append(lists, others...), err
-}
+// creator is a routing.Creator.
+type creator struct{ *Router }
 
-// merge joins the lists of listByNode, and adds the rooms of the replica that they lack.
-func (r *Router) merge(ctx context.Context, lists []members.NodeRooms) []room.Room {
-	rooms := lists[0].Rooms
-	for _, list := range lists[1:] {
-		rooms = append(rooms, list.Rooms...)
-	}
-	return r.locator.complete(ctx, rooms)
-}
-
-// listOthers reads the rooms of the members that take part in routing. Only members whose rooms
-// are in the replica may be missing.
-func (r *Router) listOthers(ctx context.Context, mode locator) ([]members.NodeRooms, error) {
-	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+2*r.members.MaxMargin()) // a long list takes several RTTs
-	defer cancel()
-	now := time.Now()
-	r.client.AwaitProbesFor(ctx, members.SearchLimit, func(x *members.Node) bool { return !x.Fjord && (x.Server || members.IsProbing(x, now)) })
-	missing := func(name string, err error) error {
-		r.client.LogFailure(slog.LevelWarn, "cannot list the rooms of a member", name, err)
-		return fmt.Errorf("list the rooms of %s: %w", name, room.ErrUnreachable)
-	}
-	var asked []fishjam.Remote
-	for _, x := range r.directory.Servers("") {
-		switch {
-		case r.members.Replicates(x.Node) && (!x.Probed || !x.Responds(now)):
-		case !x.Probed:
-			return nil, missing(x.Node, context.DeadlineExceeded)
-		case !mode.lists(x.Remote):
-		case !x.Connected:
-			return nil, missing(x.Node, node.ErrNoConnection)
-		default:
-			asked = append(asked, x.Remote)
-		}
-	}
-	lists := make([]members.NodeRooms, len(asked))
-	var g run.Parallel
-	for i, on := range asked {
-		g.Go(func() error {
-			rooms, err := r.client.RoomsOn(on).List(ctx)
-			lists[i] = members.NodeRooms{Node: on.Node, Rooms: rooms}
-			if x, _ := r.members.Find(on.Node); err != nil && !x.Leaving && !r.members.Replicates(on.Node) {
-				return missing(on.Node, err)
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	return lists, nil
+func (c creator) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
+	return c.createForToken(ctx, cfg, check)
 }

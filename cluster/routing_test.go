@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -16,7 +17,7 @@ import (
 )
 
 // routingLab is three nodes with a way of routing and a room on each.
-func routingLab(t *testing.T, how Routing) ([]*labNode, []room.ID) {
+func routingLab(t *testing.T, how routing.Mode) ([]*labNode, []room.ID) {
 	t.Helper()
 	all := newLab(t).fjordsWith(t, 3, func(o *Options) { o.Routing = how })
 	wait.For(t, "probed", func() bool { return all[2].fjordsKnown() == 2 })
@@ -32,7 +33,7 @@ func routingLab(t *testing.T, how Routing) ([]*labNode, []room.ID) {
 }
 
 // inBothFormats runs a test with commands, and with the terms that released nodes exchange.
-func inBothFormats(t *testing.T, how Routing, test func(t *testing.T, all []*labNode, ids []room.ID)) {
+func inBothFormats(t *testing.T, how routing.Mode, test func(t *testing.T, all []*labNode, ids []room.ID)) {
 	t.Helper()
 	for _, format := range []string{"commands", "terms"} {
 		t.Run(format, func(t *testing.T) {
@@ -84,7 +85,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 // Every operation works through every node.
 func TestRequestsAreRouted(t *testing.T) {
 	t.Parallel()
-	for name, how := range map[string]Routing{"by id": RouteByID, "transparent": RouteTransparent} {
+	for name, how := range map[string]routing.Mode{"by id": routing.ByID, "transparent": routing.Transparent} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inBothFormats(t, how, requestsAreRouted)
@@ -157,7 +158,7 @@ func requestsAreRouted(t *testing.T, all []*labNode, ids []room.ID) {
 // Without routing a room is found on its own node only.
 func TestRoomsAreLocalWithoutRouting(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteNone)
+	all, ids := routingLab(t, routing.None)
 	if _, err := all[0].Service().Get(t.Context(), ids[1]); !errors.Is(err, room.ErrNotFound) {
 		t.Error(err)
 	}
@@ -172,7 +173,7 @@ func TestRoomsAreLocalWithoutRouting(t *testing.T) {
 // Ids of the routing flag name their owner, whatever the client asked for.
 func TestRoutedIDs(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteByID)
+	all, ids := routingLab(t, routing.ByID)
 	for i, id := range ids {
 		if owner, ok := fishjam.NodeOfID(id); !ok || owner != all[i].name || len(strings.Split(string(id), "-")) != 5 {
 			t.Errorf("%s names %q", id, owner)
@@ -204,8 +205,9 @@ func TestRoutedIDs(t *testing.T) {
 
 // A frozen owner costs a request its limit, and is told apart from no room.
 func TestUnreachableOwner(t *testing.T) {
-	ms := newFakeNet().mesh(t, "f1@h", "f2@h")
-	ms[0].router.locator = newLocator(ms[0].router, RouteByID, nil)
+	net := newFakeNet()
+	net.routing = RouteByID
+	ms := net.mesh(t, "f1@h", "f2@h")
 	id := fishjam.RoutedID("f2@h")
 	ms[1].mu.Lock()
 	ms[1].dead = true
@@ -217,14 +219,14 @@ func TestUnreachableOwner(t *testing.T) {
 
 // A node that was still starting at its first probe gets rooms before its second.
 func TestRoutingBeforeTheProbe(t *testing.T) {
-	all, ids := routingLab(t, RouteTransparent)
+	all, ids := routingLab(t, routing.Transparent)
 	r, owner := all[2].router, all[0].router.self
 	r.members.Up(owner, 0) // forgets the probe
 	r.members.Answered(owner)
 	if rooms, err := r.List(t.Context()); err != nil || len(rooms) != len(ids) {
 		t.Errorf("list: %v, %v", rooms, err)
 	}
-	if added, err := r.AddPeerAt(t.Context(), ids[0], room.PeerConfig{Type: room.PeerWebRTC}); err != nil || added.Address != all[0].router.address {
+	if added, err := r.AddPeerAt(t.Context(), ids[0], room.PeerConfig{Type: room.PeerWebRTC}); err != nil || added.Address != all[0].address {
 		t.Errorf("add a peer: %+v, %v", added, err)
 	}
 }
@@ -232,7 +234,7 @@ func TestRoutingBeforeTheProbe(t *testing.T) {
 // A node of an earlier release ignores the life, so the node that forwards the request refuses it.
 func TestLifeOnAnOlderNode(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, RouteTransparent, lifeOnAnOlderNode)
+	inBothFormats(t, routing.Transparent, lifeOnAnOlderNode)
 }
 
 func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
@@ -257,8 +259,8 @@ func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 // Other nodes and Erlang programs bypass the checks of the HTTP layer.
 func TestLimitsOfCalls(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, RouteTransparent)
-	client, to := all[2].router.client, all[2].router.remote(t.Context(), all[0].name)
+	all, ids := routingLab(t, routing.Transparent)
+	client, to := all[2].router.client, all[2].router.client.RemoteOf(t.Context(), all[0].name)
 	long := strings.Repeat("x", 300<<10)
 	for _, cfg := range []room.Config{{RoomID: room.ID(long[:room.MaxID+1])}, {RoomID: "hook", WebhookURL: &long}} {
 		if _, err := client.Create(t.Context(), to, cfg, true); err == nil || all[0].rooms.Has(cfg.RoomID) {

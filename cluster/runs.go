@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/room"
 )
 
 // RespondingRuns returns the Erlang creations of the other Fjord nodes that respond, by name.
@@ -66,13 +67,26 @@ func (c *Cluster) Member(name string) (*members.Member, bool) {
 
 // BindsInvitations reports whether every node that may receive an invitation of this node reads
 // those that are bound to the life of a room. With routing, that is every connected Fjord node.
-func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.bindsInvitations() }
-
-func (r *Router) bindsInvitations() bool {
-	return !r.locator.routes() || len(r.members.List(func(x *members.Node) bool { return x.Fjord && !x.Lives })) == 0
-}
+func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.routes.BindsInvitations() }
 
 // RevokesInvitations reports whether every connected Fjord node refuses revoked invitations.
 func (c *Cluster) RevokesInvitations() bool {
 	return c.node == nil || len(c.router.members.List(func(x *members.Node) bool { return x.Fjord && !x.Info.Revokes })) == 0
+}
+
+// Anywhere is Service for join tokens: it finds a room on any Fjord node, also without request
+// routing, and its Join takes a websocket to that node.
+func (c *Cluster) Anywhere() Rooms {
+	if c.node == nil {
+		return c.local
+	}
+	return c.anywhere
+}
+
+// NodeOf finds the other node that has a room which does not span nodes, and its FJ_HOST.
+func (c *Cluster) NodeOf(ctx context.Context, id room.ID) (name, address string, found bool) {
+	if c.node == nil {
+		return "", "", false
+	}
+	return c.router.routes.NodeOf(ctx, id)
 }

@@ -68,7 +68,7 @@ func (r *Router) deleteStaleRooms(name string) {
 	}
 	r.group.GoOwned("delete late rooms", nil, func(ctx context.Context) error {
 		for i, id := range ids {
-			limited, cancel := context.WithTimeout(ctx, deleteLimit+r.margin(name))
+			limited, cancel := context.WithTimeout(ctx, deleteLimit+r.members.Margin(name))
 			err := r.discardRemote(limited, to, id)
 			cancel()
 			if err != nil && !errors.Is(err, room.ErrNotFound) {

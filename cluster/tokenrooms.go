@@ -13,19 +13,6 @@ import (
 // tokenCheck returns an error if a join token may not create its room. It is nil for other creations.
 type tokenCheck func(context.Context) error
 
-// Knows reports whether this node has a room or has been notified of it.
-func (a *anywhere) Knows(id room.ID) bool {
-	_, known := a.router.directory.Known(id)
-	return known
-}
-
-// CreateForToken creates the room of a join token, unless check fails, on a node that supports identities.
-func (a *anywhere) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
-	cfg.Attributes = roomattr.Encode(roomattr.Apply(roomattr.Decode(cfg.Attributes), map[string]string{roomattr.Implicit: "true"}))
-	_, err := a.router.createNew(ctx, cfg, check)
-	return err
-}
-
 // during runs the check while the id is being reserved, because both wait for all other nodes.
 func (check tokenCheck) during(ctx context.Context, reserved func() (*roomid.Reservation, error)) (*roomid.Reservation, error) {
 	if check == nil {
@@ -50,4 +37,11 @@ func (p *creation) keepNodesWithIdentities(ctx context.Context) {
 		x := p.members.Get(l.Node)
 		return !x.Identities || p.cfg.Dialect != "" && !slices.Contains(x.Info.Dialects, p.cfg.Dialect)
 	})
+}
+
+// createForToken creates the room of a join token, unless check fails, on a node that supports identities.
+func (r *Router) createForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
+	cfg.Attributes = roomattr.Encode(roomattr.Apply(roomattr.Decode(cfg.Attributes), map[string]string{roomattr.Implicit: "true"}))
+	_, err := r.createNew(ctx, cfg, check)
+	return err
 }

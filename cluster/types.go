@@ -5,6 +5,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/routing"
 )
 
 // What lets other nodes reach the actors of this one.
@@ -38,4 +39,14 @@ type (
 	Signer        = localrooms.Signer        // signs what clients enter this node's rooms with
 	BindingSigner = localrooms.BindingSigner // a Signer whose invitations end with their room
 	HidingSigner  = localrooms.HidingSigner  // a Signer that has tokens for hidden viewers
+)
+
+// Routing is how requests about a room find it.
+type Routing = routing.Mode
+
+// The ways of routing.
+const (
+	RouteNone        = routing.None        // a room is found on its own node only, as in Fishjam 0.6.3
+	RouteByID        = routing.ByID        // room ids end with the owner's name, so clients cannot choose them
+	RouteTransparent = routing.Transparent // every Fjord node answers for the rooms of all
 )

@@ -129,7 +129,7 @@ func (r *Router) answers(ctx context.Context, asked []members.Node) []Load {
 func (r *Router) usageTimeout(asked []members.Node) time.Duration {
 	limit := r.limits.usage
 	for _, c := range asked {
-		limit = max(limit, r.margin(c.Node)+max(r.limits.usage, min(c.ResponseTime*3/2, r.limits.slow)))
+		limit = max(limit, r.members.Margin(c.Node)+max(r.limits.usage, min(c.ResponseTime*3/2, r.limits.slow)))
 	}
 	return limit
 }
@@ -138,7 +138,7 @@ func (r *Router) usageTimeout(asked []members.Node) time.Duration {
 // A node of the original asks each of its rooms: with thousands it is slow, but well.
 func (r *Router) measure(of fishjam.Remote) {
 	r.group.GoOwned("measure", nil, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, r.limits.slow+r.margin(of.Node))
+		ctx, cancel := context.WithTimeout(ctx, r.limits.slow+r.members.Margin(of.Node))
 		defer cancel()
 		began := time.Now()
 		_, err := r.client.Usage(ctx, of)

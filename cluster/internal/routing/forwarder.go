@@ -1,4 +1,4 @@
-package cluster
+package routing
 
 import (
 	"cmp"
@@ -12,32 +12,32 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
-	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/room"
 )
 
-// Routing is how requests about a room find it.
-type Routing int
+// Mode is how requests about a room find it.
+type Mode int
 
 // The ways of routing.
 const (
 	// RouteNone: a room is found on its own node only, as in Fishjam 0.6.3.
-	RouteNone Routing = iota
+	None Mode = iota
 	// RouteByID: room ids end with the owner's name, as in Fishjam's main branch
 	// with FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED. Clients cannot choose ids.
-	RouteByID
+	ByID
 	// RouteTransparent: every Fjord node answers for the rooms of all Fjord
 	// nodes, whatever their ids.
-	RouteTransparent
+	Transparent
 )
 
-// forwarder runs the requests about one room on the node that its locator names.
-type forwarder struct {
+// Forwarder runs the requests about one room on the node that its locator names. cluster.Router embeds it, so its
+// exported methods are public.
+type Forwarder struct {
 	self    string
 	address string // FJ_HOST
 	client  *members.Client
 	local   *localrooms.Rooms
-	locator locator
+	locator Locator
 	margin  func(names ...string) time.Duration
 	remote  func(ctx context.Context, name string) fishjam.Remote
 	// missing makes the deletion of something that was not found last. nil: the node of the client does that.
@@ -47,7 +47,7 @@ type forwarder struct {
 }
 
 // routed runs an operation where the room is: local on this node, or remote for another.
-func routed[T any](ctx context.Context, r *forwarder, id room.ID, local func() (T, error), remote func(context.Context, fishjam.Remote) (T, error)) (T, error) {
+func routed[T any](ctx context.Context, r *Forwarder, id room.ID, local func() (T, error), remote func(context.Context, fishjam.Remote) (T, error)) (T, error) {
 	var value T
 	err := r.locator.at(ctx, id, func(name string) (err error) {
 		if name == r.self {
@@ -67,19 +67,19 @@ func routed[T any](ctx context.Context, r *forwarder, id room.ID, local func() (
 }
 
 // atOwner is routed for a request that is the same on this node and on another.
-func atOwner[T any](ctx context.Context, r *forwarder, id room.ID, do func(context.Context, command.Rooms) (T, error)) (T, error) {
+func atOwner[T any](ctx context.Context, r *Forwarder, id room.ID, do func(context.Context, command.Rooms) (T, error)) (T, error) {
 	return routed(ctx, r, id, func() (T, error) { return do(ctx, r.local) },
 		func(ctx context.Context, on fishjam.Remote) (T, error) { return do(ctx, r.client.RoomsOn(on)) })
 }
 
 // changeAtOwner is atOwner for a request without a result.
-func changeAtOwner(ctx context.Context, r *forwarder, id room.ID, do func(context.Context, command.Rooms) error) error {
+func changeAtOwner(ctx context.Context, r *Forwarder, id room.ID, do func(context.Context, command.Rooms) error) error {
 	_, err := atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (struct{}, error) { return struct{}{}, do(ctx, rooms) })
 	return err
 }
 
 // deleteAtOwner is changeAtOwner for the deletion of a room, or of its peer or component.
-func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string, do func(context.Context, command.Rooms) error) error {
+func deleteAtOwner(ctx context.Context, r *Forwarder, id room.ID, member string, do func(context.Context, command.Rooms) error) error {
 	d := localrooms.Deletion{Room: id, Member: member, Began: time.Now()}
 	for repeats := r.locator.routes(); ; repeats = false {
 		d.Result = changeAtOwner(ctx, r, id, do)
@@ -100,35 +100,35 @@ func deleteAtOwner(ctx context.Context, r *forwarder, id room.ID, member string,
 }
 
 // Get reads a room.
-func (r *forwarder) Get(ctx context.Context, id room.ID) (room.Room, error) {
+func (r *Forwarder) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.Room, error) {
 		return rooms.Get(ctx, id)
 	})
 }
 
 // Life implements room.Lives.
-func (r *forwarder) Life(ctx context.Context, id room.ID) (int64, error) {
+func (r *Forwarder) Life(ctx context.Context, id room.ID) (int64, error) {
 	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (int64, error) {
 		return rooms.Life(ctx, id)
 	})
 }
 
 // Delete ends a room.
-func (r *forwarder) Delete(ctx context.Context, id room.ID) error {
+func (r *Forwarder) Delete(ctx context.Context, id room.ID) error {
 	return deleteAtOwner(ctx, r, id, "", func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.Delete(ctx, id)
 	})
 }
 
 // AddPeer adds a peer to a room.
-func (r *forwarder) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+func (r *Forwarder) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
 	added, err := r.AddPeerAt(ctx, id, cfg)
 	return added.Peer, err
 }
 
 // AddPeerAt adds a peer to a room and says where it connects. That is "" when the peer's
 // node does not tell.
-func (r *forwarder) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
+func (r *Forwarder) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
 	added, err := routed(ctx, r, id, func() (room.AddedPeer, error) {
 		p, err := r.local.AddPeer(ctx, id, cfg)
 		return room.AddedPeer{Peer: p, Address: r.address}, err
@@ -153,20 +153,20 @@ func (r *forwarder) AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConf
 }
 
 // DeletePeer removes a peer.
-func (r *forwarder) DeletePeer(ctx context.Context, id room.ID, peer string) error {
+func (r *Forwarder) DeletePeer(ctx context.Context, id room.ID, peer string) error {
 	return r.RemovePeer(ctx, id, peer, "")
 }
 
 // RemovePeer removes a peer with a reason that its client is told. Nodes other than Fjord's
 // remove it without.
-func (r *forwarder) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
+func (r *Forwarder) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	return deleteAtOwner(ctx, r, id, peer, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.RemovePeer(ctx, id, peer, reason)
 	})
 }
 
 // Moderate implements room.Moderator.
-func (r *forwarder) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+func (r *Forwarder) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.Moderate(ctx, id, action)
 	})
@@ -174,40 +174,40 @@ func (r *forwarder) Moderate(ctx context.Context, id room.ID, action room.Action
 
 // Join connects a peer's socket. Unless rooms span, the room must live on this node, whose
 // address the client was given.
-func (r *forwarder) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
+func (r *Forwarder) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	return r.local.Join(ctx, id, peer, sink)
 }
 
 // AddComponent adds a component to a room.
-func (r *forwarder) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+func (r *Forwarder) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
 	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.Component, error) {
 		return rooms.AddComponent(ctx, id, cfg)
 	})
 }
 
 // DeleteComponent removes a component.
-func (r *forwarder) DeleteComponent(ctx context.Context, id room.ID, component string) error {
+func (r *Forwarder) DeleteComponent(ctx context.Context, id room.ID, component string) error {
 	return deleteAtOwner(ctx, r, id, component, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.DeleteComponent(ctx, id, component)
 	})
 }
 
 // Subscribe has a component take tracks of others.
-func (r *forwarder) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
+func (r *Forwarder) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
 	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.Subscribe(ctx, id, component, origins)
 	})
 }
 
 // Dial has a SIP component call.
-func (r *forwarder) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
+func (r *Forwarder) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
 	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.Dial(ctx, id, component, phoneNumber)
 	})
 }
 
 // EndCall ends a SIP component's call.
-func (r *forwarder) EndCall(ctx context.Context, id room.ID, component string) error {
+func (r *Forwarder) EndCall(ctx context.Context, id room.ID, component string) error {
 	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.EndCall(ctx, id, component)
 	})
@@ -217,7 +217,7 @@ func (r *forwarder) EndCall(ctx context.Context, id room.ID, component string) e
 // is here, or nobody is known to have it. It is meant for requests that anybody
 // can make: the cluster is not searched. room.ErrInvalidID, room.ErrNotFound,
 // room.ErrUnreachable.
-func (r *forwarder) Elsewhere(ctx context.Context, id room.ID) (address string, elsewhere bool, err error) {
+func (r *Forwarder) Elsewhere(ctx context.Context, id room.ID) (address string, elsewhere bool, err error) {
 	name, err := r.locator.knownOwner(ctx, id)
 	if err != nil || name == r.self {
 		return "", false, err
@@ -231,7 +231,7 @@ func (r *forwarder) Elsewhere(ctx context.Context, id room.ID) (address string, 
 }
 
 // Address is the FJ_HOST of the node that has a room: where its peers connect.
-func (r *forwarder) Address(ctx context.Context, id room.ID) (string, error) {
+func (r *Forwarder) Address(ctx context.Context, id room.ID) (string, error) {
 	if address, spans := r.locator.peerAddress(id, ""); spans {
 		return address, nil
 	}
@@ -240,37 +240,15 @@ func (r *forwarder) Address(ctx context.Context, id room.ID) (string, error) {
 }
 
 // Call implements room.Phones.
-func (r *forwarder) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
+func (r *Forwarder) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
 	return atOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) (room.CallStatus, error) {
 		return rooms.Call(ctx, id, component)
 	})
 }
 
 // SendDTMF implements room.Phones.
-func (r *forwarder) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
+func (r *Forwarder) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
 	return changeAtOwner(ctx, r, id, func(ctx context.Context, rooms command.Rooms) error {
 		return rooms.SendDTMF(ctx, id, component, digits)
 	})
-}
-
-// deleteMissing keeps a node that is absent from bringing back what a client takes for deleted. It
-// returns an error unless it has stored a tombstone or none is needed.
-func (r *Router) deleteMissing(ctx context.Context, d localrooms.Deletion) error {
-	if errors.Is(d.Result, errOnFishjam) || !tombstone.Valid(tombstone.Key(d.Room, d.Member)) {
-		return nil
-	}
-	if spanning, ok := r.locator.(spanningRooms); ok {
-		return spanning.span.Writer().DeleteUnknown(ctx, d.Room, d.Member)
-	}
-	return r.absence.RecordDeletion(ctx, d)
-}
-
-// deleteTwin extends a successful deletion to an earlier room of that id that an absent node may have.
-func (r *Router) deleteTwin(ctx context.Context, d localrooms.Deletion) {
-	spanning, spans := r.locator.(spanningRooms)
-	if !spans {
-		r.absence.RecordTwinDeletion(ctx, d)
-	} else if d.Member == "" && r.custom.Chosen(d.Room) {
-		spanning.span.Writer().DeleteTwin(d.Room)
-	}
 }

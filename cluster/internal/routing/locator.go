@@ -1,4 +1,4 @@
-package cluster
+package routing
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// locator is a routing mode. newRouter chooses one.
-type locator interface {
+// Locator is a routing mode. New chooses one.
+type Locator interface {
 	// at runs do with the node that serves a room: this one if no node has it. If do returns
 	// room.ErrNotFound, it may run again with another node.
 	// room.ErrInvalidID, room.ErrNotFound, room.ErrUnreachable.
@@ -27,16 +27,16 @@ type locator interface {
 	// those of this member are.
 	routes() bool
 	lists(fishjam.Remote) bool
-	// namesOwner reports whether room ids end with their owner's name, so that clients cannot choose them.
-	namesOwner() bool
+	// NamesOwner reports whether room ids end with their owner's name, so that clients cannot choose them.
+	NamesOwner() bool
 
 	replicas
 }
 
 // replicas are what a routing mode knows of rooms that span nodes.
 type replicas interface {
-	// ready returns room.ErrCatchingUp while the node lacks rooms.
-	ready(ctx context.Context) error
+	// Ready returns room.ErrCatchingUp while the node lacks rooms.
+	Ready(ctx context.Context) error
 	// peerAddress is false for a room that does not span, and so is continues.
 	peerAddress(id room.ID, region string) (string, bool)
 	continues(id room.ID, life int64) bool
@@ -44,30 +44,30 @@ type replicas interface {
 	replicaOwner(id room.ID) string
 	// whileResponsive bounds a request to a member.
 	whileResponsive(ctx context.Context, name string) (context.Context, context.CancelFunc)
-	// confirm returns room.ErrUnconfirmed while the last change of a room exists on this node only.
-	confirm(ctx context.Context, id room.ID) error
-	// discard undoes a creation that failed with room.ErrUnconfirmed.
-	discard(id room.ID)
+	// Confirm returns room.ErrUnconfirmed while the last change of a room exists on this node only.
+	Confirm(ctx context.Context, id room.ID) error
+	// Discard undoes a creation that failed with room.ErrUnconfirmed.
+	Discard(id room.ID)
 	// complete adds the rooms that their owners have not listed.
 	complete(ctx context.Context, listed []room.Room) []room.Room
-	// occupied counts the rooms that this node owns or carries media for.
-	occupied() int
+	// Occupied counts the rooms that this node owns or carries media for.
+	Occupied() int
 }
 
-func newLocator(r *Router, routing Routing, spanning *span.Service) locator {
+func newLocator(r *Router, mode Mode, spanning *span.Service) Locator {
 	switch own := (ownRooms{r}); {
 	case spanning != nil:
 		return spanningRooms{transparentRouting{ownRooms: own}, spanning}
-	case routing == RouteByID:
+	case mode == ByID:
 		return idRouting{own}
-	case routing == RouteTransparent:
+	case mode == Transparent:
 		return transparentRouting{ownRooms: own}
 	default:
 		return own
 	}
 }
 
-// ownRooms is RouteNone, and has the defaults of the other modes.
+// ownRooms is None, and has the defaults of the other modes.
 type ownRooms struct{ *Router }
 
 func (l ownRooms) at(_ context.Context, _ room.ID, do func(string) error) error { return do(l.self) }
@@ -75,14 +75,14 @@ func (l ownRooms) at(_ context.Context, _ room.ID, do func(string) error) error 
 func (l ownRooms) knownOwner(context.Context, room.ID) (string, error) { return l.self, nil }
 func (ownRooms) routes() bool                                          { return false }
 func (ownRooms) lists(fishjam.Remote) bool                             { return false }
-func (ownRooms) namesOwner() bool                                      { return false }
-func (ownRooms) ready(context.Context) error                           { return nil }
+func (ownRooms) NamesOwner() bool                                      { return false }
+func (ownRooms) Ready(context.Context) error                           { return nil }
 func (ownRooms) peerAddress(room.ID, string) (string, bool)            { return "", false }
 func (ownRooms) continues(room.ID, int64) bool                         { return false }
 func (ownRooms) replicaOwner(room.ID) string                           { return "" }
-func (ownRooms) confirm(context.Context, room.ID) error                { return nil }
-func (ownRooms) discard(room.ID)                                       {}
-func (l ownRooms) occupied() int                                       { return l.local.Usage().Rooms }
+func (ownRooms) Confirm(context.Context, room.ID) error                { return nil }
+func (ownRooms) Discard(room.ID)                                       {}
+func (l ownRooms) Occupied() int                                       { return l.local.Usage().Rooms }
 
 func (ownRooms) complete(_ context.Context, listed []room.Room) []room.Room { return listed }
 
@@ -90,12 +90,12 @@ func (ownRooms) whileResponsive(ctx context.Context, _ string) (context.Context,
 	return ctx, func() {}
 }
 
-// idRouting is RouteByID.
+// idRouting is ByID.
 type idRouting struct{ ownRooms }
 
 func (idRouting) routes() bool                { return true }
 func (idRouting) lists(m fishjam.Remote) bool { return m.Fjord || m.Dialect == fishjam.Main }
-func (idRouting) namesOwner() bool            { return true }
+func (idRouting) NamesOwner() bool            { return true }
 
 func (l idRouting) at(ctx context.Context, id room.ID, do func(string) error) error {
 	name, err := l.knownOwner(ctx, id)
@@ -125,7 +125,7 @@ func (l idRouting) knownOwner(_ context.Context, id room.ID) (string, error) {
 	return "", fmt.Errorf("room %s: node %s: %w", id, name, room.ErrNotFound)
 }
 
-// transparentRouting is RouteTransparent.
+// transparentRouting is Transparent.
 type transparentRouting struct {
 	ownRooms
 	toFishjam bool // requests are also passed on to nodes other than Fjord's
@@ -135,7 +135,7 @@ type transparentRouting struct {
 var errOnFishjam = fmt.Errorf("it is on a Fishjam node: %w", room.ErrNotFound)
 
 // everywhere is the locator of requests that find their room whatever the routing mode.
-func (r *Router) everywhere(toFishjam bool) locator {
+func (r *Router) everywhere(toFishjam bool) Locator {
 	all := transparentRouting{ownRooms: ownRooms{r}, toFishjam: toFishjam}
 	if spanning, ok := r.locator.(spanningRooms); ok {
 		spanning.transparentRouting = all
@@ -182,13 +182,13 @@ func (l transparentRouting) at(ctx context.Context, id room.ID, do func(string) 
 	return fmt.Errorf("room %s: the probe of %s has not finished: %w", id, name, room.ErrUnreachable)
 }
 
-// spanningRooms is Options.Spanning. The rooms of other nodes are routed transparently.
+// spanningRooms is Options.Span. The rooms of other nodes are routed transparently.
 type spanningRooms struct {
 	transparentRouting
 	span *span.Service
 }
 
-func (l spanningRooms) ready(ctx context.Context) error { return l.span.Startup().AwaitReady(ctx) }
+func (l spanningRooms) Ready(ctx context.Context) error { return l.span.Startup().AwaitReady(ctx) }
 func (l spanningRooms) peerAddress(id room.ID, region string) (string, bool) {
 	return l.span.PeerAddress(id, region)
 }
@@ -196,10 +196,10 @@ func (l spanningRooms) continues(id room.ID, life int64) bool {
 	return l.span.Rooms.Continues(id, life)
 }
 func (l spanningRooms) replicaOwner(id room.ID) string { return l.span.Home(id) }
-func (l spanningRooms) discard(id room.ID)             { l.span.Writer().Discard(id) }
-func (l spanningRooms) occupied() int                  { return l.span.Status().Occupied }
+func (l spanningRooms) Discard(id room.ID)             { l.span.Writer().Discard(id) }
+func (l spanningRooms) Occupied() int                  { return l.span.Status().Occupied }
 
-func (l spanningRooms) confirm(ctx context.Context, id room.ID) error {
+func (l spanningRooms) Confirm(ctx context.Context, id room.ID) error {
 	return l.span.Writer().Confirm(ctx, id)
 }
 
@@ -244,7 +244,7 @@ func (l spanningRooms) outvoted(suspects []string) bool {
 }
 
 func (l spanningRooms) knownOwner(ctx context.Context, id room.ID) (string, error) {
-	if err := l.ready(ctx); err != nil {
+	if err := l.Ready(ctx); err != nil {
 		return "", err
 	}
 	if name := l.span.Home(id); name != "" {
