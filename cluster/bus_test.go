@@ -79,7 +79,7 @@ func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	settled := func() bool {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // Wait then names the running goroutines
-		return to.router.members.Get(from.name).Identified && !receiver.Behind() && !strings.Contains(fmt.Sprint(to.group.Wait(ctx)), "resend")
+		return to.members.Get(from.name).Identified && !receiver.Behind() && !strings.Contains(fmt.Sprint(to.group.Wait(ctx)), "resend")
 	}
 	for _, id := range []room.ID{"a", "b", "c", "d", "e"} {
 		const peers = 100
@@ -141,7 +141,7 @@ func TestRoomsOfADeadNode(t *testing.T) {
 		if id == "hooked" {
 			cfg.WebhookURL = &hook
 		}
-		if _, err := dead.router.createHere(t.Context(), cfg, true); err != nil {
+		if _, err := dead.creator.CreateHere(t.Context(), cfg, true); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -179,7 +179,7 @@ func TestLateNodeLearnsOfRooms(t *testing.T) {
 	l := newLab(t)
 	first := l.fjords(t, 1)[0]
 	hook := "http://hook/"
-	if _, err := first.router.createHere(t.Context(), room.Config{RoomID: "old", WebhookURL: &hook}, true); err != nil {
+	if _, err := first.creator.CreateHere(t.Context(), room.Config{RoomID: "old", WebhookURL: &hook}, true); err != nil {
 		t.Fatal(err)
 	}
 	late := l.fjord(t, "f2@localhost", "f1@localhost")
@@ -201,7 +201,7 @@ func TestAnnouncedBeforeAnswered(t *testing.T) {
 	x := all[0]
 	x.bus.AnnounceWait = 30 * time.Second // on a busy machine, too
 	for i := range 100 {
-		if _, err := x.router.createHere(t.Context(), room.Config{RoomID: room.NewID()}, true); err != nil {
+		if _, err := x.creator.CreateHere(t.Context(), room.Config{RoomID: room.NewID()}, true); err != nil {
 			t.Fatal(err)
 		}
 		peers := x.pubsub.Queues()
@@ -231,7 +231,7 @@ func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
 	hearEach(t, all)
 	from, to := all[0], all[1]
 	wait.For(t, "the subscription", func() bool {
-		return to.router.members.Get(from.name).Identified && !to.resending.Receiver(from.name).Behind()
+		return to.members.Get(from.name).Identified && !to.resending.Receiver(from.name).Behind()
 	})
 	if _, err := from.rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
 		t.Fatal(err)
@@ -245,7 +245,7 @@ func TestListDoesNotOvertakeTheEndOfARoom(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	to.router.watcher.FetchRooms(t.Context(), fishjam.Remote{Node: from.name, Fjord: true})
+	to.watcher.FetchRooms(t.Context(), fishjam.Remote{Node: from.name, Fjord: true})
 	want := []string{"RoomCreated " + from.name, "PeerAdded " + from.name, "PeerDeleted " + from.name, "RoomCrashed " + from.name}
 	if got := to.heard.events("r"); !slices.Equal(got, want) {
 		t.Errorf("%s hears %q, want %q", to.name, got, want)

@@ -37,15 +37,15 @@ func (a *busActor) Handle(self *actor.Self, msg any) error {
 	c := a.cluster
 	c.reports.Send(time.Now())
 	if c.node != nil {
-		c.router.members.Tick()
+		c.members.Tick()
 		a.ticks++
-		c.router.client.Ping(a.ticks)
+		c.client.Ping(a.ticks)
 		c.others.Change((*failover.Rooms).Tick)
 		if !c.stopped.Load() { // a node that stops leaves them to the others
-			c.router.watcher.SendDueWebhooks(time.Now())
+			c.watcher.SendDueWebhooks(time.Now())
 		}
 		c.resending.Tick(time.Now())
-		c.router.cordons.Spread()
+		c.cordonSync.Spread()
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 func limitedMesh(t *testing.T, limits Limits) []*fakeMember {
 	t.Helper()
 	ms := newFakeNet().mesh(t, "f1@h", "f2@h")
-	ms[0].router.local.Limits = limits
+	ms[0].Cluster.local.Limits = limits
 	return ms
 }
 
@@ -21,7 +21,7 @@ func limitedMesh(t *testing.T, limits Limits) []*fakeMember {
 // when all are full.
 func TestFullNodesAreLeftOut(t *testing.T) {
 	ms := limitedMesh(t, Limits{Rooms: 2})
-	ms[1].router.local.Limits = Limits{Rooms: 3}
+	ms[1].Cluster.local.Limits = Limits{Rooms: 3}
 	for i := range 5 {
 		if _, err := ms[i%2].router.Create(t.Context(), room.Config{}); err != nil {
 			t.Fatalf("room %d: %v", i+1, err)
@@ -35,7 +35,7 @@ func TestFullNodesAreLeftOut(t *testing.T) {
 			t.Errorf("beyond the limit: %v", err)
 		}
 	}
-	ms[0].router.local.Note(room.RoomDeleted{ID: anyRoom(ms[0].local)})
+	ms[0].Cluster.local.Note(room.RoomDeleted{ID: anyRoom(ms[0].local)})
 	if c, err := ms[1].router.Create(t.Context(), room.Config{}); err != nil || c.Address != "f1@h:4000" {
 		t.Errorf("after a room has ended: %v at %q", err, c.Address)
 	}

@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,18 +13,18 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/absence"
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
+	"github.com/fjord-media/fjord/cluster/internal/cordonsync"
+	"github.com/fjord-media/fjord/cluster/internal/creation"
+	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
-	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
-	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
+	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
-	"github.com/fjord-media/fjord/cluster/internal/saturation"
-	"github.com/fjord-media/fjord/cluster/internal/tunnel"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/unexported"
@@ -114,23 +112,8 @@ type Options struct {
 	Store *statestore.Store
 }
 
-func (o Options) region() string {
-	if o.Spanning != nil {
-		return cmp.Or(o.Region, o.Spanning.Region)
-	}
-	return o.Region
-}
-
 // mediaLoad is nil for a node without media.
 type mediaLoad = unexported.Value[mediaload.Source]
-
-// localOptions are those that apply with and without distribution.
-func (o Options) localOptions() localrooms.Options {
-	return localrooms.Options{
-		Local: o.Local, Limits: o.Limits, Revoke: o.Revoke, Decide: o.Decide, WebhookURL: o.WebhookURL, Address: o.Address, Region: o.region(),
-		Stores: o.Store != nil, Unwritable: func() bool { return o.Store.Unwritable() != nil },
-	}
-}
 
 // Cluster is this node's view of the cluster, and its part in it.
 type Cluster struct {
@@ -141,32 +124,44 @@ type Cluster struct {
 	system   *actor.System
 	local    *localrooms.Rooms
 	bus      *bus.Port
-	ownCalls func(note func(kind string, id room.ID))
 	reports  *bus.Reports
+	cordons  *cordon.Store
+	targets  *mesh.Targets
+	ownCalls func(note func(kind string, id room.ID))
+	log      *slog.Logger
+	group    *run.Group
+
+	// A standalone node has none of these.
 	visibility
-	others      *remoterooms.Table
-	anywhere    *routing.Anywhere
-	spanning    *spanning // nil: a room is on one node
 	exploration exploration
-	webhooks    *failover.Webhooks
-	log         *slog.Logger
-	group       *run.Group
-	pubsub      *fishjam.PubSub // nil: standalone, or without a real node
-	targets     *mesh.Targets
 	links       *mesh.Links
 	gateway     *Gateway
+	members     *members.View
+	client      *members.Client
+	others      *remoterooms.Table
+	spanning    *spanning // nil: a room is on one node
+	directory   *directory.Directory
+	custom      *roomid.Custom
+	ids         *roomid.Arbiter
+	copies      *absence.Copies
+	absence     *absence.Reconciler // nil: rooms span, or are not a room.Local's
+	pubsub      *fishjam.PubSub     // nil without a real node
+	resending   *bus.Resender
+	watcher     *remoterooms.Watcher
+	routes      *routing.Router
+	cordonSync  *cordonsync.Syncer
+	creator     *creation.Creator
+	router      *Router
+	anywhere    *routing.Anywhere
 	server      *fishjam.Server
 	api         atomic.Pointer[erlangapi.Server] // nil without a real node
-	router      *Router
-	resending   *bus.Resender
-	peers       atomic.Pointer[[]PeerStatus]
-	cancel      func() // ends the subscription
-	stopped     atomic.Bool
-	failed      chan error    // why the node cannot continue; room for the first cause
-	restored    chan struct{} // closed when the persistent rooms run; nil: Start has started them
 
-	cordons   *cordon.Store
-	cordoning sync.Mutex // two cordons at once must not remove the last two nodes
+	peers     atomic.Pointer[[]PeerStatus]
+	cancel    func() // ends the subscription
+	stopped   atomic.Bool
+	failed    chan error    // why the node cannot continue; room for the first cause
+	restored  chan struct{} // closed when the persistent rooms run; nil: Start has started them
+	cordoning sync.Mutex    // two cordons at once must not remove the last two nodes
 }
 
 // Start begins to serve other nodes and to look for them. The supervisor tree
@@ -255,72 +250,6 @@ func (c *Cluster) fail(cause error) {
 // rooms cannot be restored. The program should end and be restarted.
 func (c *Cluster) Failed() <-chan error { return c.failed }
 
-// distribute makes what a standalone node does not have: the way to other nodes' rooms,
-// and the answers to their calls.
-func (c *Cluster) distribute(opts Options) (err error) {
-	c.noteReturn(c.node.Name())
-	c.links, c.visibility = mesh.NewLinks(c.log, opts.Topology), visibilityOf(opts)
-	c.gateway = gateway.New(c.node, c.system, c.log)
-	c.webhooks = failover.NewWebhooks(opts.Orphan)
-	c.webhooks.WithoutURL = opts.OrphanWithoutWebhook
-	c.exploration = exploration{began: time.Now(), strategies: len(opts.Strategies)}
-	parts := routerParts{members: members.NewView(opts.Grace, opts.Spanning != nil), cordons: c.cordons, announced: c.bus.Announced, group: c.group}
-	parts.members.MeasureRecentWith(func(name string) time.Duration {
-		path := c.node.LinkPath(name)
-		return path.RTT + path.RTTVariation
-	})
-	parts.members.MeasureWith(func(name string) time.Duration { return c.node.LinkPath(name).BaseRTT() })
-	c.others = remoterooms.NewTable(parts.members, opts.Grace, c.bus)
-	local := opts.localOptions()
-	local.Resources, local.Unreachable = c.measureResources(opts), opts.Unreachable
-	local.Cordoned = func() bool { return c.cordons.Has(c.node.Name()) }
-	if opts.Spanning != nil {
-		s, err := c.startSpanning(opts, parts.members, local.Resources)
-		if err != nil {
-			return err
-		}
-		parts.spanning, local.Local, local.Starting = s, s.Rooms, func() bool { return !s.Startup().Ready() }
-	}
-	c.local = localrooms.New(local)
-	if c.spanning != nil {
-		c.bus.Divert(c.spanning.Event)
-	}
-	parts.client = members.NewClient(c.node, parts.members, c.group, c.log)
-	if err := c.startNotifications(opts, parts.members, parts.client); err != nil {
-		return err
-	}
-	parts.local, parts.others, parts.resending = c.local, c.others, c.resending
-	copies := absence.NewCopies(opts.Store)
-	parts.copies = copies
-	if c.router, err = newRouter(c.node, parts, opts); err != nil {
-		return err
-	}
-	if c.router.absence != nil {
-		c.router.absence.OnMoved(func(owner string, id room.ID) {
-			if c.pubsub != nil {
-				c.pubsub.TellRoomsMoved(parts.members.AllFjord(), owner, []room.ID{id})
-			}
-		})
-	}
-	c.router.watcher = &remoterooms.Watcher{
-		Self: c.node.Name(), Table: c.others, Members: parts.members, Client: parts.client, Resender: c.resending, PubSub: c.pubsub, Webhooks: c.webhooks,
-		Created: c.router.absence.Announced, Listed: c.router.absence.Listed, Group: c.group, Log: c.log,
-	}
-	c.router.watcher.Subscribe()
-	c.anywhere = routing.NewAnywhere(c.router.routes, creator{c.router}, c.group)
-	served := c.router.routes.ServedRooms()
-	c.server = fishjam.Serve(c.node, &roomServer{
-		Arbiter: c.router.ids, local: c.local, rooms: served, router: c.router, signer: opts.Signer, questions: withOthers(c.router.cordons.Handlers(), withOthers(Questions{tunnel.Request: c.anywhere.Tunnels.Handle}, withOthers(c.local.Handlers(), withOthers(c.resending.Handlers(), withOthers(c.router.absence.Handlers(), withCommands(served, withOthers(copies.Handlers(), opts.Questions))))))), log: c.log,
-		info:  fishjam.Info{Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects, Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil},
-		ready: c.ready,
-	}, gateway.AnyPid(c.gateway), c.log)
-	c.bus.Connect(c.node.Name(), c.local.Note, c.reports.Outward())
-	if c.pubsub != nil {
-		c.pubsub.Listen(incoming{c})
-	}
-	return nil
-}
-
 // ready says that the registered names can be called.
 func (c *Cluster) ready() bool { return gateway.Exposed(c.gateway, fishjam.Released.Registered()) }
 
@@ -370,14 +299,14 @@ func (c *Cluster) Members() []members.MemberStatus {
 	if c.node == nil {
 		return nil
 	}
-	return c.router.members.Status(time.Now())
+	return c.members.Status(time.Now())
 }
 
 // Accepts says whether all linked media servers accept what is signed with a key, by its
 // mark (Options.Keys). One that has not said yet what it is may not. Nodes of the original
 // tell nothing; originals counts them as servers that do.
 func (c *Cluster) Accepts(mark string, originals bool) bool {
-	return c.node == nil || c.router.members.AllAcceptKey(mark, originals)
+	return c.node == nil || c.members.AllAcceptKey(mark, originals)
 }
 
 // KeysOf returns the marks of the keys that a connected node accepts (Options.Keys).
@@ -385,7 +314,7 @@ func (c *Cluster) KeysOf(name string) []string {
 	if c.node == nil {
 		return nil
 	}
-	return slices.Clone(c.router.members.Get(name).Info.Keys)
+	return slices.Clone(c.members.Get(name).Info.Keys)
 }
 
 // Errors of Forget.
@@ -403,7 +332,7 @@ func (c *Cluster) Forget(name string) error {
 		return err
 	}
 	err = c.cordons.Decide(name, false)
-	c.router.cordons.Spread()
+	c.cordonSync.Spread()
 	return err
 }
 
@@ -475,43 +404,4 @@ func (c *Cluster) Stop(ctx context.Context) error {
 		return fmt.Errorf("stop cluster: %w", err)
 	}
 	return nil
-}
-
-// startNotifications joins the PubSub of the other nodes. Nothing is received before its Listen.
-func (c *Cluster) startNotifications(opts Options, view *members.View, client *members.Client) (err error) {
-	if opts.Node != nil {
-		if c.pubsub, err = fishjam.StartPubSub(opts.Node, !opts.NoConnectAll, view.AllMaybeFjord, c.log); err != nil {
-			return err
-		}
-	}
-	c.reports = &bus.Reports{Bus: c.bus.Bus, PubSub: c.pubsub, Metrics: opts.Metrics, Listening: opts.Listening}
-	c.resending = bus.NewResender(bus.ResenderOptions{
-		Self: c.node.Name(), Members: view, Client: client, Bus: c.bus, PubSub: c.pubsub, Group: c.group, Log: c.log,
-		Spans: opts.Spanning != nil, FlushLimit: deadlinesFor(opts.UsageLimit).usage,
-		Gap: func(lost bool) {
-			c.endSubscriptions()
-			if lost && opts.Missed != nil {
-				opts.Missed()
-			}
-		},
-	})
-	if c.pubsub != nil {
-		c.pubsub.ReadsIdentities = func(name string) bool { return view.Get(name).Identities }
-		c.pubsub.Numbering, c.pubsub.Replicas = c.resending.Source, c.resending.Replicas
-		c.pubsub.SendsReasons = opts.DisconnectReasons
-	}
-	return nil
-}
-
-// withOthers joins the handlers of two parts.
-func withOthers(own, others Questions) Questions {
-	all := Questions{}
-	maps.Copy(all, own)
-	maps.Copy(all, others)
-	return all
-}
-
-func (c *Cluster) measureResources(opts Options) func() placement.Resources {
-	watcher := &saturation.Watcher{Media: unexported.Of[mediaload.Source](opts.mediaLoad), Log: c.log, Standalone: c.node == nil}
-	return localrooms.MeasureResources(c.group, watcher, opts.Limits.ForwardedTracks)
 }

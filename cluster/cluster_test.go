@@ -156,7 +156,7 @@ func TestFrozenMember(t *testing.T) {
 	for range 3 {
 		limited("left out")
 	}
-	x.router.members.Up("mute@localhost", 0)            // as after a new link
+	x.members.Up("mute@localhost", 0)                   // as after a new link
 	wait.For(t, "the node is left alone", func() bool { // a deadline that passes during a pause of the process does not count
 		limited("frozen at usage")
 		return len(x.log.Containing("INFO node did not say")) > 0

@@ -33,7 +33,7 @@ func (echoing) Moderate(ctx context.Context, _ room.ID, action room.Action) erro
 func TestRegisteredActionReachesTheOwner(t *testing.T) {
 	t.Parallel()
 	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = routing.Transparent, echoing{o.Local} })
-	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
+	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestRegisteredActionReachesTheOwner(t *testing.T) {
 func TestErrorKeepsItsCause(t *testing.T) {
 	t.Parallel()
 	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = routing.Transparent })
-	created, err := all[1].router.createHere(t.Context(), room.Config{VideoCodec: new("h264")}, false)
+	created, err := all[1].creator.CreateHere(t.Context(), room.Config{VideoCodec: new("h264")}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -138,7 +138,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 	// A node that knows its own cordon reports itself as full, which every media server respects.
 	enforced := name == c.node.Name()
 	if enforced {
-		s.Connected, s.Rooms = true, new(c.router.routes.Locator().Occupied())
+		s.Connected, s.Rooms = true, new(c.routes.Locator().Occupied())
 	}
 	for i, n := range nodes {
 		confirmed := n.Fjord && errs[i] == nil
@@ -176,7 +176,7 @@ func (c *Cluster) exchangeWithAll(ctx context.Context, nodes []NodeReport) (room
 	for i, n := range nodes {
 		if n.Fjord {
 			g.Go(func() error {
-				rooms[i], errs[i] = c.router.cordons.Exchange(ctx, n.PeerStatus.Node)
+				rooms[i], errs[i] = c.cordonSync.Exchange(ctx, n.PeerStatus.Node)
 				return nil
 			})
 		}

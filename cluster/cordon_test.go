@@ -19,7 +19,7 @@ import (
 
 func (m *fakeMember) decide(t *testing.T, name string, cordoned bool) {
 	t.Helper()
-	if err := m.router.cordons.Decide(name, cordoned); err != nil {
+	if err := m.cordonSync.Decide(name, cordoned); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -37,7 +37,7 @@ func (m *fakeMember) createRooms(t *testing.T, n int) {
 func spreadAll(all []*fakeMember) {
 	for range all {
 		for _, m := range all {
-			m.router.cordons.Spread()
+			m.cordonSync.Spread()
 		}
 		synctest.Wait()
 	}
@@ -61,7 +61,7 @@ func TestCordonsConvergeAfterPartition(t *testing.T) {
 		c.probeAll(t)
 		spreadAll(all)
 		for _, m := range all {
-			if got := m.router.cordons.Set().Names(); !slices.Equal(got, []string{"y@h", "z@h"}) {
+			if got := m.cordonSync.Set().Names(); !slices.Equal(got, []string{"y@h", "z@h"}) {
 				t.Errorf("%s has %q", m.name, got)
 			}
 		}

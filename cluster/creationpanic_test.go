@@ -50,10 +50,10 @@ func (panickingLocal) Create(context.Context, room.Config) (room.Created, error)
 
 func TestPanicInCreationFreesCapacity(t *testing.T) {
 	m := newFakeNet().mesh(t, "f1@h")[0]
-	m.router.local.Limits = Limits{Rooms: 1}
-	m.router.local.Local = panickingLocal{m.local}
+	m.Cluster.local.Limits = Limits{Rooms: 1}
+	m.Cluster.local.Local = panickingLocal{m.local}
 	createUntilPanic(t, m.router, room.Config{RoomID: "x"})
-	m.router.local.Local = m.local
+	m.Cluster.local.Local = m.local
 	if _, err := m.router.Create(t.Context(), room.Config{RoomID: "x"}); err != nil {
 		t.Error(err)
 	}

@@ -68,7 +68,7 @@ func (c *Cluster) UnsharedRooms() []room.ID {
 func (c *Cluster) StoredStreamsOf(ctx context.Context, name string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+c.Margin())
 	defer cancel()
-	ids, err := c.router.client.StoredStreams(ctx, name)
+	ids, err := c.client.StoredStreams(ctx, name)
 	if errors.Is(err, node.ErrUndef) {
 		err = members.ErrUnknownRequest
 	}

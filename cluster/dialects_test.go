@@ -26,7 +26,7 @@ func TestOnlyNodesWithADialectGetItsRoomsAndClients(t *testing.T) {
 			t.Fatalf("%+v %v", c, err)
 		}
 	}
-	c, err := other.router.createHere(t.Context(), room.Config{}, false)
+	c, err := other.creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
@@ -59,7 +58,7 @@ func TestDistantMembersRespondCorrectly(t *testing.T) {
 			ctx, rtt := t.Context(), time.Duration(1+round)*50*time.Millisecond
 			ms := transparentMesh(t, 2+round%4)
 			for _, m := range ms {
-				m.router.members.MeasureWith(func(name string) time.Duration {
+				m.members.MeasureWith(func(name string) time.Duration {
 					if name == m.name {
 						return 0
 					}
@@ -88,10 +87,10 @@ func TestNotFoundNeedsEvidence(t *testing.T) {
 		ctx, ms := t.Context(), transparentMesh(t, 3)
 		entry, lost := ms[0].router, ms[2]
 		_, _ = ms[1].local.Create(ctx, room.Config{RoomID: "healthy"})
-		entry.others.Made(lost.name, "old", "", time.Now(), time.Now())
+		ms[0].others.Made(lost.name, "old", "", time.Now(), time.Now())
 		check := func(state string, read, other error) {
 			t.Helper()
-			expectError(t, state+": a token's new room", routing.NewAnywhere(entry.routes, creator{entry}, entry.group).CreateForToken(ctx, room.Config{RoomID: room.ID(state)}, permitToken), nil)
+			expectError(t, state+": a token's new room", ms[0].anywhere.CreateForToken(ctx, room.Config{RoomID: room.ID(state)}, permitToken), nil)
 			if took := elapsed(func() { expectError(t, state+": another node's room", errorOf(entry.Get(ctx, "healthy")), nil) }); took > 0 {
 				t.Errorf("%s: another node's room took %s", state, took)
 			}
@@ -107,7 +106,7 @@ func TestNotFoundNeedsEvidence(t *testing.T) {
 		_, _, err := entry.Elsewhere(ctx, "old")
 		expectError(t, "disconnected: its HLS stream", err, room.ErrUnreachable)
 		check("disconnected", room.ErrUnreachable, room.ErrUnreachable)
-		entry.members.Update(func(table *membership.Table, now time.Time) {
+		ms[0].members.Update(func(table *membership.Table, now time.Time) {
 			table.Tick(now.Add(membership.DefaultGrace), time.Time{})
 		})
 		check("dead", room.ErrNotFound, nil)
@@ -121,7 +120,7 @@ func TestKnownOwnerCostsOneRequest(t *testing.T) {
 		for i, id := range []room.ID{"known", "moved"} {
 			_, _ = ms[1+i].local.Create(ctx, room.Config{RoomID: id})
 			ms[1+i].hook(func(string) { time.Sleep(time.Millisecond) })
-			entry.others.Made(ms[1].name, id, "", time.Now(), time.Now())
+			ms[0].others.Made(ms[1].name, id, "", time.Now(), time.Now())
 		}
 		if took := elapsed(func() { expectError(t, "known", errorOf(entry.Get(ctx, "known")), nil) }); took != time.Millisecond {
 			t.Errorf("took %s", took)
@@ -145,7 +144,7 @@ func TestFishjamKeepsItsIDs(t *testing.T) {
 			expectError(t, "an agent", add(room.PeerConfig{Identity: room.Identity{Agent: true}}), room.ErrNoAgents)
 			expectError(t, "a join token", add(room.PeerConfig{Identity: room.Identity{Subject: "ana"}, Step: admit.Connect}), room.ErrNoIdentities)
 
-			entry.others.Made(other.name, cfg.RoomID, "", time.Now(), time.Now())
+			ms[0].others.Made(other.name, cfg.RoomID, "", time.Now(), time.Now())
 			other.freeze()
 			defer other.unfreeze()
 			for i := range 5 {
@@ -159,7 +158,7 @@ func TestFishjamKeepsItsIDs(t *testing.T) {
 func TestTokensCreateRoomsOnlyWithIdentities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms, other := besideFishjam(t, 2)
-		rooms := routing.NewAnywhere(ms[0].router.routes, creator{ms[0].router}, ms[0].router.group)
+		rooms := ms[0].anywhere
 		for i := range 10 {
 			cfg := room.Config{RoomID: room.ID(fmt.Sprint("room", i))}
 			err := rooms.CreateForToken(t.Context(), cfg, func(context.Context) error { return room.ErrTokenRevoked })

@@ -13,7 +13,7 @@ import (
 
 // serveAPI lets applications call the module Fjord.
 func (c *Cluster) serveAPI(opts Options) {
-	api := erlangapi.Serve(opts.Node, routing.NewAllRooms(c.router.routes, creator{c.router}, opts.Signer), c.group, c.log)
+	api := erlangapi.Serve(opts.Node, routing.NewAllRooms(c.routes, c.creator, opts.Signer), c.group, c.log)
 	c.api.Store(api)
 	c.bus.Subscribe(func(n bus.Notification) {
 		if n.Event != nil && !n.Quiet {
@@ -27,7 +27,7 @@ func (c *Cluster) ServeOperations(runner operations.Runner, ready func() error) 
 	if api := c.api.Load(); api != nil {
 		api.Derive(runner, func() erlangapi.Status {
 			return erlangapi.Status{
-				Ready: ready() == nil, Address: c.address, ChosenIDs: !c.router.routes.Locator().NamesOwner(), Members: slices.Sorted(maps.Keys(c.RespondingRuns())),
+				Ready: ready() == nil, Address: c.address, ChosenIDs: !c.routes.Locator().NamesOwner(), Members: slices.Sorted(maps.Keys(c.RespondingRuns())),
 			}
 		})
 	}

@@ -16,7 +16,7 @@ func TestAllRoomsFindsTheOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := newFakeNet()
 		ms := net.mesh(t, "f1@h", "f2@h", "f3@h")
-		rooms := routing.NewAllRooms(ms[0].router.routes, nil, nil)
+		rooms := routing.NewAllRooms(ms[0].routes, nil, nil)
 		expect := func(what string, id room.ID, want error) {
 			t.Helper()
 			if _, owner, err := rooms.Get(t.Context(), id); !errors.Is(err, want) || err == nil && owner != "f3@h" {
@@ -29,9 +29,9 @@ func TestAllRoomsFindsTheOwner(t *testing.T) {
 		expect("without a notification", "r", nil)
 		expect("an unknown room", "none", room.ErrNotFound)
 
-		ms[0].router.others.Event("f2@h", room.RoomCreated{ID: "r"}, time.Now())
+		ms[0].others.Event("f2@h", room.RoomCreated{ID: "r"}, time.Now())
 		expect("with an outdated notification", "r", nil)
-		ms[0].router.others.Event("f2@h", room.RoomDeleted{ID: "r"}, time.Now())
+		ms[0].others.Event("f2@h", room.RoomDeleted{ID: "r"}, time.Now())
 
 		ms[1].freeze()
 		began := time.Now()
@@ -41,7 +41,7 @@ func TestAllRoomsFindsTheOwner(t *testing.T) {
 		expect("a room that the frozen node may have", "none", room.ErrUnreachable)
 		ms[1].unfreeze()
 
-		ms[0].router.others.Event("f3@h", room.RoomCreated{ID: "r"}, time.Now())
+		ms[0].others.Event("f3@h", room.RoomCreated{ID: "r"}, time.Now())
 		net.unlink("f1@h", "f3@h", node.ErrClosedByPeer)
 		expect("on a disconnected node", "r", room.ErrUnreachable)
 	})

@@ -11,12 +11,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
-	"github.com/fjord-media/fjord/cluster/internal/failover"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
-	"github.com/fjord-media/fjord/cluster/internal/localrooms"
-	"github.com/fjord-media/fjord/cluster/internal/members"
-	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -32,7 +28,9 @@ type fakeNet struct {
 	nodes map[string]*fakeNode
 	cut   map[[2]string]bool
 
-	routing Routing // of the members that are added
+	// Options of the members that are added.
+	routing    Routing
+	usageLimit time.Duration
 
 	waits      sync.Once
 	performing sync.WaitGroup // what nodes do for others
@@ -409,9 +407,9 @@ func (l *fakeLocal) count() int { return l.Usage().Rooms }
 // fakeMember is a Fjord node of a fakeNet: router, room server and rooms.
 type fakeMember struct {
 	*fakeNode
-	local  *fakeLocal
-	router *Router
-	log    *logtest.Book
+	*Cluster // only its parts: it is not started
+	local    *fakeLocal
+	log      *logtest.Book
 }
 
 // addMember makes a Fjord node, linked with nobody.
@@ -430,20 +428,14 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 			t.Error(err)
 		}
 	})
-	cordons := cordon.Open("", log)
-	capacity := localrooms.New(localrooms.Options{Local: m.local, Cordoned: func() bool { return cordons.Has(name) }})
-	parts := routerParts{local: capacity, members: members.NewView(0, false), cordons: cordons, announced: func() {}, group: group}
-	parts.others = remoterooms.NewTable(parts.members, 0, bus.PortOf(bus.New()))
-	parts.client = members.NewClient(n, parts.members, group, log)
-	var err error
-	if m.router, err = newRouter(n, parts, Options{Address: m.local.address, Routing: f.routing, Logger: log}); err != nil {
+	c := &Cluster{node: n, log: log, group: group, bus: bus.PortOf(NewBus()), cordons: cordon.Open("", log)}
+	m.Cluster = c
+	if err := c.makeParts(Options{Local: m.local, Address: m.local.address, Routing: f.routing, UsageLimit: f.usageLimit}, nil); err != nil {
 		t.Fatal(err)
 	}
-	m.router.watcher = &remoterooms.Watcher{
-		Table: parts.others, Members: parts.members, Client: parts.client, Webhooks: failover.NewWebhooks(nil), Listed: m.router.absence.Listed, Log: log,
-	}
 	server := fishjam.Serve(n, &roomServer{
-		Arbiter: m.router.ids, local: capacity, rooms: capacity, router: m.router, questions: m.router.cordons.Handlers(), log: log,
+		Arbiter: c.ids, local: c.local, rooms: c.local, members: c.members, custom: c.custom, routes: c.routes, creator: c.creator,
+		questions: c.cordonSync.Handlers(), log: log,
 		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, ready: func() bool { return true },
 	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {
@@ -460,11 +452,11 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	}
 	n.Subscribe(func(ev node.NodeEvent) {
 		server.Linked(ev.Node)
-		m.router.balancer.Reset(ev.Node)
+		m.creator.Balancer.Reset(ev.Node)
 		if ev.Up {
-			m.router.members.Up(ev.Node, ev.Creation)
+			m.members.Up(ev.Node, ev.Creation)
 		} else {
-			m.router.members.Down(ev.Node)
+			m.members.Down(ev.Node)
 		}
 	})
 	return m
@@ -490,8 +482,8 @@ func (f *fakeNet) mesh(t testing.TB, names ...string) []*fakeMember {
 
 func (m *fakeMember) probeAll(t testing.TB) {
 	t.Helper()
-	for _, p := range m.Nodes() {
-		m.router.client.Probe(t.Context(), p)
+	for _, p := range m.fakeNode.Nodes() {
+		m.client.Probe(t.Context(), p)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
@@ -75,7 +76,7 @@ func TestExcludedMembersKeepTheirIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms := meshOf(t, 2)
 		_, _ = ms[1].local.Create(t.Context(), room.Config{RoomID: "mine"})
-		ms[0].router.members.Missed(ms[1].name, time.Now())
+		ms[0].members.Missed(ms[1].name, time.Now())
 		_, err := ms[0].router.Create(t.Context(), room.Config{RoomID: "mine"})
 		if !errors.Is(err, room.ErrExists) {
 			t.Errorf("got %v, want ErrExists", err)
@@ -88,7 +89,7 @@ func TestFrozenMemberBlocksOnlyItsOwnIDs(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ms := meshOf(t, size)
 			entry, frozen := ms[0].router, ms[1]
-			entry.others.Made(frozen.name, "old", "", time.Now(), time.Now())
+			ms[0].others.Made(frozen.name, "old", "", time.Now(), time.Now())
 			frozen.freeze()
 			defer frozen.unfreeze()
 			for i := range 20 {
@@ -96,13 +97,13 @@ func TestFrozenMemberBlocksOnlyItsOwnIDs(t *testing.T) {
 				if i%3 == 2 {
 					id, want = "old", room.ErrUnreachable
 				}
-				if size == 2 && roomid.ArbiterOf(id, entry.self, []string{frozen.name}) == frozen.name { // it may be creating the room
+				if size == 2 && roomid.ArbiterOf(id, ms[0].name, []string{frozen.name}) == frozen.name { // it may be creating the room
 					want = room.ErrUnreachable
 				}
 				expectError(t, "a generated id", errorOf(entry.Create(t.Context(), room.Config{})), nil)
 				began := time.Now()
 				_, err := entry.Create(t.Context(), room.Config{RoomID: id})
-				if !errors.Is(err, want) || time.Since(began) > totalLimit {
+				if !errors.Is(err, want) || time.Since(began) > creation.TotalLimit {
 					t.Errorf("%d nodes, %s: got %v after %s, want %v", size, id, err, time.Since(began), want)
 				}
 				time.Sleep(4 * time.Second)

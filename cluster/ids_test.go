@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/room"
@@ -123,7 +124,7 @@ func TestFrozenArbiterIsPassedOver(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		if took > totalLimit {
+		if took > creation.TotalLimit {
 			t.Errorf("took %s", took)
 		}
 		if _, err := ms[1].router.Create(t.Context(), room.Config{RoomID: id}); !errors.Is(err, room.ErrExists) {

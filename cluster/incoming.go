@@ -20,7 +20,7 @@ func (c incoming) Event(from string, e room.Event) {
 		c.bus.Relay(func(tell func(bus.Notification)) { tell(bus.Notification{Event: e, Origin: from}) })
 		return
 	}
-	if c.router.members.Replicates(from) { // the replica derives these events itself
+	if c.members.Replicates(from) { // the replica derives these events itself
 		return
 	}
 	c.others.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
@@ -35,7 +35,7 @@ func (c incoming) Metrics(from, report string) {
 }
 
 func (c incoming) Webhook(from string, id room.ID, url string) {
-	if !c.router.members.Replicates(from) {
+	if !c.members.Replicates(from) {
 		c.others.Webhook(from, id, url)
 	}
 }
@@ -45,17 +45,17 @@ func (c incoming) RoomsMoved(owner string, ids []room.ID) {
 }
 
 func (c incoming) WebhooksSent(node string, ids []room.ID) {
-	c.webhooks.SentByOther(node, ids, time.Now())
+	c.watcher.Webhooks.SentByOther(node, ids, time.Now())
 }
 
 func (c incoming) RoomsLost(node string, ids []room.ID) {
-	if node != c.node.Name() && !c.router.members.Replicates(node) {
+	if node != c.node.Name() && !c.members.Replicates(node) {
 		c.others.ReportLost(node, ids, time.Now())
 	}
 }
 
 func (c incoming) Leaves(from string) {
-	c.router.members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from) })
+	c.members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from) })
 }
 
 func (c incoming) Forget(node string) { c.dismiss(node) }

@@ -61,19 +61,19 @@ func (c *Cluster) event(ev node.NodeEvent) {
 		return
 	}
 	c.server.Linked(ev.Node)
-	c.router.balancer.Reset(ev.Node)
+	c.creator.Balancer.Reset(ev.Node)
 	// A lost message does no harm: a new actor reads links.
 	if ev.Up {
 		if c.noteReturn(ev.Node); ev.Member() {
-			c.router.members.Up(ev.Node, ev.Creation)
+			c.members.Up(ev.Node, ev.Creation)
 		} else if c.hidden {
 			c.identifyNonMember(ev)
 		}
 		_ = c.system.SendName(membershipName, mesh.LinkUp{Node: ev.Node})
 		return
 	}
-	was := c.router.members.Get(ev.Node)
-	c.router.members.Down(ev.Node)
+	was := c.members.Get(ev.Node)
+	c.members.Down(ev.Node)
 	c.reports.Forget(ev.Node)
 	_ = c.system.SendName(membershipName, mesh.LinkDown{Node: ev.Node, Reason: ev.Reason, Server: was.IsServer(), Application: was.NotServer(), Left: was.Leaving})
 }
@@ -103,7 +103,7 @@ func (e *exploration) done() bool {
 
 // unreachable takes the failure of an attempt to reach a node.
 func (c *Cluster) unreachable(name string, err error) {
-	c.router.members.Update(func(t *membership.Table, now time.Time) {
+	c.members.Update(func(t *membership.Table, now time.Time) {
 		t.DialFailed(name, errors.Is(err, node.ErrNotRegistered), now)
 	})
 }

@@ -71,7 +71,7 @@ func TestOlderNodeGetsNoRestrictedPeer(t *testing.T) {
 	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = routing.Transparent, withoutPermissions{o.Local} })
 	withoutCommands(t, all)
 	all[1].erl.Handle("fjord", "mute_track", 4, nil)
-	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
+	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

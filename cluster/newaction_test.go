@@ -81,7 +81,7 @@ func inEachLayout(t *testing.T, test func(t *testing.T, start func(*testing.T) [
 
 func createAt(t *testing.T, owner *labNode) room.ID {
 	t.Helper()
-	created, err := owner.router.createHere(t.Context(), room.Config{Persistent: true}, false)
+	created, err := owner.creator.CreateHere(t.Context(), room.Config{Persistent: true}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

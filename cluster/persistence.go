@@ -17,14 +17,14 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 	}
 	r := absence.Restorer{Rooms: local, Store: opts.Store, Explored: c.explored, Log: c.log}
 	if c.node != nil {
-		r.Self, r.Reconciler = c.node.Name(), c.router.absence
+		r.Self, r.Reconciler = c.node.Name(), c.absence
 	}
 	return r.Begin(ctx)
 }
 
 // explored reports whether this node has tried all nodes that discovery names, and whether there are any.
 func (c *Cluster) explored() (done, named bool) {
-	unregistered := func(name string) bool { return !c.router.members.Get(name).Connected }
+	unregistered := func(name string) bool { return !c.members.Get(name).Connected }
 	return c.exploration.done() && !slices.ContainsFunc(c.Nodes(), unregistered), len(c.Peers()) > 0
 }
 
@@ -49,13 +49,6 @@ func (c *Cluster) AwaitRestored(ctx context.Context) {
 	select {
 	case <-c.restored:
 	case <-ctx.Done():
-	case <-c.router.absence.Waiting:
+	case <-c.absence.Waiting:
 	}
-}
-
-// keepStoringNodes leaves, for a persistent room, the candidates that have a state file. This node stays
-// one without a file only if there is no other.
-func (p *creation) keepStoringNodes() {
-	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return !p.members.Get(l.Node).Info.Stores })
-	p.localFailed = p.localFailed || !p.local.Stores && len(p.loads) > 0
 }

@@ -11,7 +11,7 @@ import (
 func TestOlderNodeHasNoCallStates(t *testing.T) {
 	t.Parallel()
 	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = routing.Transparent })
-	created, err := all[1].router.createHere(t.Context(), room.Config{}, false)
+	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

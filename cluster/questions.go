@@ -17,7 +17,7 @@ func (c *Cluster) Margin() time.Duration {
 	if c.node == nil {
 		return 0
 	}
-	return c.router.members.MaxMargin()
+	return c.members.MaxMargin()
 }
 
 // Ask sends a request to all other Fjord nodes but SilentNodes at once, for listLimit and Margin at most.
@@ -25,7 +25,7 @@ func (c *Cluster) Ask(ctx context.Context, question string, args []byte) []Answe
 	if c.node == nil {
 		return nil
 	}
-	return c.router.client.AskAll(ctx, question, args)
+	return c.client.AskAll(ctx, question, args)
 }
 
 // AskNode sends a request to one Fjord node, for forwardLimit and Margin at most.
@@ -33,7 +33,7 @@ func (c *Cluster) AskNode(ctx context.Context, name, question string, args []byt
 	if c.node == nil {
 		return nil, room.ErrUnreachable
 	}
-	return c.router.client.AskNode(ctx, name, question, args)
+	return c.client.AskNode(ctx, name, question, args)
 }
 
 // Neighbours asks linked nodes for the nodes that they are linked with, by erlang:nodes/0,
@@ -42,5 +42,5 @@ func (c *Cluster) Neighbours(ctx context.Context, names []string) map[string][]s
 	if c.node == nil {
 		return nil
 	}
-	return c.router.client.Neighbours(ctx, names)
+	return c.client.Neighbours(ctx, names)
 }

@@ -47,11 +47,11 @@ func TestViewsBeforeTheProbe(t *testing.T) {
 	c, other := nodes[0], "f2@localhost"
 	wait.For(t, "the nodes have met", func() bool { return len(c.Ask(t.Context(), "name", nil)) == 1 })
 
-	c.router.members.Up(other, 0) // forgets the probe
+	c.members.Up(other, 0) // forgets the probe
 	if answers := c.Ask(t.Context(), "name", nil); len(answers) != 1 {
 		t.Errorf("answers: %+v", answers)
 	}
-	c.router.members.Up(other, 0)
+	c.members.Up(other, 0)
 	if report := c.Report(t.Context(), true); len(report) != 1 || !report[0].Fjord {
 		t.Errorf("report: %+v", report)
 	}

@@ -17,10 +17,10 @@ func TestRoomsAreCreatedNearby(t *testing.T) {
 		synctest.Wait()
 		rtts := map[string]time.Duration{"unlabeled@h": 3 * time.Millisecond, "iad@h": 80 * time.Millisecond, "syd@h": 250 * time.Millisecond}
 		r := ms[0].router
-		r.local.Region = "fra"
-		r.members.MeasureWith(func(name string) time.Duration { return rtts[name] })
+		ms[0].Cluster.local.Region = "fra"
+		ms[0].members.MeasureWith(func(name string) time.Duration { return rtts[name] })
 		for _, m := range ms[2:] {
-			r.members.Record(m.name, func(p *membership.Probe) { p.Info.Region = m.name[:3] })
+			ms[0].members.Record(m.name, func(p *membership.Probe) { p.Info.Region = m.name[:3] })
 			m.hook(func(string) { time.Sleep(rtts[m.name]) })
 		}
 		expect := func(region string, owners ...string) {
@@ -42,7 +42,7 @@ func TestRoomsAreCreatedNearby(t *testing.T) {
 			t.Errorf("warning %q", text)
 		}
 		expect("syd", "syd", "syd")
-		ms[1].router.local.Resources = func() placement.Resources { return placement.Resources{CPUPercent: 100} }
+		ms[1].Cluster.local.Resources = func() placement.Resources { return placement.Resources{CPUPercent: 100} }
 		expect("", "fra", "fra")
 		ms[0].local.drain(true)
 		expect("", "iad", "iad", "iad", "iad")

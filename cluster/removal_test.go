@@ -34,7 +34,7 @@ func TestRemovalReasonIsRouted(t *testing.T) {
 
 func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
 	last := "Peer removed"
-	if all[0].router.client.RemoteOf(t.Context(), all[2].name).Commands {
+	if all[0].client.RemoteOf(t.Context(), all[2].name).Commands {
 		last += ": too loud"
 	}
 	all[2].erl.Handle("Elixir.Fishjam.Local.Room", "remove_peer", 3, nil) // as before there were reasons

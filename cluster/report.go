@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
@@ -33,7 +32,7 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 	}
 	var usages map[string]room.Usage
 	if ask {
-		usages = c.router.usageOfAll(ctx) // who answers is a member from now on
+		usages = c.creator.UsageOfAll(ctx) // who answers is a member from now on
 	}
 	byName := map[string]*NodeReport{}
 	find := func(name string) *NodeReport {
@@ -66,16 +65,6 @@ func (c *Cluster) Report(ctx context.Context, ask bool) []NodeReport {
 	}
 	slices.SortFunc(list, func(a, b NodeReport) int { return cmp.Compare(a.PeerStatus.Node, b.PeerStatus.Node) })
 	return list
-}
-
-// usageOfAll asks all members that can be asked now, and identifies the new ones among them.
-func (r *Router) usageOfAll(ctx context.Context) map[string]room.Usage {
-	usages := map[string]room.Usage{}
-	for _, l := range r.answers(ctx, r.members.Candidates(time.Now())) {
-		usages[l.Node] = l.Usage
-	}
-	r.client.AwaitProbes(ctx, (*members.Node).IsServer)
-	return usages
 }
 
 // Usage is the load of this node, and whether it takes new rooms.

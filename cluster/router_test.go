@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
@@ -109,9 +110,10 @@ func TestFrozenMemberIsLeftOut(t *testing.T) {
 func TestUsageLimitCounts(t *testing.T) {
 	for _, usage := range []time.Duration{10 * time.Millisecond, 700 * time.Millisecond, 2 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			ms := newFakeNet().mesh(t, "f1@h", "f2@h", "f3@h")
+			net := newFakeNet()
+			net.usageLimit = usage
+			ms := net.mesh(t, "f1@h", "f2@h", "f3@h")
 			r := ms[1].router
-			r.limits = deadlinesFor(usage)
 			ms[0].freeze()
 			took := elapsed(func() {
 				if _, err := r.Create(t.Context(), room.Config{}); err != nil {
@@ -129,7 +131,7 @@ func TestUsageLimitCounts(t *testing.T) {
 					}
 				}
 			})
-			if most := max(totalLimit, 3*usage); took > most || took < createLimit {
+			if most := max(creation.TotalLimit, 3*usage); took > most || took < creation.AttemptLimit {
 				t.Errorf("with a limit of %s a member that does not create cost %s", usage, took)
 			}
 			ms[0].unfreeze()
@@ -167,7 +169,7 @@ func TestFrozenBetweenUsageAndCreate(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		if took > totalLimit || c.Address != "f2@h:4000" {
+		if took > creation.TotalLimit || c.Address != "f2@h:4000" {
 			t.Errorf("took %s and landed on %q", took, c.Address)
 		}
 		// The rooms made late are deleted on their owners.
@@ -197,7 +199,7 @@ func TestFrozenWithCustomIDIsUnreachable(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		if took > totalLimit {
+		if took > creation.TotalLimit {
 			t.Errorf("took %s", took)
 		}
 		ms[0].hook(nil)
@@ -222,7 +224,7 @@ func TestDebtIsPaidAtTheNextLink(t *testing.T) {
 		if c, err := ms[1].router.Create(t.Context(), room.Config{}); err != nil || c.Address != "f2@h:4000" {
 			t.Fatal(c, err)
 		}
-		time.Sleep(lateAnswerLimit) // given up for good
+		time.Sleep(creation.LateAnswerLimit) // given up for good
 		synctest.Wait()
 		net.unlink("f1@h", "f2@h", errors.New("cut"))
 		ms[0].hook(nil)
@@ -288,8 +290,8 @@ func TestNodeThatStartsLate(t *testing.T) {
 		net.link("f1@h", "late@h")
 		net.link("f1@h", "shell@h")
 		for _, name := range []string{"late@h", "shell@h"} {
-			m.router.group.Go("probe", func(ctx context.Context) error {
-				m.router.client.ProbeRepeatedly(ctx, name)
+			m.group.Go("probe", func(ctx context.Context) error {
+				m.client.ProbeRepeatedly(ctx, name)
 				return nil
 			})
 		}
@@ -297,7 +299,7 @@ func TestNodeThatStartsLate(t *testing.T) {
 		swap()
 		time.Sleep(members.ProbeSoon)
 		synctest.Wait()
-		st := m.router.members.Status(time.Now())
+		st := m.members.Status(time.Now())
 		if !st[0].Fjord && !st[0].Server || !st[1].NoServer {
 			t.Errorf("status %+v", st)
 		}
@@ -305,7 +307,7 @@ func TestNodeThatStartsLate(t *testing.T) {
 		time.Sleep(members.ProbeAgain)
 		synctest.Wait()
 		for range 10 {
-			m.router.client.ProbeRepeatedly(t.Context(), "shell@h") // as visits do
+			m.client.ProbeRepeatedly(t.Context(), "shell@h") // as visits do
 			time.Sleep(membership.NotServerFor / 20)
 		}
 		if n := shell.count(usage); n != 13 {
@@ -336,7 +338,7 @@ func TestProbeOfAFjordThatIsStarting(t *testing.T) {
 	}
 	net.link("f1@h", "late@h")
 	m.probeAll(t)
-	if st := m.router.members.Status(time.Now()); !st[0].Fjord || asked != 2 {
+	if st := m.members.Status(time.Now()); !st[0].Fjord || asked != 2 {
 		t.Errorf("status %+v after %d questions", st[0], asked)
 	}
 }
@@ -364,7 +366,7 @@ func TestOtherDialects(t *testing.T) {
 			if err != nil || c.Address != "old@h:4000" {
 				t.Errorf("created at %q: %v", c.Address, err)
 			}
-			if st := m.router.members.Status(time.Now()); st[0].Dialect != d.String() || st[0].Fjord || !st[0].Server {
+			if st := m.members.Status(time.Now()); st[0].Dialect != d.String() || st[0].Fjord || !st[0].Server {
 				t.Errorf("status %+v", st[0])
 			}
 		})
@@ -420,7 +422,7 @@ func TestSlowMemberGetsItsShare(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			if took > totalLimit {
+			if took > creation.TotalLimit {
 				t.Errorf("a creation took %v", took)
 			}
 		}
@@ -433,17 +435,4 @@ func TestSlowMemberGetsItsShare(t *testing.T) {
 			t.Errorf("the slow member has %d of 21 rooms", n)
 		}
 	})
-}
-
-// A request that was sent before the probe, in the wrong dialect, times out after it.
-func TestMissedDeadlineInAnotherDialect(t *testing.T) {
-	r := newFakeNet().mesh(t, "f1@h")[0].router
-	r.members.Up("main@h", 0)
-	asked, _ := r.members.Remote("main@h")
-	r.members.RecordProbe("main@h", fishjam.Main, nil)
-	r.members.Answered("main@h")
-	r.failed(t.Context(), asked, context.DeadlineExceeded, time.Now())
-	if st := r.members.Status(time.Now()); st[0].LeftOut {
-		t.Errorf("status %+v", st[0])
-	}
 }

@@ -23,7 +23,7 @@ func routingLab(t *testing.T, how routing.Mode) ([]*labNode, []room.ID) {
 	wait.For(t, "probed", func() bool { return all[2].fjordsKnown() == 2 })
 	var ids []room.ID
 	for _, x := range all {
-		c, err := x.router.createHere(t.Context(), room.Config{}, false)
+		c, err := x.creator.CreateHere(t.Context(), room.Config{}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 	for _, x := range all {
 		for _, name := range x.Nodes() {
 			wait.For(t, "the subscription to notifications, which uses fjord:ask", func() bool {
-				return x.router.members.Get(name).Identified && !x.resending.Receiver(name).Behind()
+				return x.members.Get(name).Identified && !x.resending.Receiver(name).Behind()
 			})
 		}
 	}
@@ -73,11 +73,11 @@ func withoutCommands(t *testing.T, all []*labNode) {
 	}
 	for _, x := range all {
 		for _, name := range x.Nodes() {
-			info, err := x.router.client.Info(t.Context(), name)
+			info, err := x.client.Info(t.Context(), name)
 			if err != nil || info.Commands {
 				t.Fatalf("%+v, %v", info, err)
 			}
-			x.router.members.RecordProbe(name, fishjam.Released, &info)
+			x.members.RecordProbe(name, fishjam.Released, &info)
 		}
 	}
 }
@@ -220,9 +220,9 @@ func TestUnreachableOwner(t *testing.T) {
 // A node that was still starting at its first probe gets rooms before its second.
 func TestRoutingBeforeTheProbe(t *testing.T) {
 	all, ids := routingLab(t, routing.Transparent)
-	r, owner := all[2].router, all[0].router.self
-	r.members.Up(owner, 0) // forgets the probe
-	r.members.Answered(owner)
+	r, owner := all[2].router, all[0].name
+	all[2].members.Up(owner, 0) // forgets the probe
+	all[2].members.Answered(owner)
 	if rooms, err := r.List(t.Context()); err != nil || len(rooms) != len(ids) {
 		t.Errorf("list: %v, %v", rooms, err)
 	}
@@ -250,7 +250,7 @@ func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 	if same, other := add(life), add(life-1); same != nil || !errors.Is(other, room.ErrNotFound) {
 		t.Errorf("its life: %v; another: %v", same, other)
 	}
-	x.router.members.RecordProbe(all[0].name, fishjam.Released, &fishjam.Info{})
+	x.members.RecordProbe(all[0].name, fishjam.Released, &fishjam.Info{})
 	if bound, unbound := add(life), add(0); !errors.Is(bound, room.ErrNotFound) || unbound != nil || x.BindsInvitations() {
 		t.Errorf("with a life: %v; without: %v; binds: %v", bound, unbound, x.BindsInvitations())
 	}
@@ -260,7 +260,7 @@ func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 func TestLimitsOfCalls(t *testing.T) {
 	t.Parallel()
 	all, ids := routingLab(t, routing.Transparent)
-	client, to := all[2].router.client, all[2].router.client.RemoteOf(t.Context(), all[0].name)
+	client, to := all[2].client, all[2].client.RemoteOf(t.Context(), all[0].name)
 	long := strings.Repeat("x", 300<<10)
 	for _, cfg := range []room.Config{{RoomID: room.ID(long[:room.MaxID+1])}, {RoomID: "hook", WebhookURL: &long}} {
 		if _, err := client.Create(t.Context(), to, cfg, true); err == nil || all[0].rooms.Has(cfg.RoomID) {

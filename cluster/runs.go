@@ -14,7 +14,7 @@ func (c *Cluster) RespondingRuns() map[string]uint32 {
 	if c.node == nil {
 		return map[string]uint32{}
 	}
-	return c.router.members.RespondingRuns(time.Now())
+	return c.members.RespondingRuns(time.Now())
 }
 
 // SilentNodes names the nodes that Ask skips, although they may be Fjord nodes that still run.
@@ -22,7 +22,7 @@ func (c *Cluster) SilentNodes() (names []string) {
 	if c.node == nil {
 		return nil
 	}
-	return c.router.members.Silent(time.Now())
+	return c.members.Silent(time.Now())
 }
 
 // FishjamNodes names the connected media servers that are not Fjord nodes.
@@ -30,12 +30,12 @@ func (c *Cluster) FishjamNodes() []string {
 	if c.node == nil {
 		return nil
 	}
-	return c.router.members.Names(func(x *members.Node) bool { return x.IsServer() && !x.MaybeFjord() })
+	return c.members.Names(func(x *members.Node) bool { return x.IsServer() && !x.MaybeFjord() })
 }
 
 // RunLost reports whether a run of another node, which was connected, has ended or been declared dead.
 func (c *Cluster) RunLost(name string, creation uint32) bool {
-	return c.router.members.RunLost(name, creation)
+	return c.members.RunLost(name, creation)
 }
 
 // MemberRooms lists the rooms of all other linked media servers, by node, whatever
@@ -53,25 +53,25 @@ func (c *Cluster) roomsOf(ctx context.Context, want func(node string) bool) []me
 	if c.node == nil {
 		return nil
 	}
-	return c.router.client.ListRooms(ctx, want)
+	return c.client.ListRooms(ctx, want)
 }
 
 // Member finds one; false when it is not linked, or no media server.
 func (c *Cluster) Member(name string) (*members.Member, bool) {
-	if c.node == nil || !c.router.members.Get(name).IsServer() {
+	if c.node == nil || !c.members.Get(name).IsServer() {
 		return nil, false
 	}
-	server, linked := c.router.members.Remote(name)
-	return c.router.client.MemberAt(server), linked
+	server, linked := c.members.Remote(name)
+	return c.client.MemberAt(server), linked
 }
 
 // BindsInvitations reports whether every node that may receive an invitation of this node reads
 // those that are bound to the life of a room. With routing, that is every connected Fjord node.
-func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.router.routes.BindsInvitations() }
+func (c *Cluster) BindsInvitations() bool { return c.node == nil || c.routes.BindsInvitations() }
 
 // RevokesInvitations reports whether every connected Fjord node refuses revoked invitations.
 func (c *Cluster) RevokesInvitations() bool {
-	return c.node == nil || len(c.router.members.List(func(x *members.Node) bool { return x.Fjord && !x.Info.Revokes })) == 0
+	return c.node == nil || len(c.members.List(func(x *members.Node) bool { return x.Fjord && !x.Info.Revokes })) == 0
 }
 
 // Anywhere is Service for join tokens: it finds a room on any Fjord node, also without request
@@ -88,5 +88,5 @@ func (c *Cluster) NodeOf(ctx context.Context, id room.ID) (name, address string,
 	if c.node == nil {
 		return "", "", false
 	}
-	return c.router.routes.NodeOf(ctx, id)
+	return c.routes.NodeOf(ctx, id)
 }

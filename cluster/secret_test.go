@@ -64,7 +64,7 @@ func TestKeysOfMembers(t *testing.T) {
 	}
 	is := func(want bool, when string) {
 		t.Helper()
-		if got := own.router.members.AllAcceptKey("new", true); got != want {
+		if got := own.members.AllAcceptKey("new", true); got != want {
 			t.Errorf("%s: %v", when, got)
 		}
 	}

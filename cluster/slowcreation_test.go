@@ -1,11 +1,12 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -13,10 +14,14 @@ func TestRoomWithADialectWaitsForASlowMember(t *testing.T) {
 	for dialect, want := range map[string]int{"": 0, "test": 1} {
 		synctest.Test(t, func(t *testing.T) {
 			ms := meshOf(t, 2)
-			r := ms[0].router
-			p := &creation{Router: r, cfg: room.Config{RoomID: "r", Dialect: dialect}, candidates: r.members.Candidates(time.Now())}
-			ms[1].hook(func(string) { time.Sleep(3 * time.Second) })
-			_, err := p.createOn(t.Context(), "f2@h", func(placement.Outcome) {})
+			ms[0].local.drain(true) // so that the other member gets the room
+			ms[0].members.Record("f2@h", func(p *membership.Probe) { p.Info.Dialects = []string{"test"} })
+			ms[1].hook(func(what string) {
+				if strings.HasPrefix(what, "gen ") {
+					time.Sleep(3 * time.Second)
+				}
+			})
+			_, err := ms[0].router.Create(t.Context(), room.Config{RoomID: "r", Dialect: dialect})
 			ms[1].hook(nil)
 			time.Sleep(time.Minute)
 			if got := copies(ms, "r"); got != want || (err == nil) != (want == 1) {

@@ -67,10 +67,10 @@ func TestAddedPeersCountAsLoad(t *testing.T) {
 			}
 		}
 		for i := range 100 {
-			ms[1].router.local.Note(room.PeerAdded{ID: "webinar", Peer: fmt.Sprint(i)})
+			ms[1].Cluster.local.Note(room.PeerAdded{ID: "webinar", Peer: fmt.Sprint(i)})
 		}
 		createTen(0)
-		ms[1].router.local.Note(room.RoomCrashed{ID: "webinar"})
+		ms[1].Cluster.local.Note(room.RoomCrashed{ID: "webinar"})
 		createTen(10)
 	})
 }

@@ -24,21 +24,21 @@ func visibilityOf(opts Options) visibility {
 // neighboursOf lists the nodes to connect to because a connected node knows them. It also
 // probes a member of unknown kind.
 func (c *Cluster) neighboursOf(ctx context.Context, name string) (mesh.Neighbours, error) {
-	c.router.client.StartProbe(name)
+	c.client.StartProbe(name)
 	link, up := c.links.Find(name)
 	switch {
 	case !up, c.noConnectAll:
 		return mesh.Neighbours{}, nil
 	case link.Mesh:
-		members, err := c.router.client.Members(ctx, name)
+		members, err := c.client.Members(ctx, name)
 		return mesh.Neighbours{Nodes: members}, err
 	}
-	nodes, err := c.router.client.Nodes(ctx, name)
+	nodes, err := c.client.Nodes(ctx, name)
 	if err != nil || !c.hiddenFromBEAM {
 		return mesh.Neighbours{Nodes: nodes}, err
 	}
 	// Hidden Fjord nodes that were each given only a node of the application meet this way.
-	fjords, err := c.router.client.HiddenFjords(ctx, name, func(other string) bool {
+	fjords, err := c.client.HiddenFjords(ctx, name, func(other string) bool {
 		_, connected := c.links.Find(other)
 		return connected || other == c.node.Name()
 	})
@@ -65,7 +65,7 @@ func (c *Cluster) identifyNonMember(ev node.NodeEvent) {
 			if link, up := c.links.Find(ev.Node); !up || link.ID != ev.Link {
 				return nil // a call would connect again
 			}
-			if kind := c.router.client.ServerKind(ctx, ev.Node); kind != "" {
+			if kind := c.client.ServerKind(ctx, ev.Node); kind != "" {
 				c.log.Warn("this node is hidden from a media server, so they share no rooms or notifications", "node", ev.Node, "kind", kind)
 				c.links.SetServer(ev.Node, ev.Link, kind)
 				return nil

@@ -105,7 +105,11 @@ func New(o Options) (*Reconciler, error) {
 }
 
 // OnMoved sets the function that learns of a running room which has yielded to that of owner.
-func (a *Reconciler) OnMoved(fn func(owner string, id room.ID)) { a.moved = fn }
+func (a *Reconciler) OnMoved(fn func(owner string, id room.ID)) {
+if a != nil {
+a.moved = fn
+}
+}
 
 // Handlers serve the requests of other nodes.
 func (a *Reconciler) Handlers() members.Handlers {

@@ -125,7 +125,7 @@ func (r *Resender) Receive(name string, number int64, message []byte) {
 // Probed precedes the listing of a media server's rooms. The list would report the end of a room
 // before the events that led to it.
 func (r *Resender) Probed(ctx context.Context, name string, fjord bool) {
-	if r == nil || r.PubSub == nil || fjord && !errors.Is(r.CatchUp(ctx, name), members.ErrUnknownRequest) {
+	if r.PubSub == nil || fjord && !errors.Is(r.CatchUp(ctx, name), members.ErrUnknownRequest) {
 		return
 	}
 	r.Unsubscribe(name)
@@ -141,7 +141,7 @@ func (r *Resender) Probed(ctx context.Context, name string, fjord bool) {
 
 // AwaitSent delivers the notifications that a Fjord node has sent so far, if its release can resend them.
 func (r *Resender) AwaitSent(ctx context.Context, name string) error {
-	if r == nil || r.PubSub == nil {
+	if r.PubSub == nil {
 		return nil
 	}
 	if err := r.CatchUp(ctx, name); !errors.Is(err, members.ErrUnknownRequest) {

@@ -1,13 +1,18 @@
-package cluster
+package creation
 
 import (
+	"context"
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -30,16 +35,45 @@ func TestFailingMember(t *testing.T) {
 		{node.ErrBusy, "busy"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			m := newFakeNet().mesh(t, "f1@h", "d1@h")[0]
-			m.router.members.Answered("d1@h")
+			book := &logtest.Book{}
+			r := pollingCreator(t, book)
+			r.Members.Up("d1@h", 0)
+			r.Members.Answered("d1@h")
 			for range 30 { // five minutes
-				m.router.read(t.Context(), []fishjam.Answer[fishjam.Usage]{{Remote: fishjam.Remote{Node: "d1@h"}, Err: tt.err}})
+				r.read(t.Context(), []fishjam.Answer[fishjam.Usage]{{Remote: fishjam.Remote{Node: "d1@h"}, Err: tt.err}})
 				time.Sleep(membership.LeftOutFor)
 			}
-			lines := m.log.Containing("did not answer for its usage")
+			lines := book.Containing("did not answer for its usage")
 			if len(lines) != 1 || !strings.Contains(lines[0], tt.want) || strings.Contains(lines[0], "secret argument") || strings.Contains(lines[0], "__struct__") {
 				t.Errorf("%v: %q", tt.err, lines)
 			}
 		})
 	}
+}
+
+// A request that was sent before the probe, in the wrong dialect, times out after it.
+func TestMissedDeadlineInAnotherDialect(t *testing.T) {
+	r := pollingCreator(t, &logtest.Book{})
+	r.Members.Up("main@h", 0)
+	asked, _ := r.Members.Remote("main@h")
+	r.Members.RecordProbe("main@h", fishjam.Main, nil)
+	r.Members.Answered("main@h")
+	r.failed(t.Context(), asked, context.DeadlineExceeded, time.Now())
+	if st := r.Members.Status(time.Now()); st[0].LeftOut {
+		t.Errorf("status %+v", st[0])
+	}
+}
+
+// silentNode fails each call.
+type silentNode struct{ fishjam.Node }
+
+func (silentNode) Call(context.Context, string, string, string, ...etf.Term) (etf.Term, error) {
+	return nil, node.ErrBusy
+}
+
+// pollingCreator has what a Creator needs to judge the responses of a poll.
+func pollingCreator(t *testing.T, book *logtest.Book) *Creator {
+	log, view := slog.New(book), members.NewView(0, false)
+	group := run.NewGroup(t.Context(), "test", log)
+	return &Creator{Options: Options{Limits: DeadlinesFor(0), Members: view, Client: members.NewClient(silentNode{}, view, group, log), Group: group, Log: log}}
 }

@@ -1,4 +1,4 @@
-package cluster
+package creation
 
 import (
 	"context"
@@ -18,9 +18,9 @@ import (
 // make the room; that one is deleted then.
 var errTimeout = errors.New("no answer in time")
 
-// lateAnswerLimit is how long an answer is waited for after its request was given up:
+// LateAnswerLimit is how long an answer is waited for after its request was given up:
 // longer than net_ticktime.
-const lateAnswerLimit = 2 * time.Minute
+const LateAnswerLimit = 2 * time.Minute
 
 // extraWait extends the creation of a room with a dialect, because the SDKs of other servers do not retry.
 // A second attempt could not replace it: the id stays reserved until the member responds, and the attempt
@@ -34,13 +34,13 @@ func extraWait(cfg room.Config) time.Duration {
 
 // remoteCreation is one {create_room, Config} sent to another member.
 type remoteCreation struct {
-	router *Router
-	to     fishjam.Remote
-	cfg    room.Config // with an id
-	custom bool        // the client chose the id
-	held   *roomid.Reservation
-	finish func(placement.Outcome)
-	began  time.Time
+	creator *Creator
+	to      fishjam.Remote
+	cfg     room.Config // with an id
+	custom  bool        // the client chose the id
+	held    *roomid.Reservation
+	finish  func(placement.Outcome)
+	began   time.Time
 
 	decided atomic.Bool // whoever sets it first decides: the answer, or the deadline
 }
@@ -54,12 +54,12 @@ type outcome struct {
 func (o *remoteCreation) run(ctx context.Context, limit time.Duration) (room.Created, error) {
 	o.began = time.Now()
 	answer := make(chan outcome, 1) // one value at most; nobody may be waiting
-	started := o.router.group.GoOwned("create", nil, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, lateAnswerLimit)
+	started := o.creator.Group.GoOwned("create", nil, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, LateAnswerLimit)
 		defer cancel()
 		var out outcome
-		out.err = o.router.group.Try("create", func() (err error) {
-			out.created, err = o.router.client.Create(ctx, o.to, o.cfg, o.custom)
+		out.err = o.creator.Group.Try("create", func() (err error) {
+			out.created, err = o.creator.Client.Create(ctx, o.to, o.cfg, o.custom)
 			return err
 		})
 		if o.decided.CompareAndSwap(false, true) {
@@ -102,8 +102,8 @@ func awaitOutcome(ctx context.Context, answer <-chan outcome, limit time.Duratio
 }
 
 func (o *remoteCreation) noteTimeout(ctx context.Context, limit time.Duration) {
-	if !errors.Is(ctx.Err(), context.Canceled) && o.router.members.Missed(o.to.Node, time.Now()) {
-		o.router.log.Warn("member left out: it timed out creating a room", "node", o.to.Node, "limit", limit)
+	if !errors.Is(ctx.Err(), context.Canceled) && o.creator.Members.Missed(o.to.Node, time.Now()) {
+		o.creator.Log.Warn("member left out: it timed out creating a room", "node", o.to.Node, "limit", limit)
 	}
 }
 
@@ -112,14 +112,14 @@ func (o *remoteCreation) done(out outcome) (room.Created, error) {
 		return room.Created{}, fmt.Errorf("create room on %s: %w", o.to.Node, out.err)
 	}
 	if o.custom {
-		o.router.stale.forget(o.to.Node, o.cfg.RoomID)
+		o.creator.stale.forget(o.to.Node, o.cfg.RoomID)
 	}
 	webhook := ""
 	if o.cfg.WebhookURL != nil {
 		webhook = *o.cfg.WebhookURL
 	}
-	if !o.router.members.Replicates(o.to.Node) {
-		o.router.others.Made(o.to.Node, out.created.Room.ID, webhook, o.began, time.Now())
+	if !o.creator.Members.Replicates(o.to.Node) {
+		o.creator.Directory.Others.Made(o.to.Node, out.created.Room.ID, webhook, o.began, time.Now())
 	}
 	return out.created, nil
 }
@@ -128,14 +128,14 @@ func (o *remoteCreation) done(out outcome) (room.Created, error) {
 // deleted on its owner. When the link was lost first, the delete is
 // retried when the node is linked again.
 func (o *remoteCreation) handleLateAnswer(out outcome) {
-	r := o.router
+	r := o.creator
 	o.finish(outcomeOf(out.err))
 	switch {
 	case out.err == nil:
 		id := out.created.Room.ID // the member may have replaced our id
-		r.log.Warn("room created after the timeout, deleting it", "node", o.to.Node, "room_id", id)
+		r.Log.Warn("room created after the timeout, deleting it", "node", o.to.Node, "room_id", id)
 		r.stale.add(o.to.Node, id)
-		r.deleteStaleRooms(o.to.Node)
+		r.DeleteStaleRooms(o.to.Node)
 	case errors.Is(out.err, node.ErrNoConnection), errors.Is(out.err, context.DeadlineExceeded),
 		errors.Is(out.err, context.Canceled):
 		r.stale.add(o.to.Node, o.cfg.RoomID)

@@ -1,4 +1,4 @@
-package cluster
+package creation
 
 import (
 	"context"
@@ -56,9 +56,9 @@ func (d *staleRooms) take(node string) []room.ID {
 	return ids
 }
 
-// deleteStaleRooms deletes the stale rooms of a member.
-func (r *Router) deleteStaleRooms(name string) {
-	to, ok := r.members.Remote(name)
+// DeleteStaleRooms deletes the stale rooms of a member.
+func (r *Creator) DeleteStaleRooms(name string) {
+	to, ok := r.Members.Remote(name)
 	if !ok {
 		return // at its next link
 	}
@@ -66,9 +66,9 @@ func (r *Router) deleteStaleRooms(name string) {
 	if len(ids) == 0 {
 		return
 	}
-	r.group.GoOwned("delete late rooms", nil, func(ctx context.Context) error {
+	r.Group.GoOwned("delete late rooms", nil, func(ctx context.Context) error {
 		for i, id := range ids {
-			limited, cancel := context.WithTimeout(ctx, deleteLimit+r.members.Margin(name))
+			limited, cancel := context.WithTimeout(ctx, deleteLimit+r.Members.Margin(name))
 			err := r.discardRemote(limited, to, id)
 			cancel()
 			if err != nil && !errors.Is(err, room.ErrNotFound) {
@@ -82,11 +82,11 @@ func (r *Router) deleteStaleRooms(name string) {
 	})
 }
 
-func (r *Router) discardRemote(ctx context.Context, on fishjam.Remote, id room.ID) error {
+func (r *Creator) discardRemote(ctx context.Context, on fishjam.Remote, id room.ID) error {
 	if !on.Sessions { // such a node revokes nothing
-		return r.client.Rooms(on).Delete(ctx, id)
+		return r.Client.Rooms(on).Delete(ctx, id)
 	}
 	request, _ := json.Marshal(id) // a string
-	_, err := r.client.AskNode(ctx, on.Node, localrooms.DiscardRequest, request)
+	_, err := r.Client.AskNode(ctx, on.Node, localrooms.DiscardRequest, request)
 	return err
 }

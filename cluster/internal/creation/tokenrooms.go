@@ -1,10 +1,11 @@
-package cluster
+package creation
 
 import (
 	"context"
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/room"
@@ -31,16 +32,16 @@ func (check tokenCheck) during(ctx context.Context, reserved func() (*roomid.Res
 
 // keepNodesWithIdentities drops the candidates that could not admit the peer of a join token, or
 // lack the dialect of the room.
-func (p *creation) keepNodesWithIdentities(ctx context.Context) {
-	p.client.AwaitProbes(ctx, func(x *members.Node) bool { return x.Server && !x.Probed })
-	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool {
-		x := p.members.Get(l.Node)
+func (p *attempts) keepNodesWithIdentities(ctx context.Context) {
+	p.Client.AwaitProbes(ctx, func(x *members.Node) bool { return x.Server && !x.Probed })
+	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l placement.Load) bool {
+		x := p.Members.Get(l.Node)
 		return !x.Identities || p.cfg.Dialect != "" && !slices.Contains(x.Info.Dialects, p.cfg.Dialect)
 	})
 }
 
-// createForToken creates the room of a join token, unless check fails, on a node that supports identities.
-func (r *Router) createForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
+// CreateForToken creates the room of a join token, unless check fails, on a node that supports identities.
+func (r *Creator) CreateForToken(ctx context.Context, cfg room.Config, check func(context.Context) error) error {
 	cfg.Attributes = roomattr.Encode(roomattr.Apply(roomattr.Decode(cfg.Attributes), map[string]string{roomattr.Implicit: "true"}))
 	_, err := r.createNew(ctx, cfg, check)
 	return err

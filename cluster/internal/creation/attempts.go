@@ -1,4 +1,4 @@
-package cluster
+package creation
 
 import (
 	"context"
@@ -16,13 +16,13 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// creation is one creation on its way: the members that are left to try.
-type creation struct {
-	*Router
+// attempts are those of one creation: the members that are left to try.
+type attempts struct {
+	*Creator
 	cfg         room.Config
 	usageClock  uint64
 	candidates  []members.Node
-	loads       []Load              // of other members
+	loads       []placement.Load    // of other members
 	localFailed bool                // creation here failed
 	reservation *roomid.Reservation // of a client-given id
 	forToken    bool                // a join token creates the room
@@ -34,10 +34,10 @@ type creation struct {
 
 // place asks the nearest members for their usage, and creates the room on the best one. A
 // client-given id is reserved meanwhile.
-func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Node, token tokenCheck) (created room.Created, err error) {
-	r.balancer.Begin()
-	defer r.balancer.End()
-	reserved := r.ids.StartReserve(ctx, cfg.RoomID)
+func (r *Creator) place(ctx context.Context, cfg room.Config, asked []members.Node, token tokenCheck) (created room.Created, err error) {
+	r.Balancer.Begin()
+	defer r.Balancer.End()
+	reserved := r.IDs.StartReserve(ctx, cfg.RoomID)
 	defer func() {
 		if err != nil || created.Room.ID != "" {
 			return
@@ -47,7 +47,7 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Nod
 			held.Close("")
 		}
 	}()
-	regions := []string{cfg.Region, r.local.Region}
+	regions := []string{cfg.Region, r.Local.Region}
 	nearest, distant, here := r.splitByDistance(asked, regions)
 	q, err := r.ask(ctx, nearest)
 	if q != nil {
@@ -57,13 +57,13 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Nod
 	if heldErr != nil {
 		return room.Created{}, heldErr
 	}
-	p := &creation{Router: r, cfg: cfg, reservation: held, forToken: token != nil, regions: regions, distant: distant, localNearest: here}
+	p := &attempts{Creator: r, cfg: cfg, reservation: held, forToken: token != nil, regions: regions, distant: distant, localNearest: here}
 	if err != nil { // the client has gone
 		p.release("")
 		return room.Created{}, fmt.Errorf("create room: %w", err)
 	}
 	if held != nil {
-		r.watcher.ReportLost(cfg.RoomID)
+		r.ReportLost(cfg.RoomID)
 	}
 	p.usageClock = q.view
 	p.addCandidates(ctx, q)
@@ -71,7 +71,7 @@ func (r *Router) place(ctx context.Context, cfg room.Config, asked []members.Nod
 }
 
 // addCandidates takes the members of a poll that can host the room.
-func (p *creation) addCandidates(ctx context.Context, q *usagePoll) {
+func (p *attempts) addCandidates(ctx context.Context, q *usagePoll) {
 	p.candidates, p.loads = slices.Concat(p.candidates, q.asked), slices.Concat(p.loads, q.loads)
 	if p.forToken || p.cfg.Dialect != "" {
 		p.keepNodesWithIdentities(ctx)
@@ -82,11 +82,11 @@ func (p *creation) addCandidates(ctx context.Context, q *usagePoll) {
 }
 
 // widen polls the distant members once none of the nearest nodes can take the room.
-func (p *creation) widen(ctx context.Context) {
-	suits := func(l Load) bool {
-		return !l.Resources.Busy() && (l.Node != p.self || p.localNearest && !p.local.Unwritable() && (p.local.Stores || !p.cfg.Persistent))
+func (p *attempts) widen(ctx context.Context) {
+	suits := func(l placement.Load) bool {
+		return !l.Resources.Busy() && (l.Node != p.Self || p.localNearest && !p.Local.Unwritable() && (p.Local.Stores || !p.cfg.Persistent))
 	}
-	if len(p.distant) == 0 || p.attemptTimeout(ctx) < p.limits.usage || slices.ContainsFunc(p.remainingLoads(ctx), suits) {
+	if len(p.distant) == 0 || p.attemptTimeout(ctx) < p.Limits.Usage || slices.ContainsFunc(p.remainingLoads(ctx), suits) {
 		return
 	}
 	q, err := p.ask(ctx, p.distant)
@@ -98,14 +98,14 @@ func (p *creation) widen(ctx context.Context) {
 
 // tryAll creates the room on the best member, and on the next best when that
 // fails and the id allows it.
-func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
+func (p *attempts) tryAll(ctx context.Context) (room.Created, error) {
 	p.widen(ctx)
 	last := error(room.ErrUnreachable)
-	if p.local.RefusesAll() && len(p.uncordonedLoads()) == 0 {
+	if p.Local.RefusesAll() && len(p.uncordonedLoads()) == 0 {
 		last = p.noNodeLeft()
 	}
 	for {
-		ranking, finish, ok := p.balancer.Choose(p.usageClock, p.remainingLoads(ctx), p.regions...)
+		ranking, finish, ok := p.Balancer.Choose(p.usageClock, p.remainingLoads(ctx), p.regions...)
 		if !ok {
 			p.release("")
 			return room.Created{}, last
@@ -114,7 +114,7 @@ func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 		created, err := p.createOn(ctx, name, finish)
 		switch {
 		case err == nil:
-			p.log.Debug("node chosen for a room", append(ranking.Explain(), "room_id", created.Room.ID, "distant_nodes_skipped", len(p.distant))...)
+			p.Log.Debug("node chosen for a room", append(ranking.Explain(), "room_id", created.Room.ID, "distant_nodes_skipped", len(p.distant))...)
 			p.explainOtherRegion(name)
 			p.release(name)
 			return created, nil
@@ -131,9 +131,9 @@ func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 			p.release("")
 			return room.Created{}, fmt.Errorf("create room %s on %s: %w (%w)", p.cfg.RoomID, name, room.ErrUnreachable, err)
 		}
-		if last = err; name != p.self && !errors.Is(err, room.ErrNotStored) {
+		if last = err; name != p.Self && !errors.Is(err, room.ErrNotStored) {
 			last = room.ErrUnreachable
-			p.log.Warn("member failed to create the room", "node", name, "error", p.withoutWebhook(err))
+			p.Log.Warn("member failed to create the room", "node", name, "error", p.withoutWebhook(err))
 		}
 		p.drop(name)
 		p.widen(ctx)
@@ -142,7 +142,7 @@ func (p *creation) tryAll(ctx context.Context) (room.Created, error) {
 
 // withoutWebhook is an error for the log. A process that crashed may cite the room's
 // config, and at many services whoever knows the URL of a webhook may post.
-func (p *creation) withoutWebhook(err error) string {
+func (p *attempts) withoutWebhook(err error) string {
 	if url := p.cfg.WebhookURL; url != nil && *url != "" {
 		return strings.ReplaceAll(err.Error(), *url, "(hidden)")
 	}
@@ -151,25 +151,25 @@ func (p *creation) withoutWebhook(err error) string {
 
 // remainingLoads is the load of all who are left: the others while there is time for
 // an attempt, and this node as it is now.
-func (p *creation) remainingLoads(ctx context.Context) []Load {
+func (p *attempts) remainingLoads(ctx context.Context) []placement.Load {
 	if p.attemptTimeout(ctx) < minAttempt && !p.localFailed {
 		p.loads = nil
 	}
 	loads := p.uncordonedLoads()
-	if !p.localFailed && !p.local.RefusesAll() && (len(loads) == 0 || !p.local.Unwritable()) {
-		loads = append(loads, Load{Node: p.self, Served: -1, Peers: new(p.local.Peers.Count()), Region: p.local.Region, Resources: p.local.Resources()})
+	if !p.localFailed && !p.Local.RefusesAll() && (len(loads) == 0 || !p.Local.Unwritable()) {
+		loads = append(loads, placement.Load{Node: p.Self, Served: -1, Peers: new(p.Local.Peers.Count()), Region: p.Local.Region, Resources: p.Local.Resources()})
 	}
 	return loads
 }
 
 // uncordonedLoads returns a copy, because concurrent creations share the loads.
-func (p *creation) uncordonedLoads() []Load {
-	return slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return p.cordons.Has(l.Node) })
+func (p *attempts) uncordonedLoads() []placement.Load {
+	return slices.DeleteFunc(slices.Clone(p.loads), func(l placement.Load) bool { return p.Cordons.Has(l.Node) })
 }
 
 // attemptTimeout is how long an attempt on another member may last.
-func (p *creation) attemptTimeout(ctx context.Context) time.Duration {
-	limit := p.limits.create + 2*p.members.MaxMargin() // the owner may wait for a confirmation
+func (p *attempts) attemptTimeout(ctx context.Context) time.Duration {
+	limit := p.Limits.create + 2*p.Members.MaxMargin() // the owner may wait for a confirmation
 	end, ok := ctx.Deadline()
 	if !ok {
 		return limit
@@ -181,15 +181,15 @@ func (p *creation) attemptTimeout(ctx context.Context) time.Duration {
 	return min(left, limit)
 }
 
-func (p *creation) drop(name string) {
-	if name == p.self {
+func (p *attempts) drop(name string) {
+	if name == p.Self {
 		p.localFailed = true
 		return
 	}
-	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l Load) bool { return l.Node == name })
+	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l placement.Load) bool { return l.Node == name })
 }
 
-func (p *creation) release(owner string) {
+func (p *attempts) release(owner string) {
 	if p.reservation != nil {
 		p.reservation.Close(owner)
 		p.reservation = nil
@@ -198,8 +198,8 @@ func (p *creation) release(owner string) {
 
 // createOn makes the room on one member; finish is called once the outcome is
 // known, which may be after createOn has returned errTimeout.
-func (p *creation) createOn(ctx context.Context, name string, finish func(placement.Outcome)) (room.Created, error) {
-	if name == p.self {
+func (p *attempts) createOn(ctx context.Context, name string, finish func(placement.Outcome)) (room.Created, error) {
+	if name == p.Self {
 		defer finish(placement.Made) // the balancer reads the outcome from this node's usage
 		return p.createCounted(ctx, p.cfg, p.reservation != nil)
 	}
@@ -212,7 +212,7 @@ func (p *creation) createOn(ctx context.Context, name string, finish func(placem
 	if cfg.RoomID == "" {
 		cfg.RoomID = p.newID(name)
 	}
-	o := &remoteCreation{router: p.Router, to: p.candidates[i].Remote, cfg: cfg, custom: p.reservation != nil, held: p.reservation, finish: finish}
+	o := &remoteCreation{creator: p.Creator, to: p.candidates[i].Remote, cfg: cfg, custom: p.reservation != nil, held: p.reservation, finish: finish}
 	return o.run(ctx, p.attemptTimeout(ctx))
 }
 
@@ -231,4 +231,11 @@ func outcomeOf(err error) placement.Outcome {
 func mayExist(err error) bool {
 	return !errors.Is(err, node.ErrNoProc) && !errors.Is(err, node.ErrUndef) && !errors.Is(err, fishjam.ErrRefused) &&
 		!errors.Is(err, room.ErrDraining) && !errors.Is(err, room.ErrNotStored)
+}
+
+// keepStoringNodes leaves, for a persistent room, the candidates that have a state file. This node stays
+// one without a file only if there is no other.
+func (p *attempts) keepStoringNodes() {
+	p.loads = slices.DeleteFunc(slices.Clone(p.loads), func(l placement.Load) bool { return !p.Members.Get(l.Node).Info.Stores })
+	p.localFailed = p.localFailed || !p.Local.Stores && len(p.loads) > 0
 }
