@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/roomserver"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -433,10 +434,10 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	if err := c.makeParts(Options{Local: m.local, Address: m.local.address, Routing: f.routing, UsageLimit: f.usageLimit}, nil); err != nil {
 		t.Fatal(err)
 	}
-	server := fishjam.Serve(n, &roomServer{
-		Arbiter: c.ids, local: c.local, rooms: c.local, members: c.members, custom: c.custom, routes: c.routes, creator: c.creator,
-		questions: c.cordonSync.Handlers(), log: log,
-		info: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, ready: func() bool { return true },
+	server := fishjam.Serve(n, &roomserver.Handler{
+		Arbiter: c.ids, Local: c.local, Served: c.local, Members: c.members, Custom: c.custom, Routes: c.routes, Creator: c.creator,
+		Requests: c.cordonSync.Handlers(), Log: log,
+		Advertised: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, Ready: func() bool { return true },
 	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() == "" {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
+	"github.com/fjord-media/fjord/cluster/internal/roomserver"
 	"github.com/fjord-media/fjord/internal/base/actor"
 )
 
@@ -50,7 +51,7 @@ func (c *Cluster) tree(opts Options) actor.Spec {
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() != "" {
 			add(d.Registered(), func() actor.Behaviour {
-				return &roomService{dialect: d, server: c.server, gateway: c.gateway, log: c.log}
+				return &roomserver.Actor{Dialect: d, Server: c.server, Gateway: c.gateway, Log: c.log}
 			})
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
+	"github.com/fjord-media/fjord/cluster/internal/roomserver"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/cluster/internal/saturation"
 	"github.com/fjord-media/fjord/cluster/internal/span"
@@ -43,10 +44,10 @@ func (c *Cluster) distribute(opts Options) error {
 	}
 
 	served := c.routes.ServedRooms()
-	c.server = fishjam.Serve(c.node, &roomServer{
-		Arbiter: c.ids, local: c.local, rooms: served, members: c.members, custom: c.custom, routes: c.routes, creator: c.creator,
-		signer: opts.Signer, questions: c.handlers(served, opts.Questions), ready: c.ready, log: c.log,
-		info: fishjam.Info{
+	c.server = fishjam.Serve(c.node, &roomserver.Handler{
+		Arbiter: c.ids, Local: c.local, Served: served, Members: c.members, Custom: c.custom, Routes: c.routes, Creator: c.creator,
+		Signer: opts.Signer, Requests: c.handlers(served, opts.Questions), Ready: c.ready, Log: c.log,
+		Advertised: fishjam.Info{
 			Version: opts.Version, Address: opts.Address, Region: opts.region(), Keys: opts.Keys, Dialects: opts.Dialects,
 			Lives: true, Identities: true, Agents: true, Sessions: true, Commands: true, Revokes: true, Stores: opts.Store != nil, Spans: opts.Spanning != nil,
 		},
@@ -142,7 +143,7 @@ func (c *Cluster) hostRooms(opts Options, resources func() placement.Resources) 
 
 // handlers are all requests that this node serves for other Fjord nodes.
 func (c *Cluster) handlers(served routing.ServedRooms, ofProgram Questions) Questions {
-	all := Questions{tunnel.Request: c.anywhere.Tunnels.Handle, command.Request: serveCommands(served)}
+	all := Questions{tunnel.Request: c.anywhere.Tunnels.Handle, command.Request: roomserver.ServeCommands(served)}
 	for _, part := range []Questions{c.cordonSync.Handlers(), c.local.Handlers(), c.resending.Handlers(), c.absence.Handlers(), c.copies.Handlers(), ofProgram} {
 		maps.Copy(all, part)
 	}
@@ -196,22 +197,6 @@ func (o Options) region() string {
 	return o.Region
 }
 
-// reportTwins looks for rooms with client-given ids that run on both sides of a
-// link that has just come up. compareTwins merges them.
-func (c *Cluster) reportTwins(ctx context.Context, name string) {
-	ids, err := c.client.CustomRooms(ctx, name)
-	if err != nil {
-		c.log.Debug("rooms with ids of clients are not known", "node", name, "error", err)
-		return
-	}
-	for _, id := range ids {
-		if c.local.Has(id) && !c.members.Replicates(name) {
-			c.log.Error("room exists on two nodes, created during a network partition; the two merge, unless a node runs Fishjam or an older release",
-				"room_id", id, "node", c.node.Name(), "other_node", name)
-		}
-	}
-}
-
 // probeObserver states what follows a probe, in its order.
 type probeObserver struct{ *Cluster }
 
@@ -226,7 +211,7 @@ func (c probeObserver) Probed(ctx context.Context, server fishjam.Remote, info f
 	case !c.members.Replicates(name): // the replica has its rooms, and merges duplicates
 		c.absence.Exchange(ctx, name, info)
 		c.watcher.FetchRooms(ctx, server)
-		c.reportTwins(ctx, name)
+		c.ids.ReportTwins(ctx, name)
 	}
 	c.creator.DeleteStaleRooms(name)
 }

@@ -179,3 +179,19 @@ func (r *recentClaims) add(id room.ID, token string, now time.Time) (contested b
 	}
 	return r.tokens[id] == ""
 }
+
+// ReportTwins looks for rooms with client-given ids that run on both sides of a
+// link that has just come up. Package absence merges them.
+func (d *Arbiter) ReportTwins(ctx context.Context, name string) {
+	ids, err := d.Client.CustomRooms(ctx, name)
+	if err != nil {
+		d.Log.Debug("rooms with ids of clients are not known", "node", name, "error", err)
+		return
+	}
+	for _, id := range ids {
+		if d.Directory.Has(id) && !d.Members.Replicates(name) {
+			d.Log.Error("room exists on two nodes, created during a network partition; the two merge, unless a node runs Fishjam or an older release",
+				"room_id", id, "node", d.Self, "other_node", name)
+		}
+	}
+}
