@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/cluster/internal/nodeadmin"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
@@ -153,15 +153,15 @@ type Cluster struct {
 	creator     *creation.Creator
 	router      *Router
 	anywhere    *routing.Anywhere
+	admin       *nodeadmin.Admin
 	server      *fishjam.Server
 	api         atomic.Pointer[erlangapi.Server] // nil without a real node
 
-	peers     atomic.Pointer[[]PeerStatus]
-	cancel    func() // ends the subscription
-	stopped   atomic.Bool
-	failed    chan error    // why the node cannot continue; room for the first cause
-	restored  chan struct{} // closed when the persistent rooms run; nil: Start has started them
-	cordoning sync.Mutex    // two cordons at once must not remove the last two nodes
+	peers    atomic.Pointer[[]PeerStatus]
+	cancel   func() // ends the subscription
+	stopped  atomic.Bool
+	failed   chan error    // why the node cannot continue; room for the first cause
+	restored chan struct{} // closed when the persistent rooms run; nil: Start has started them
 }
 
 // Start begins to serve other nodes and to look for them. The supervisor tree
@@ -289,7 +289,7 @@ func (c *Cluster) Nodes() []string {
 // must not be changed.
 func (c *Cluster) Peers() []PeerStatus {
 	if list := c.peers.Load(); list != nil {
-		return c.excusingRemoved(*list)
+		return nodeadmin.ExcusingRemoved(*list, c.IsRemoved)
 	}
 	return nil
 }
@@ -319,7 +319,7 @@ func (c *Cluster) KeysOf(name string) []string {
 
 // Errors of Forget.
 var (
-	ErrUnknownNode = errors.New("no such node is known")
+	ErrUnknownNode = nodeadmin.ErrUnknownNode
 	ErrLinkedNode  = errors.New("the node is linked") // words:ok: a REST error
 )
 

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/node"
@@ -14,17 +13,10 @@ import (
 // one as missing, whatever its discovery names, until a node of that name connects again. It returns
 // the Fjord nodes that have not confirmed the decision.
 func (c *Cluster) SetRemoved(ctx context.Context, removed bool) (unconfirmed []string) {
-	if c.node == nil || !c.cordons.SetRemoved(c.node.Name(), removed) {
+	if c.node == nil {
 		return nil
 	}
-	nodes := c.Report(ctx, false)
-	_, errs := c.exchangeWithAll(ctx, nodes)
-	for i, n := range nodes {
-		if errs[i] != nil {
-			unconfirmed = append(unconfirmed, n.PeerStatus.Node)
-		}
-	}
-	return unconfirmed
+	return c.admin.SetRemoved(ctx, removed)
 }
 
 // IsRemoved reports whether a node has left for good.
@@ -38,21 +30,6 @@ func (c *Cluster) noteReturn(name string) {
 			return nil
 		})
 	}
-}
-
-// excusingRemoved shows the removed nodes as having left, and as wanted by no strategy.
-func (c *Cluster) excusingRemoved(peers []PeerStatus) []PeerStatus {
-	removed := func(p PeerStatus) bool { return p.State != Up && c.IsRemoved(p.Node) }
-	if !slices.ContainsFunc(peers, removed) {
-		return peers
-	}
-	peers = slices.Clone(peers)
-	for i, p := range peers {
-		if removed(p) {
-			peers[i].Left, peers[i].Missing, peers[i].Wanted = true, false, false
-		}
-	}
-	return peers
 }
 
 // UnsharedRooms lists the persistent spanning rooms that no node which stays has stored.

@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/absence"
 	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/command"
+	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/cordonsync"
 	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/directory"
@@ -18,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/cluster/internal/nodeadmin"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
@@ -41,6 +43,9 @@ func (c *Cluster) distribute(opts Options) error {
 	c.exploration = exploration{began: time.Now(), strategies: len(opts.Strategies)}
 	if err := c.makeParts(opts, c.measureResources(opts)); err != nil {
 		return err
+	}
+	c.admin = &nodeadmin.Admin{
+		Self: c.node.Name(), Links: c.links, Peers: c.Peers, Members: c.members, Local: c.local, Cordons: c.cordonSync, Usages: c.creator.UsageOfAll,
 	}
 
 	served := c.routes.ServedRooms()
@@ -220,4 +225,12 @@ func (c probeObserver) Recovered(ctx context.Context, name string) {
 	if c.absence != nil {
 		c.absence.ExchangeAgain(ctx, name)
 	}
+}
+
+// openCordons ignores the file on a standalone node, which has no name that a cordon could match.
+func openCordons(opts Options, clustered bool) *cordon.Store {
+	if !clustered {
+		opts.CordonFile = ""
+	}
+	return cordon.Open(opts.CordonFile, opts.Logger)
 }

@@ -1,4 +1,4 @@
-package cluster
+package nodeadmin
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -30,69 +30,59 @@ type CordonStatus struct {
 	Unconfirmed []string
 }
 
-// Cordon makes all Fjord nodes stop placing rooms on a node. Errors: ErrUnknownNode, ErrCordonRefused.
-func (c *Cluster) Cordon(ctx context.Context, typed string) (CordonStatus, error) {
-	if c.node == nil {
-		return CordonStatus{}, fmt.Errorf("%w: this node is not in a cluster; to stop new rooms here, use fjord drain", ErrCordonRefused)
-	}
-	nodes := c.Report(ctx, true)
-	name, err := c.resolveNode(typed, nodes)
+// Cordon is that of cluster.Cluster.
+func (a *Admin) Cordon(ctx context.Context, typed string) (CordonStatus, error) {
+	nodes := a.Report(ctx, true)
+	name, err := a.resolveNode(typed, nodes)
 	if err != nil {
 		return CordonStatus{}, err
 	}
-	if err := c.setCordon(name, nodes); err != nil {
+	if err := a.setCordon(name, nodes); err != nil {
 		return CordonStatus{}, fmt.Errorf("%w %s: %w", ErrCordonRefused, name, err)
 	}
-	return c.cordonStatus(ctx, name, nodes), nil
+	return a.cordonStatus(ctx, name, nodes), nil
 }
 
-// Uncordon lifts a cordon. It records the decision even if this node knows of no cordon, because
-// the other side of a network partition may have one. Error: ErrUnknownNode.
-func (c *Cluster) Uncordon(ctx context.Context, typed string) (CordonStatus, error) {
-	nodes := c.Report(ctx, true)
-	name, err := c.resolveNode(typed, nodes)
+// Uncordon is that of cluster.Cluster.
+func (a *Admin) Uncordon(ctx context.Context, typed string) (CordonStatus, error) {
+	nodes := a.Report(ctx, true)
+	name, err := a.resolveNode(typed, nodes)
 	if err == nil {
-		err = c.cordons.Decide(name, false)
+		err = a.Cordons.Decide(name, false)
 	}
 	if err != nil {
 		return CordonStatus{}, err
 	}
-	return c.cordonStatus(ctx, name, nodes), nil
+	return a.cordonStatus(ctx, name, nodes), nil
 }
 
-// CordonStatus reports on a node's cordon and its remaining rooms. Error: ErrUnknownNode.
-func (c *Cluster) CordonStatus(ctx context.Context, typed string) (CordonStatus, error) {
-	nodes := c.Report(ctx, true)
-	name, err := c.resolveNode(typed, nodes)
+// CordonStatus is that of cluster.Cluster.
+func (a *Admin) CordonStatus(ctx context.Context, typed string) (CordonStatus, error) {
+	nodes := a.Report(ctx, true)
+	name, err := a.resolveNode(typed, nodes)
 	if err != nil {
 		return CordonStatus{}, err
 	}
-	return c.cordonStatus(ctx, name, nodes), nil
+	return a.cordonStatus(ctx, name, nodes), nil
 }
-
-// Cordoned lists the cordoned nodes, connected or not, sorted.
-func (c *Cluster) Cordoned() []string { return c.cordons.Set().Names() }
-
-// CordonFileError is the last failure to read or write Options.CordonFile, or nil.
-func (c *Cluster) CordonFileError() error { return c.cordons.FileError() }
 
 // setCordon refuses a cordon that would leave no node for new rooms.
-func (c *Cluster) setCordon(name string, nodes []NodeReport) error {
-	c.cordoning.Lock()
-	defer c.cordoning.Unlock()
-	alternative := name != c.node.Name() && !c.local.Refuses()
+func (a *Admin) setCordon(name string, nodes []NodeReport) error {
+	a.cordoning.Lock()
+	defer a.cordoning.Unlock()
+	alternative := name != a.Self && !a.Local.Refuses()
 	for _, n := range nodes {
 		switch other := n.PeerStatus.Node; {
 		case other != name:
-			alternative = alternative || n.isServer() && !n.Refusing && !c.cordons.Has(other)
-		case !n.isServer() && n.State == Up && (n.NoServer || n.Hidden):
+			alternative = alternative || n.isServer() && !n.Refusing && !a.Cordons.Has(other)
+		case !n.isServer() && n.State == mesh.Up && (n.NoServer || n.Hidden):
 			return errors.New("it is not a media server that shares rooms with this node")
 		}
 	}
-	if !alternative && !c.cordons.Has(name) {
+	if !alternative && !a.Cordons.Has(name) {
 		return errors.New("no other node accepts new rooms; start one, or lift another cordon first")
 	}
-	return c.cordons.Decide(name, true)
+	return a.Cordons.Decide(name, true)
 }
 
 func (n NodeReport) isServer() bool { return n.Server || n.Fjord }
@@ -102,18 +92,15 @@ const maxSuggestions = 20
 
 // resolveNode finds the node that a user means. Logs print names as Elixir atoms, so it ignores
 // quotes and a leading colon, and also case unless that is ambiguous.
-func (c *Cluster) resolveNode(typed string, nodes []NodeReport) (string, error) {
-	if c.node == nil {
-		return "", unknownNodeError("this node is not in a cluster")
-	}
-	known := append(c.Cordoned(), c.node.Name())
+func (a *Admin) resolveNode(typed string, nodes []NodeReport) (string, error) {
+	known := append(a.Cordons.Set().Names(), a.Self)
 	for _, n := range nodes {
 		known = append(known, n.PeerStatus.Node)
 	}
 	slices.Sort(known)
 	known = slices.Compact(known)
 	name := strings.Trim(strings.TrimPrefix(strings.TrimSpace(typed), ":"), "\"' \t\r\n")
-	if _, decided := c.cordons.Set()[name]; slices.Contains(known, name) || decided {
+	if _, decided := a.Cordons.Set()[name]; slices.Contains(known, name) || decided {
 		return name, nil
 	}
 	if similar := slices.DeleteFunc(slices.Clone(known), func(k string) bool { return !strings.EqualFold(k, name) }); len(similar) == 1 {
@@ -125,6 +112,9 @@ func (c *Cluster) resolveNode(typed string, nodes []NodeReport) (string, error) 
 	return "", unknownNodeError(fmt.Sprintf("node %.255q is not known; the nodes are %s", name, strings.Join(known, ", ")))
 }
 
+// ErrStandalone is the ErrUnknownNode of a node without distribution.
+var ErrStandalone error = unknownNodeError("this node is not in a cluster")
+
 // unknownNodeError is ErrUnknownNode with a text that helps to correct the name.
 type unknownNodeError string
 
@@ -132,13 +122,13 @@ func (e unknownNodeError) Error() string { return string(e) }
 func (unknownNodeError) Unwrap() error   { return ErrUnknownNode }
 
 // cordonStatus exchanges the cordons with all Fjord members, and reports the outcome.
-func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeReport) CordonStatus {
-	rooms, errs := c.exchangeWithAll(ctx, nodes)
-	s := CordonStatus{Node: name, Cordoned: c.cordons.Has(name)}
+func (a *Admin) cordonStatus(ctx context.Context, name string, nodes []NodeReport) CordonStatus {
+	rooms, errs := a.exchangeWithAll(ctx, nodes)
+	s := CordonStatus{Node: name, Cordoned: a.Cordons.Has(name)}
 	// A node that knows its own cordon reports itself as full, which every media server respects.
-	enforced := name == c.node.Name()
+	enforced := name == a.Self
 	if enforced {
-		s.Connected, s.Rooms = true, new(c.routes.Locator().Occupied())
+		s.Connected, s.Rooms = true, new(a.Cordons.Occupied())
 	}
 	for i, n := range nodes {
 		confirmed := n.Fjord && errs[i] == nil
@@ -152,7 +142,7 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 		if n.PeerStatus.Node != name {
 			continue
 		}
-		switch s.Connected = n.State == Up; {
+		switch s.Connected = n.State == mesh.Up; {
 		case confirmed:
 			enforced, s.Rooms = true, &rooms[i]
 		case n.Usage != nil && (!n.Fjord || errors.Is(errs[i], members.ErrUnknownRequest)):
@@ -167,16 +157,16 @@ func (c *Cluster) cordonStatus(ctx context.Context, name string, nodes []NodeRep
 	return s
 }
 
-// exchangeWithAll returns the results of exchangeCordons, at the index of each Fjord node.
-func (c *Cluster) exchangeWithAll(ctx context.Context, nodes []NodeReport) (rooms []int, errs []error) {
-	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+c.Margin())
+// exchangeWithAll returns the results of cordonsync.Syncer.Exchange, at the index of each Fjord node.
+func (a *Admin) exchangeWithAll(ctx context.Context, nodes []NodeReport) (rooms []int, errs []error) {
+	ctx, cancel := context.WithTimeout(ctx, members.ListLimit+a.Members.MaxMargin())
 	defer cancel()
 	rooms, errs = make([]int, len(nodes)), make([]error, len(nodes))
 	var g run.Parallel
 	for i, n := range nodes {
 		if n.Fjord {
 			g.Go(func() error {
-				rooms[i], errs[i] = c.cordonSync.Exchange(ctx, n.PeerStatus.Node)
+				rooms[i], errs[i] = a.Cordons.Exchange(ctx, n.PeerStatus.Node)
 				return nil
 			})
 		}
@@ -185,10 +175,32 @@ func (c *Cluster) exchangeWithAll(ctx context.Context, nodes []NodeReport) (room
 	return rooms, errs
 }
 
-// openCordons ignores the file on a standalone node, which has no name that a cordon could match.
-func openCordons(opts Options, clustered bool) *cordon.Store {
-	if !clustered {
-		opts.CordonFile = ""
+// SetRemoved is that of cluster.Cluster.
+func (a *Admin) SetRemoved(ctx context.Context, removed bool) (unconfirmed []string) {
+	if !a.Cordons.SetRemoved(a.Self, removed) {
+		return nil
 	}
-	return cordon.Open(opts.CordonFile, opts.Logger)
+	nodes := a.Report(ctx, false)
+	_, errs := a.exchangeWithAll(ctx, nodes)
+	for i, n := range nodes {
+		if errs[i] != nil {
+			unconfirmed = append(unconfirmed, n.PeerStatus.Node)
+		}
+	}
+	return unconfirmed
+}
+
+// ExcusingRemoved shows the removed nodes as having left, and as wanted by no strategy.
+func ExcusingRemoved(peers []mesh.PeerStatus, isRemoved func(name string) bool) []mesh.PeerStatus {
+	removed := func(p mesh.PeerStatus) bool { return p.State != mesh.Up && isRemoved(p.Node) }
+	if !slices.ContainsFunc(peers, removed) {
+		return peers
+	}
+	peers = slices.Clone(peers)
+	for i, p := range peers {
+		if removed(p) {
+			peers[i].Left, peers[i].Missing, peers[i].Wanted = true, false, false
+		}
+	}
+	return peers
 }
