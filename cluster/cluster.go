@@ -68,7 +68,7 @@ type Options struct {
 	// PlainRule places rooms exactly as the original does: creations in flight
 	// do not count.
 	PlainRule bool
-	Routing   routing.Mode
+	Routing   Routing
 	Spanning  *Spanning // nil: a room is on one node
 	Limits    Limits
 	// Unreachable reports that clients cannot connect to this node at present, so that rooms are
@@ -81,7 +81,7 @@ type Options struct {
 	UsageLimit time.Duration
 	// Bus carries the rooms' events (room.LocalOptions.Events is its Publish);
 	// nil: one that nobody hears.
-	Bus *bus.Bus
+	Bus *Bus
 	// Grace is how long a node whose link is lost may come back before its rooms
 	// are given up, when nothing else proves its end; default 10 s.
 	Grace time.Duration
@@ -98,9 +98,9 @@ type Options struct {
 	OrphanWithoutWebhook func(room.Event)
 	// Missed says that the Bus has lost notifications of another Fjord node. It must not block, and may be nil.
 	Missed    func()
-	Signer    Signer           // nil: other nodes get no tokens of this one
-	Questions members.Handlers // what this node answers other Fjord nodes
-	Logger    *slog.Logger     // nil: nowhere
+	Signer    Signer       // nil: other nodes get no tokens of this one
+	Questions Questions    // what this node answers other Fjord nodes
+	Logger    *slog.Logger // nil: nowhere
 	// Revoke is called before a request deletes a room of this node, with the time in Unix
 	// milliseconds up to which its join tokens are to be refused. nil: there are no join tokens.
 	Revoke func(ctx context.Context, id room.ID, until int64)
@@ -182,7 +182,7 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	if opts.Bus == nil {
-		opts.Bus = bus.New()
+		opts.Bus = NewBus()
 	}
 	c := &Cluster{
 		node: n, address: opts.Address, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
@@ -253,15 +253,6 @@ func (c *Cluster) Failed() <-chan error { return c.failed }
 // ready says that the registered names can be called.
 func (c *Cluster) ready() bool { return gateway.Exposed(c.gateway, fishjam.Released.Registered()) }
 
-// Service is what the HTTP layer calls: the whole cluster, or the rooms of this
-// node when standalone.
-func (c *Cluster) Service() Rooms {
-	if c.node == nil {
-		return c.local
-	}
-	return c.router
-}
-
 // Enabled says whether the node is distributed at all.
 func (c *Cluster) Enabled() bool { return c.node != nil }
 
@@ -295,7 +286,7 @@ func (c *Cluster) Peers() []PeerStatus {
 }
 
 // Members is a snapshot of what the linked visible nodes are, sorted.
-func (c *Cluster) Members() []members.MemberStatus {
+func (c *Cluster) Members() []MemberStatus {
 	if c.node == nil {
 		return nil
 	}
@@ -361,24 +352,7 @@ func (c *Cluster) dismiss(name string) {
 func (c *Cluster) Gateway() *Gateway { return c.gateway }
 
 // Bus is the bus of notifications.
-func (c *Cluster) Bus() *bus.Bus { return c.bus.Bus }
-
-// Address is the FJ_HOST of the node that has a room, where its peers connect.
-// room.ErrNotFound, room.ErrInvalidID, room.ErrUnreachable.
-func (c *Cluster) Address(ctx context.Context, id room.ID) (string, error) {
-	if c.node == nil {
-		return "", nil
-	}
-	return c.router.Address(ctx, id)
-}
-
-// Elsewhere is Router.Elsewhere; a standalone node has all its rooms itself.
-func (c *Cluster) Elsewhere(ctx context.Context, id room.ID) (address string, elsewhere bool, err error) {
-	if c.node == nil {
-		return "", false, nil
-	}
-	return c.router.Elsewhere(ctx, id)
-}
+func (c *Cluster) Bus() *Bus { return c.bus.Bus }
 
 // farewell is how long Stop waits while no notification leaves, and then for
 // the last ones to arrive.

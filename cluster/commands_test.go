@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -32,7 +31,7 @@ func (echoing) Moderate(ctx context.Context, _ room.ID, action room.Action) erro
 
 func TestRegisteredActionReachesTheOwner(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = routing.Transparent, echoing{o.Local} })
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = RouteTransparent, echoing{o.Local} })
 	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +51,7 @@ func TestRegisteredActionReachesTheOwner(t *testing.T) {
 
 func TestErrorKeepsItsCause(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = routing.Transparent })
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = RouteTransparent })
 	created, err := all[1].creator.CreateHere(t.Context(), room.Config{VideoCodec: new("h264")}, false)
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +74,7 @@ func TestErrorKeepsItsCause(t *testing.T) {
 // A request has the same effect and the same result through another node as at the owner.
 func TestPeerOptionsAreRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, routing.Transparent, func(t *testing.T, all []*labNode, ids []room.ID) {
+	inBothFormats(t, RouteTransparent, func(t *testing.T, all []*labNode, ids []room.ID) {
 		add := func(at *labNode, id room.ID) room.Room {
 			rooms, lock := at.Service(), admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}
 			cfg := room.PeerConfig{

@@ -47,7 +47,7 @@ func (c *Cluster) StoredStreamsOf(ctx context.Context, name string) ([]string, e
 	defer cancel()
 	ids, err := c.client.StoredStreams(ctx, name)
 	if errors.Is(err, node.ErrUndef) {
-		err = members.ErrUnknownRequest
+		err = ErrUnknownQuestion
 	}
 	return ids, err
 }

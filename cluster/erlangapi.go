@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/erlangapi"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/wire/operations"
@@ -15,7 +14,7 @@ import (
 func (c *Cluster) serveAPI(opts Options) {
 	api := erlangapi.Serve(opts.Node, routing.NewAllRooms(c.routes, c.creator, opts.Signer), c.group, c.log)
 	c.api.Store(api)
-	c.bus.Subscribe(func(n bus.Notification) {
+	c.bus.Subscribe(func(n Notification) {
 		if n.Event != nil && !n.Quiet {
 			api.Notify(n.Event, n.Origin)
 		}

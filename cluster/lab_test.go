@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/component"
@@ -90,10 +89,10 @@ type labNode struct {
 // ear keeps notifications.
 type ear struct {
 	mu  sync.Mutex
-	all []bus.Notification
+	all []Notification
 }
 
-func (e *ear) hear(n bus.Notification) {
+func (e *ear) hear(n Notification) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.all = append(e.all, n)
@@ -160,7 +159,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 		Store:      store,
 		UsageLimit: wait.Timeout, // with the default, a member that stalls for half a second gets no rooms
 		Orphan: func(url string, e room.Event) bool {
-			x.hooks.hear(bus.Notification{Event: e, Origin: url})
+			x.hooks.hear(Notification{Event: e, Origin: url})
 			return true
 		},
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -15,7 +14,7 @@ import (
 
 func TestModerationIsRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, routing.Transparent, moderationIsRouted)
+	inBothFormats(t, RouteTransparent, moderationIsRouted)
 }
 
 func moderationIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
@@ -68,7 +67,7 @@ func (w withoutPermissions) AddPeer(ctx context.Context, id room.ID, cfg room.Pe
 
 func TestOlderNodeGetsNoRestrictedPeer(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = routing.Transparent, withoutPermissions{o.Local} })
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing, o.Local = RouteTransparent, withoutPermissions{o.Local} })
 	withoutCommands(t, all)
 	all[1].erl.Handle("fjord", "mute_track", 4, nil)
 	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -52,14 +51,14 @@ func (withoutMedia) Send(context.Context, room.Webhook, func()) bool { return fa
 type actionLayout struct {
 	name    string
 	nodes   int
-	routing routing.Mode
+	routing Routing
 	spans   bool
 }
 
 func inEachLayout(t *testing.T, test func(t *testing.T, start func(*testing.T) []*labNode)) {
 	for _, l := range []actionLayout{
-		{"one node", 1, routing.None, false}, {"one spanning node", 1, routing.Transparent, true}, {"off", 2, routing.None, false},
-		{"by id", 2, routing.ByID, false}, {"transparent", 2, routing.Transparent, false}, {"spanning", 2, routing.Transparent, true},
+		{"one node", 1, RouteNone, false}, {"one spanning node", 1, RouteTransparent, true}, {"off", 2, RouteNone, false},
+		{"by id", 2, RouteByID, false}, {"transparent", 2, RouteTransparent, false}, {"spanning", 2, RouteTransparent, true},
 	} {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()

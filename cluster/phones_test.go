@@ -4,13 +4,12 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/room"
 )
 
 func TestOlderNodeHasNoCallStates(t *testing.T) {
 	t.Parallel()
-	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = routing.Transparent })
+	all := newLab(t).fjordsWith(t, 2, func(o *Options) { o.Routing = RouteTransparent })
 	created, err := all[1].creator.CreateHere(t.Context(), room.Config{}, false)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -14,7 +13,7 @@ func TestAsk(t *testing.T) {
 	l := newLab(t)
 	nodes := l.fjordsWith(t, 2, func(o *Options) {
 		name := o.Node.Name()
-		o.Questions = members.Handlers{
+		o.Questions = Questions{
 			"name":  func(_ context.Context, args []byte) ([]byte, error) { return []byte(name + " " + string(args)), nil },
 			"fails": func(context.Context, []byte) ([]byte, error) { return nil, errors.New("disk is full") },
 		}

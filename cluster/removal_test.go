@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -29,7 +28,7 @@ func (c closeReason) Close(_ int, reason string) { c <- reason }
 // it without the reason.
 func TestRemovalReasonIsRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, routing.Transparent, removalReasonIsRouted)
+	inBothFormats(t, RouteTransparent, removalReasonIsRouted)
 }
 
 func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -17,7 +16,7 @@ import (
 )
 
 // routingLab is three nodes with a way of routing and a room on each.
-func routingLab(t *testing.T, how routing.Mode) ([]*labNode, []room.ID) {
+func routingLab(t *testing.T, how Routing) ([]*labNode, []room.ID) {
 	t.Helper()
 	all := newLab(t).fjordsWith(t, 3, func(o *Options) { o.Routing = how })
 	wait.For(t, "probed", func() bool { return all[2].fjordsKnown() == 2 })
@@ -33,7 +32,7 @@ func routingLab(t *testing.T, how routing.Mode) ([]*labNode, []room.ID) {
 }
 
 // inBothFormats runs a test with commands, and with the terms that released nodes exchange.
-func inBothFormats(t *testing.T, how routing.Mode, test func(t *testing.T, all []*labNode, ids []room.ID)) {
+func inBothFormats(t *testing.T, how Routing, test func(t *testing.T, all []*labNode, ids []room.ID)) {
 	t.Helper()
 	for _, format := range []string{"commands", "terms"} {
 		t.Run(format, func(t *testing.T) {
@@ -85,7 +84,7 @@ func withoutCommands(t *testing.T, all []*labNode) {
 // Every operation works through every node.
 func TestRequestsAreRouted(t *testing.T) {
 	t.Parallel()
-	for name, how := range map[string]routing.Mode{"by id": routing.ByID, "transparent": routing.Transparent} {
+	for name, how := range map[string]Routing{"by id": RouteByID, "transparent": RouteTransparent} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			inBothFormats(t, how, requestsAreRouted)
@@ -158,7 +157,7 @@ func requestsAreRouted(t *testing.T, all []*labNode, ids []room.ID) {
 // Without routing a room is found on its own node only.
 func TestRoomsAreLocalWithoutRouting(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, routing.None)
+	all, ids := routingLab(t, RouteNone)
 	if _, err := all[0].Service().Get(t.Context(), ids[1]); !errors.Is(err, room.ErrNotFound) {
 		t.Error(err)
 	}
@@ -173,7 +172,7 @@ func TestRoomsAreLocalWithoutRouting(t *testing.T) {
 // Ids of the routing flag name their owner, whatever the client asked for.
 func TestRoutedIDs(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, routing.ByID)
+	all, ids := routingLab(t, RouteByID)
 	for i, id := range ids {
 		if owner, ok := fishjam.NodeOfID(id); !ok || owner != all[i].name || len(strings.Split(string(id), "-")) != 5 {
 			t.Errorf("%s names %q", id, owner)
@@ -219,7 +218,7 @@ func TestUnreachableOwner(t *testing.T) {
 
 // A node that was still starting at its first probe gets rooms before its second.
 func TestRoutingBeforeTheProbe(t *testing.T) {
-	all, ids := routingLab(t, routing.Transparent)
+	all, ids := routingLab(t, RouteTransparent)
 	r, owner := all[2].router, all[0].name
 	all[2].members.Up(owner, 0) // forgets the probe
 	all[2].members.Answered(owner)
@@ -234,7 +233,7 @@ func TestRoutingBeforeTheProbe(t *testing.T) {
 // A node of an earlier release ignores the life, so the node that forwards the request refuses it.
 func TestLifeOnAnOlderNode(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, routing.Transparent, lifeOnAnOlderNode)
+	inBothFormats(t, RouteTransparent, lifeOnAnOlderNode)
 }
 
 func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
@@ -259,7 +258,7 @@ func lifeOnAnOlderNode(t *testing.T, all []*labNode, ids []room.ID) {
 // Other nodes and Erlang programs bypass the checks of the HTTP layer.
 func TestLimitsOfCalls(t *testing.T) {
 	t.Parallel()
-	all, ids := routingLab(t, routing.Transparent)
+	all, ids := routingLab(t, RouteTransparent)
 	client, to := all[2].client, all[2].client.RemoteOf(t.Context(), all[0].name)
 	long := strings.Repeat("x", 300<<10)
 	for _, cfg := range []room.Config{{RoomID: room.ID(long[:room.MaxID+1])}, {RoomID: "hook", WebhookURL: &long}} {

@@ -5,6 +5,8 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 )
 
@@ -50,3 +52,41 @@ const (
 	RouteByID        = routing.ByID        // room ids end with the owner's name, so clients cannot choose them
 	RouteTransparent = routing.Transparent // every Fjord node answers for the rooms of all
 )
+
+// What this package tells of links to other nodes.
+type (
+	State      = mesh.State      // where the way to another node stands
+	PeerStatus = mesh.PeerStatus // what is known about another node
+	Reason     = mesh.Reason     // why a node is not linked
+)
+
+// The states of another node.
+const (
+	Unknown  = mesh.Unknown  // wanted, not tried yet
+	Dialling = mesh.Dialling // resolving, asking EPMD, connecting or in the handshake
+	Up       = mesh.Up       // linked
+	Down     = mesh.Down     // not linked; Reason says why
+)
+
+// The topologies as manuals print them for NODES_LIST, and as the original
+// prints it for DNS.
+const (
+	TopologyNodesList = mesh.TopologyNodesList
+	TopologyDNS       = mesh.TopologyDNS
+)
+
+// Load is one member as placement sees it.
+type Load = placement.Load
+
+// Choose picks the member for the next room: the least load, then the fewest
+// rooms, then the last of [self | others sorted by name], which is where
+// Fishjam 0.6.3 ends on a complete tie. Load is the forwarded tracks plus those
+// expected of rooms, creations in flight and peers. With plain, it is only the
+// forwarded tracks, as in Fishjam. The order of loads does not matter. It
+// reports false when loads is empty.
+func Choose(loads []Load, self string, plain bool) (string, bool) {
+	return placement.Choose(loads, self, plain)
+}
+
+// Local is what the cluster needs of the rooms of this node; *room.Local has it.
+type Local = localrooms.Local

@@ -31,6 +31,8 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
+	"github.com/fjord-media/fjord/node"
+	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -233,4 +235,31 @@ func openCordons(opts Options, clustered bool) *cordon.Store {
 		opts.CordonFile = ""
 	}
 	return cordon.Open(opts.CordonFile, opts.Logger)
+}
+
+// erlang is what the cluster needs of an Erlang node. *node.Node has it all
+// behind nodePort; tests bring a network in memory.
+type erlang interface {
+	fishjam.Node
+	gateway.Node
+	Connect(ctx context.Context, name string) (dialled bool, err error)
+	NodesBeside(ctx context.Context, name string) ([]string, error)
+	Subscribe(fn func(node.NodeEvent)) (cancel func())
+	LinkPath(name string) dist.Path
+}
+
+// nodePort is a *node.Node as the cluster sees it.
+type nodePort struct{ *node.Node }
+
+func (p nodePort) Spawn(name string, init func(gateway.Process), cb node.Callbacks) error {
+	cb.Init, cb.Essential = func(own *node.Process) { init(own) }, true
+	deliver := cb.Message
+	// An actor replies to gen_server calls itself, but knows no other kind of request.
+	cb.Message = func(m node.Message) {
+		if _, isGen := node.ParseGen(m.Term); isGen || !p.Client().Refuse(m.Term) {
+			deliver(m)
+		}
+	}
+	_, err := p.Node.Spawn(name, cb)
+	return err
 }

@@ -106,9 +106,9 @@ func New(o Options) (*Reconciler, error) {
 
 // OnMoved sets the function that learns of a running room which has yielded to that of owner.
 func (a *Reconciler) OnMoved(fn func(owner string, id room.ID)) {
-if a != nil {
-a.moved = fn
-}
+	if a != nil {
+		a.moved = fn
+	}
 }
 
 // Handlers serve the requests of other nodes.

@@ -27,7 +27,7 @@ import (
 )
 
 // Deadlines of a creation on a LAN, by default. Whatever members do, Create answers within
-// totalLimit, which leaves the HTTP layer a tenth of its 1.5 s.
+// TotalLimit, which leaves the HTTP layer a tenth of its 1.5 s.
 const (
 	AttemptLimit = 800 * time.Millisecond
 	TotalLimit   = 1400 * time.Millisecond
@@ -184,7 +184,7 @@ func (r *Creator) CreateHere(ctx context.Context, cfg room.Config, custom bool) 
 	return r.createCounted(ctx, cfg, custom)
 }
 
-// createCounted is createHere for a creation that the balancer has counted.
+// createCounted is CreateHere for a creation that the balancer has counted.
 func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom bool) (room.Created, error) {
 	if cfg.RoomID == "" {
 		cfg.RoomID = r.newID(r.Self)

@@ -31,14 +31,14 @@ type Limits struct {
 	ForwardedTracks int // FJ_MAX_FORWARDED_TRACKS
 }
 
-// Local is cluster.Local.
+// Local is what the cluster needs of the rooms of this node; *room.Local has it.
 type Local interface {
 	room.Service
 	room.PeerService
 	room.ComponentService
-	Has(id room.ID) bool
-	Usage() room.Usage
-	Draining() bool
+	Has(id room.ID) bool // without asking its actor
+	Usage() room.Usage   // reads counters
+	Draining() bool      // new rooms are refused
 }
 
 // Options of New. Only Local is required.
@@ -271,4 +271,29 @@ func Recreate(ctx context.Context, rooms recreatable, cfg room.Config) (room.Roo
 		return room.Room{}, err
 	}
 	return room.Room{}, fmt.Errorf("create room %s: %w", cfg.RoomID, room.ErrExists)
+}
+
+// AddComponent validates the options, because requests of REST and of other nodes both pass here.
+func (c *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+	err := cfg.CheckLimits()
+	if err == nil {
+		cfg.Options, err = room.ReadComponentOptions(cfg.Type, cfg.Options)
+	}
+	switch {
+	case err == nil:
+		return c.Local.AddComponent(ctx, id, cfg)
+	case !c.Holds(id): // as in REST, this fault comes first
+		err = room.ErrNotFound
+	}
+	return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+}
+
+// Call implements room.Phones.
+func (c *Rooms) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
+	return room.PhonesOf(c.Local).Call(ctx, id, component)
+}
+
+// SendDTMF implements room.Phones.
+func (c *Rooms) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
+	return room.PhonesOf(c.Local).SendDTMF(ctx, id, component, digits)
 }

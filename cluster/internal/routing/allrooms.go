@@ -84,7 +84,7 @@ func (a AllRooms) AtOwner(ctx context.Context, id room.ID, do func(erlangapi.Own
 		if name == r.self || r.members.Replicates(name) { // any spanning node serves the room
 			return do(erlangapi.Owner{Node: r.self})
 		}
-		return do(erlangapi.Owner{Node: name, Fjord: r.remote(ctx, name).Fjord, Timeout: members.ForwardLimit + r.margin(name)})
+		return do(erlangapi.Owner{Node: name, Fjord: r.client.RemoteOf(ctx, name).Fjord, Timeout: members.ForwardLimit + r.members.Margin(name)})
 	})
 }
 
@@ -134,7 +134,7 @@ func (a AllRooms) atOwner(ctx context.Context, id room.ID, do func(roomHost, fis
 		if name == r.self {
 			return do(r.local, fishjam.Remote{Node: name})
 		}
-		server := r.remote(ctx, name)
+		server := r.client.RemoteOf(ctx, name)
 		return do(r.client.MemberAt(server), server)
 	})
 }

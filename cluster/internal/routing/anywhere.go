@@ -80,16 +80,16 @@ func (a *Anywhere) AwaitOlderNodes() {
 }
 
 func (a *Anywhere) joinAt(ctx context.Context, name string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
-	if name == a.self || a.router.members.Replicates(name) {
+	if name == a.self || a.members.Replicates(name) {
 		return a.local.Join(ctx, id, peer, sink)
 	}
 	if dialect := room.ClientOf(sink).NeededDialect(); dialect != "" {
-		a.remote(ctx, name) // probes a new member
-		if !slices.Contains(a.router.members.Get(name).Info.Dialects, dialect) {
+		a.client.RemoteOf(ctx, name) // probes a new member
+		if !slices.Contains(a.members.Get(name).Info.Dialects, dialect) {
 			return nil, fmt.Errorf("room %s on %s: %w", id, name, admit.ErrNoDialect)
 		}
 	}
-	if admit.TicketOf(sink).Expired && !a.remote(ctx, name).Sessions { // that node would not check the ticket
+	if admit.TicketOf(sink).Expired && !a.client.RemoteOf(ctx, name).Sessions { // that node would not check the ticket
 		return nil, admit.ErrNoSession
 	}
 	session, err := a.Tunnels.Join(ctx, name, id, peer, sink)

@@ -38,8 +38,7 @@ type Forwarder struct {
 	client  *members.Client
 	local   *localrooms.Rooms
 	locator Locator
-	margin  func(names ...string) time.Duration
-	remote  func(ctx context.Context, name string) fishjam.Remote
+	members *members.View
 	// missing makes the deletion of something that was not found last. nil: the node of the client does that.
 	missing func(ctx context.Context, d localrooms.Deletion) error
 	// withoutSuspects is the method of absence. It applies only with missing, which stores the tombstone.
@@ -54,11 +53,11 @@ func routed[T any](ctx context.Context, r *Forwarder, id room.ID, local func() (
 			value, err = local()
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.margin(name))
+		ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.members.Margin(name))
 		defer cancel()
 		ctx, release := r.locator.whileResponsive(ctx, name)
 		defer release()
-		if value, err = remote(ctx, r.remote(ctx, name)); err != nil && !command.IsRefusal(err) {
+		if value, err = remote(ctx, r.client.RemoteOf(ctx, name)); err != nil && !command.IsRefusal(err) {
 			return fmt.Errorf("room %s on %s: %w", id, name, err)
 		}
 		return err
@@ -222,9 +221,9 @@ func (r *Forwarder) Elsewhere(ctx context.Context, id room.ID) (address string, 
 	if err != nil || name == r.self {
 		return "", false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.margin(name))
+	ctx, cancel := context.WithTimeout(ctx, members.ForwardLimit+r.members.Margin(name))
 	defer cancel()
-	if address, err = r.client.PeerAddress(ctx, r.remote(ctx, name)); err != nil {
+	if address, err = r.client.PeerAddress(ctx, r.client.RemoteOf(ctx, name)); err != nil {
 		return "", false, fmt.Errorf("room %s on %s: %w", id, name, err)
 	}
 	return address, true, nil

@@ -174,7 +174,7 @@ func (l transparentRouting) at(ctx context.Context, id room.ID, do func(string) 
 		return fmt.Errorf("find room %s: %w", id, err)
 	case denial != nil && name == announced:
 		return denial
-	case name == l.self || l.toFishjam || l.remote(ctx, name).Fjord:
+	case name == l.self || l.toFishjam || l.client.RemoteOf(ctx, name).Fjord:
 		return do(name)
 	case l.members.Get(name).Settled():
 		return fmt.Errorf("room %s: %w", id, errOnFishjam)

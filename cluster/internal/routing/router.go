@@ -3,8 +3,8 @@
 // A Locator names that node, and there is one for each routing mode. Router serves REST, Anywhere join tokens,
 // AllRooms the Elixir API, and ServedRooms other nodes.
 //
-// Invariant: a node that does not respond makes a request fail with room.ErrUnreachable, not with "not found".
-// A deletion that responds with "not found" has left a tombstone for the nodes that are absent.
+// Invariant: while the node that has announced a room does not respond, a request that is routed to it fails with
+// room.ErrUnreachable, not "not found". A deletion that finds nothing leaves a tombstone for the nodes that are absent.
 package routing
 
 import (
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/absence"
+	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/directory"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
@@ -45,7 +46,6 @@ type Options struct {
 // Router is a Forwarder in this node's routing mode, and the requests about several rooms.
 type Router struct {
 	Forwarder
-	members   *members.View
 	directory *directory.Directory
 	absence   *absence.Reconciler
 	custom    *roomid.Custom
@@ -53,10 +53,10 @@ type Router struct {
 
 // New makes one, which follows the deletions of Options.Local.
 func New(o Options) *Router {
-	r := &Router{members: o.Members, directory: o.Directory, absence: o.Absence, custom: o.Custom}
+	r := &Router{directory: o.Directory, absence: o.Absence, custom: o.Custom}
 	r.Forwarder = Forwarder{
-		self: o.Self, address: o.Address, client: o.Client, local: o.Local, locator: newLocator(r, o.Mode, o.Span), remote: o.Client.RemoteOf,
-		margin: o.Members.Margin, missing: r.deleteMissing, withoutSuspects: o.Absence.WithoutSuspects,
+		self: o.Self, address: o.Address, client: o.Client, local: o.Local, locator: newLocator(r, o.Mode, o.Span),
+		members: o.Members, missing: r.deleteMissing, withoutSuspects: o.Absence.WithoutSuspects,
 	}
 	o.Local.OnDeleted(r.deleteTwin)
 	return r
@@ -100,7 +100,7 @@ func (r *Router) Recreate(ctx context.Context, cfg room.Config) (room.Created, e
 
 func (r *Router) ownAddress() (string, error) { return r.address, nil }
 
-// BindsInvitations is cluster.Cluster.BindsInvitations.
+// BindsInvitations reports whether every node that may get an invitation reads those that are bound to a life.
 func (r *Router) BindsInvitations() bool {
 	return !r.locator.routes() || len(r.members.List(func(x *members.Node) bool { return x.Fjord && !x.Lives })) == 0
 }
@@ -207,4 +207,51 @@ func (r *Router) Regions() []string {
 	}
 	slices.Sort(regions)
 	return slices.Compact(regions)
+}
+
+// ServedRooms are what other nodes reach on this one, in either format.
+type ServedRooms interface {
+	fishjam.Rooms
+	command.Rooms
+}
+
+// ServedRooms are the rooms that other nodes reach on this one.
+func (r *Router) ServedRooms() ServedRooms {
+	spanning, ok := r.locator.(spanningRooms)
+	if !ok {
+		return r.local
+	}
+	onward := r.Forwarder
+	onward.locator, onward.missing = lastHop{spanning}, nil
+	return onwardRooms{&onward, spanning.span}
+}
+
+// onwardRooms passes requests on to the owner of a spanning room, for nodes that do not reach it.
+type onwardRooms struct {
+	*Forwarder
+	span *span.Service
+}
+
+// errBacklog refuses a request that may have waited out a network partition. Its client got 503
+// long ago, and it could undo a change that was acknowledged since.
+var errBacklog = fmt.Errorf("the connection has just resumed: %w", room.ErrUnreachable)
+
+func (o onwardRooms) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	if o.span.Startup().ReceivesBacklog(fishjam.Caller(ctx)) {
+		return errBacklog
+	}
+	return o.Forwarder.Moderate(ctx, id, action)
+}
+
+func (o onwardRooms) Delete(ctx context.Context, id room.ID) error {
+	if o.span.Startup().ReceivesBacklog(fishjam.Caller(ctx)) {
+		return errBacklog
+	}
+	return o.Forwarder.Delete(ctx, id)
+}
+
+func (o onwardRooms) List(ctx context.Context) ([]room.Room, error) { return o.local.List(ctx) }
+
+func (o onwardRooms) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	return o.local.Create(ctx, cfg)
 }

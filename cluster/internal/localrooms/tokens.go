@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -114,3 +117,72 @@ func (c *Rooms) Handlers() members.Handlers {
 		return []byte("true"), nil
 	}}
 }
+
+// A room may end at any time without a trace, so its owner passes each decision about an identity to
+// Options.Decide before it responds.
+
+// AddPeer implements room.PeerService.
+func (c *Rooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
+	p, err := c.Local.AddPeer(ctx, id, cfg)
+	if err != nil || p.Identity.Subject == "" || cfg.Step == admit.Find {
+		return p, err
+	}
+	if s, found := c.decisions(ctx, id, p.ID); found {
+		c.Decide(ctx, admit.Decided{Room: string(id), Subject: p.Identity.Subject, Summary: s, Awaited: !cfg.IsAdmission()})
+	}
+	return p, nil
+}
+
+// keepDecision follows an action, also one that has failed, because it may have taken effect.
+func (c *Rooms) keepDecision(ctx context.Context, id room.ID, action room.Action) {
+	peer := roomtype.DecidesAbout(action)
+	if peer == "" {
+		return
+	}
+	s, found := c.decisions(ctx, id, peer)
+	if !found {
+		return
+	}
+	r, _ := c.Get(ctx, id) // the end of the room or the peer revokes the tokens itself
+	if i := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer }); i >= 0 {
+		c.Decide(ctx, admit.Decided{Room: string(id), Subject: r.Peers[i].Identity.Subject, Summary: s, Awaited: true})
+	}
+}
+
+func (c *Rooms) decisions(ctx context.Context, id room.ID, peer string) (s grant.Summary, found bool) {
+	if c.Decide == nil {
+		return s, false
+	}
+	times, _ := c.tokenTimes(ctx, id, peer)
+	s = grant.Decisions(times.Set).Summary()
+	return s, s != grant.Summary{}
+}
+
+// Signer signs what clients enter this node's rooms with.
+type Signer interface {
+	PeerToken(id room.ID, peer string) string
+	// Invitation is "" when the room's id is too long for one.
+	Invitation(id room.ID, until time.Time) string
+}
+
+// BindingSigner is a Signer whose invitations end with their room.
+type BindingSigner interface {
+	// BoundInvitation is Invitation for the room with this life only (see room.Lives).
+	BoundInvitation(id room.ID, life int64, until time.Time) string
+}
+
+// HidingSigner is a Signer that has tokens for hidden viewers, which nodes that would show them refuse.
+type HidingSigner interface {
+	HiddenPeerToken(id room.ID, peer string) string
+}
+
+// PeerToken signs the kind of token that a peer needs.
+func PeerToken(s Signer, id room.ID, peer string, hidden bool) string {
+	if hiding, ok := s.(HidingSigner); ok && hidden {
+		return hiding.HiddenPeerToken(id, peer)
+	}
+	return s.PeerToken(id, peer)
+}
+
+// ErrNoSigner is the error of a node without a Signer.
+var ErrNoSigner = errors.New("this node signs nothing for others")
