@@ -34,6 +34,8 @@
 //
 // The node is in Node.list() of its peers, so libraries such as Horde and Quantum send it work that it
 // cannot run. Options.Hidden avoids that, but a hidden node has no PubSub and no global names.
+//
+// Packages beam, node and epmd are Fjord's library. They link nothing of the media server.
 package beam
 
 import (

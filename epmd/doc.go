@@ -1,5 +1,5 @@
 // Package epmd is the Erlang port mapper: its server, its client and the
-// program.
+// program. With beam and node, it is Fjord's library, which links nothing of the media server.
 //
 // Erlang nodes of one host register their name and distribution port with the
 // port mapper (EPMD, TCP port 4369) and keep that connection open; a node that

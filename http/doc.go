@@ -1,4 +1,5 @@
 // Package httpapi is Fjord's HTTP side: REST, websockets, webhooks, health and metrics.
+// It is a part of the server, not of the library.
 //
 // It knows rooms through [room.Service] and nothing of Erlang: whether one node
 // or a whole cluster answers is decided where the server is wired.

@@ -2,8 +2,8 @@
 // Elixir) over the Erlang distribution protocol and behaves there as a
 // well-behaved OTP node does.
 //
-// Package beam is the short way to all of this, with calls that take and give Go values. This
-// package has what is below.
+// With beam and epmd, it is Fjord's library, which links nothing of the media server. Package beam is
+// the short way to all of this, with calls that take and give Go values. This package has what is below.
 //
 // # A node
 //

@@ -1,6 +1,6 @@
 // Package sfu is the media plane: it receives the tracks that the endpoints of
 // a room publish and forwards them to the others. It knows tracks and packets,
-// no REST, no actors, no cluster.
+// no REST, no actors, no cluster. It is a part of Fjord's server, not of its library.
 //
 // An Engine owns the node's media socket. A Room is a set of endpoints; what
 // one of them publishes, all others are told about and may subscribe to. A
