@@ -101,19 +101,13 @@ func (c *Cluster) AskNode(ctx context.Context, name, question string, args []byt
 }
 
 // Neighbours asks linked nodes for the nodes that they are linked with, by erlang:nodes/0,
-// which every BEAM node answers. Who does not answer within 2 s and Margin is missing.
+// which every BEAM node answers. A node that does not respond within 2 s and Margin is missing.
 func (c *Cluster) Neighbours(ctx context.Context, names []string) map[string][]string {
 	if c.node == nil {
 		return nil
 	}
 	return c.client.Neighbours(ctx, names)
 }
-
-// What operators are told of other nodes.
-type (
-	NodeReport   = nodeadmin.NodeReport   // all that is known of one other node
-	CordonStatus = nodeadmin.CordonStatus // the cordon of one node
-)
 
 // ErrCordonRefused marks a cordon that cannot be set. The error that wraps it gives the reason.
 var ErrCordonRefused = nodeadmin.ErrCordonRefused

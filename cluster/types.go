@@ -6,42 +6,60 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
+	"github.com/fjord-media/fjord/cluster/internal/nodeadmin"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 )
 
-// What lets other nodes reach the actors of this one.
 type (
-	Gateway   = gateway.Gateway   // exposes actors under the registered names that BEAM nodes call
-	Envelope  = gateway.Envelope  // what came from another node for an exposed actor
-	ExitError = gateway.ExitError // ends an exposed actor with a term as its reason
-)
+	// Gateway exposes actors under the registered names that BEAM nodes call.
+	Gateway = gateway.Gateway
+	// Envelope is what came from another node for an exposed actor.
+	Envelope = gateway.Envelope
+	// ExitError ends an exposed actor with a term as its reason.
+	ExitError = gateway.ExitError
 
-// What this package tells of other members, and how it calls them.
-type (
-	MemberStatus = members.MemberStatus // what is known of a connected node
-	Member       = members.Member       // the way to the rooms of one media server
-	NodeRooms    = members.NodeRooms    // the rooms of one node
-	Questions    = members.Handlers     // the requests that this node serves for other Fjord nodes, by name
-	Answer       = members.Answer       // the response of one node
-)
+	// PeerStatus is what is known about the connection to another node.
+	PeerStatus = mesh.PeerStatus
+	// State is that of the connection to another node.
+	State = mesh.State
+	// Reason says why a node is not connected.
+	Reason = mesh.Reason
+	// MemberStatus is what a connected node is.
+	MemberStatus = members.MemberStatus
+	// NodeReport is all that is known of one other node.
+	NodeReport = nodeadmin.NodeReport
+	// CordonStatus describes the cordon of one node.
+	CordonStatus = nodeadmin.CordonStatus
 
-// The notifications of all nodes.
-type (
-	Bus          = bus.Bus          // carries them to the subscribers of this node
-	Notification = bus.Notification // an event of a room, or a node's metrics report
+	// Member is the way to the rooms of one media server.
+	Member = members.Member
+	// NodeRooms are the rooms of one node.
+	NodeRooms = members.NodeRooms
+	// Questions are the requests that this node serves for other Fjord nodes, by name. (words:ok: a released name)
+	Questions = members.Handlers
+	// Answer is the response of one node.
+	Answer = members.Answer
+
+	// Local is what the cluster needs of the rooms of this node; *room.Local has it.
+	Local = localrooms.Local
+	// Limits are those of a node; 0: none.
+	Limits = localrooms.Limits
+	// Signer signs what clients enter this node's rooms with.
+	Signer = localrooms.Signer
+	// BindingSigner is a Signer whose invitations end with their room.
+	BindingSigner = localrooms.BindingSigner
+	// HidingSigner is a Signer that has tokens for hidden viewers.
+	HidingSigner = localrooms.HidingSigner
+
+	// Bus carries the notifications of all nodes to the subscribers of this one.
+	Bus = bus.Bus
+	// Notification is an event of a room, or a node's metrics report.
+	Notification = bus.Notification
 )
 
 // NewBus makes a bus that carries the notifications of this node only.
 func NewBus() *Bus { return bus.New() }
-
-// What the rooms of this node work with.
-type (
-	Limits        = localrooms.Limits        // of a node; 0: none
-	Signer        = localrooms.Signer        // signs what clients enter this node's rooms with
-	BindingSigner = localrooms.BindingSigner // a Signer whose invitations end with their room
-	HidingSigner  = localrooms.HidingSigner  // a Signer that has tokens for hidden viewers
-)
 
 // Routing is how requests about a room find it.
 type Routing = routing.Mode
@@ -51,13 +69,6 @@ const (
 	RouteNone        = routing.None        // a room is found on its own node only, as in Fishjam 0.6.3
 	RouteByID        = routing.ByID        // room ids end with the owner's name, so clients cannot choose them
 	RouteTransparent = routing.Transparent // every Fjord node answers for the rooms of all
-)
-
-// What this package tells of links to other nodes.
-type (
-	State      = mesh.State      // where the way to another node stands
-	PeerStatus = mesh.PeerStatus // what is known about another node
-	Reason     = mesh.Reason     // why a node is not linked
 )
 
 // The states of another node.
@@ -87,6 +98,3 @@ type Load = placement.Load
 func Choose(loads []Load, self string, plain bool) (string, bool) {
 	return placement.Choose(loads, self, plain)
 }
-
-// Local is what the cluster needs of the rooms of this node; *room.Local has it.
-type Local = localrooms.Local

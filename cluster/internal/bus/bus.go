@@ -156,7 +156,7 @@ func (b *Port) Broadcast(e room.Event) {
 	}
 }
 
-// Announced waits until the other nodes will hear of what was published, even if
+// Announced waits until the other nodes will receive what was published, even if
 // this process is killed next: bounded by AnnounceWait.
 func (b *Port) Announced() { b.flush(b.AnnounceWait) }
 
@@ -194,7 +194,7 @@ type Reports struct {
 	Bus       *Bus
 	PubSub    *fishjam.PubSub       // nil: standalone
 	Metrics   func() map[string]any // makes the report; nil: an empty one
-	Listening func() bool           // whether somebody wants reports here; nil: always
+	Listening func() bool           // whether a subscriber wants reports here; nil: always
 
 	mu       sync.Mutex
 	refused  map[string]time.Time // by node, when it said so last
@@ -216,7 +216,7 @@ func (a *Reports) Set(node string, wants bool, now time.Time) {
 	a.refused[node] = now
 }
 
-// Forget forgets a node that is not linked any more.
+// Forget forgets a node that is not connected any more.
 func (a *Reports) Forget(node string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

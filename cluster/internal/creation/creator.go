@@ -41,7 +41,7 @@ const (
 
 // Deadlines are the timeouts of a creation.
 type Deadlines struct {
-	Usage  time.Duration // of the question for usage
+	Usage  time.Duration // of the request for usage
 	slow   time.Duration // of the same for members that are known to be slow
 	create time.Duration // of one attempt on another member
 	total  time.Duration
@@ -50,7 +50,7 @@ type Deadlines struct {
 	Reserve time.Duration // of the request to the arbiter, which includes that
 }
 
-// DeadlinesFor derives all timeouts from that of the question for usage. With a longer one
+// DeadlinesFor derives all timeouts from that of the request for usage. With a longer one
 // the whole may take three times as long, the HTTP layer's share included.
 func DeadlinesFor(usage time.Duration) Deadlines {
 	if usage <= 0 {

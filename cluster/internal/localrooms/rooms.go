@@ -221,7 +221,7 @@ func (c *Rooms) RefusesAll() bool {
 	return c.Limits.Rooms > 0 && c.taken >= c.Limits.Rooms
 }
 
-// Offer is the usage that other members are told.
+// Offer is the usage that is reported to other members.
 func (c *Rooms) Offer() room.Usage {
 	u := c.Local.Usage()
 	if c.Refuses() {

@@ -55,7 +55,7 @@ type NodeReport struct {
 func (a *Admin) Report(ctx context.Context, ask bool) []NodeReport {
 	var usages map[string]room.Usage
 	if ask {
-		usages = a.Usages(ctx) // who answers is a member from now on
+		usages = a.Usages(ctx) // a node that responds is a member from now on
 	}
 	byName := map[string]*NodeReport{}
 	find := func(name string) *NodeReport {

@@ -1,7 +1,7 @@
 // Package remoterooms tracks the rooms of the nodes that this one has no replica of, and reports those of a dead
 // node as crashed. Package failover has the rules; this one connects them to the bus and to the other nodes.
 //
-// Invariant: the table changes only under the lock of the bus, so subscribers hear of changes in their order.
+// Invariant: the table changes only under the lock of the bus, so subscribers receive the changes in their order.
 package remoterooms
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// Table has the rooms of the other nodes. What changes there is told to the listeners
+// Table has the rooms of the other nodes. What changes there is sent to the listeners
 // of this one.
 type Table struct {
 	*failover.Rooms
