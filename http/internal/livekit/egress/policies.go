@@ -157,17 +157,29 @@ func (e enforcer) apply(ctx context.Context, p policy) {
 	if err != nil {
 		return
 	}
+	missing, covering := p.missing(in, known)
 	if time.Since(time.Unix(0, p.Seen)) > confirmPeriod {
-		p.Seen = time.Now().UnixNano()
-		ps.records.Put(p)
-		e.do(ps.records.Send)
+		e.confirm(p, covering)
 	}
 
-	for _, w := range p.missing(in, known) {
+	for _, w := range missing {
 		if !starting[w.subject] && ps.begin(w.subject) {
 			e.do(func(ctx context.Context) { e.start(ctx, p, w) })
 		}
 	}
+}
+
+// confirm keeps a policy from expiring, and the records without which a stopped or failed egress would start again.
+func (e enforcer) confirm(p policy, covering []record) {
+	p.Seen = time.Now().UnixNano()
+	e.policies.records.Put(p)
+	for _, r := range covering {
+		r.Needed = p.Seen
+		e.records.Put(r)
+	}
+
+	e.do(e.policies.records.Send)
+	e.do(e.Flush)
 }
 
 func (ps *policies) begin(subject string) bool {

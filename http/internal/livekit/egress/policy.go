@@ -140,11 +140,11 @@ type wanted struct {
 	request request
 }
 
-// missing returns the egresses that the room lacks. known has the room's records.
-func (p policy) missing(in room.Room, known []record) (list []wanted) {
+// missing returns the egresses that the room lacks, and the records for which it needs no others. known has the room's records.
+func (p policy) missing(in room.Room, known []record) (list []wanted, covering []record) {
 	req := &lkpb.CreateRoomRequest{}
 	if proto.Unmarshal(p.Request, req) != nil || req.Egress == nil {
-		return nil
+		return nil, nil
 	}
 
 	bySubject := map[string][]record{}
@@ -156,7 +156,11 @@ func (p policy) missing(in room.Room, known []record) (list []wanted) {
 		info := who.Info()
 		lacks := func(kind, name string) (subject string, _ bool) {
 			subject = fmt.Sprint(p.SID, " ", kind, " ", name)
-			return subject, !slices.ContainsFunc(bySubject[subject], func(r record) bool { return r.covers(time.UnixMilli(info.JoinedAtMs)) })
+			i := slices.IndexFunc(bySubject[subject], func(r record) bool { return r.covers(time.UnixMilli(info.JoinedAtMs)) })
+			if i >= 0 {
+				covering = append(covering, bySubject[subject][i])
+			}
+			return subject, i < 0
 		}
 
 		if subject, lacking := lacks("participant", info.Identity); lacking && req.Egress.Participant != nil && len(info.Tracks) > 0 {
@@ -171,7 +175,7 @@ func (p policy) missing(in room.Room, known []record) (list []wanted) {
 			}
 		}
 	}
-	return list
+	return list, covering
 }
 
 // covers reports whether the subject of a record needs no further egress: this one runs, or it was

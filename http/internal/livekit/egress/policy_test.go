@@ -2,9 +2,11 @@ package egress
 
 import (
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -84,5 +86,22 @@ func TestSimultaneousStartsAreBounded(t *testing.T) {
 		if ps.begin(fmt.Sprint(i)) != (i < maxStarting) {
 			t.Fatal(i)
 		}
+	}
+}
+
+// Without its record, the room would record the participant again.
+func TestStoppedEgressIsKeptWhileItsSourceStays(t *testing.T) {
+	e := enforcer{Tracker: newAPILab(t).tracker, group: run.NewGroup(t.Context(), "test", slog.Default())}
+	defer func() { _ = e.group.StopAndWait(t.Context()) }()
+
+	ended := time.Now().Add(-retention + time.Hour).UnixNano()
+	stopped := record{Egress: "EG_1", Room: "talk", Subject: "ana", Stopped: ended, Outputs: map[string]output{"recording": {Stage: component.Ended, Updated: ended}}}
+	e.records.Put(stopped)
+	e.confirm(policy{SID: "RM_1", Room: "talk", Request: []byte("keys")}, []record{stopped})
+
+	kept := stopped.Merged(e.records.Local(sharedrecord.Selection{ID: "EG_1"})[0])
+	soon, later := time.Now().Add(2*time.Hour), time.Now().Add(retention+time.Hour)
+	if !stopped.Expired(soon) || kept.Expired(soon) || !kept.Expired(later) {
+		t.Errorf("%+v", kept)
 	}
 }

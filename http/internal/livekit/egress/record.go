@@ -34,6 +34,8 @@ type record struct {
 	Hooks  []hook      `json:"hooks,omitempty"`
 	// Subject names the participant or the track for which the room's policy has started it. It is new in egress-2.
 	Subject string `json:"subject,omitempty"`
+	// Needed is when the room's owner has last found that subject in the room. It is new in egress-2.
+	Needed int64 `json:"needed,omitempty"`
 
 	Outputs map[string]output `json:"outputs"` // by the type of their component
 	Stopped int64             `json:"stopped,omitempty"`
@@ -84,7 +86,7 @@ func (r record) Group() string { return string(r.Room) }
 // Merged implements sharedrecord.Record.
 func (r record) Merged(other record) record {
 	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
-	r.Subject = max(r.Subject, other.Subject) // release 0.7.0 drops it
+	r.Subject, r.Needed = max(r.Subject, other.Subject), max(r.Needed, other.Needed) // release 0.7.0 drops them
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
@@ -107,7 +109,7 @@ func earliest(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // Expired implements sharedrecord.Record. An egress whose upload fails is kept for a month.
 func (r record) Expired(now time.Time) bool {
-	stage, age := r.stage(now), now.Sub(time.Unix(0, r.updated(now)))
+	stage, age := r.stage(now), now.Sub(time.Unix(0, max(r.updated(now), r.Needed)))
 	return stage == component.Ended && age > retention || stage == component.Ending && age > 30*retention
 }
 
