@@ -12,7 +12,7 @@ import (
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when
 // its websocket came: of two connections the later one counts. A peer that still counts as connected
 // keeps its tracks. They are returned: the caller removes those that it does not publish again.
-func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling) (kept []Track) {
+func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling, hosted bool) (kept []Track) {
 	r.clock.Witness(generation.Time)
 	s := r.rooms[id]
 	if s == nil || s.Entry(peer) == nil {
@@ -24,7 +24,9 @@ func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling
 	}
 	delete(s.interrupted, peer)
 	before.Metadata = s.Entry(peer).Presence.Metadata
-	s.seated[peer] = before.Next(generation, r.self, signaling, r.world.Now())
+	next := before.Next(generation, r.self, signaling, r.world.Now())
+	next.Hosted = hosted
+	s.seated[peer] = next
 	r.report(s, peer)
 	return before.Tracks
 }

@@ -206,7 +206,7 @@ func (n *simNode) Notify(x Notification) {
 func (n *simNode) connect(id room.ID, peer string) {
 	if _, err := n.Peer(id, peer); err == nil {
 		n.sockets[[2]string{string(id), peer}] = true
-		n.Connected(id, peer, n.Stamp(), room.SignalingWebSocket)
+		n.Connected(id, peer, n.Stamp(), room.SignalingWebSocket, false)
 	}
 }
 

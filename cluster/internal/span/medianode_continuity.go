@@ -16,7 +16,7 @@ const republishWait = 5 * time.Second
 // connected records a peer's new connection. If the peer still counted as connected, it keeps its
 // tracks, so that REST and notifications show no change. s.mu is held.
 func (s *mediaNode) connected(id room.ID, peer string, c *connection) {
-	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling())
+	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling(), c.client.Local != nil)
 	c.recorded = true
 	if c.interrupted {
 		s.replica.Interrupt(id, peer, time.Now())

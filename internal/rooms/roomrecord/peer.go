@@ -94,6 +94,8 @@ type Presence struct {
 	Origin string `json:",omitzero"`
 	// Signaling is empty if the media node or the owner runs release 915440e2 or earlier.
 	Signaling room.Signaling `json:",omitzero"`
+	// Hosted says that the media node itself is the client, as for a phone or an RTMP encoder. Release 0.7.0 drops it.
+	Hosted bool `json:",omitzero"`
 	// Interrupted says that the media node has closed the connection, and that the peer counts as
 	// connected while it has time to reconnect.
 	Interrupted bool            `json:",omitzero"`
