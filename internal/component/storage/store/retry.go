@@ -56,6 +56,9 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			if err != nil {
 				return err
 			}
+			if err := up.awaitEarlier(ctx, up.keys...); err != nil {
+				return err
+			}
 			return u.inSlot(ctx, x.attempt)
 		})
 		if err == nil {

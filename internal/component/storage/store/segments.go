@@ -73,6 +73,9 @@ func (up *Upload) send(ctx context.Context, o Object) error {
 	if up.entry.Local {
 		return up.export(f)
 	}
+	if err := up.awaitEarlier(ctx, o.Key); err != nil {
+		return err
+	}
 
 	if up.sender == nil {
 		target, err := up.target()

@@ -64,9 +64,13 @@ func (u *Uploads) Failed() int64 { return u.failed.Load() }
 // Retry ends the backoff of all uploads.
 func (u *Uploads) Retry() {
 	for _, up := range u.matching(func(up *Upload) bool { return up.failure != nil }) {
-		select {
-		case up.wake <- struct{}{}:
-		default:
-		}
+		up.endBackoff()
+	}
+}
+
+func (up *Upload) endBackoff() {
+	select {
+	case up.wake <- struct{}{}:
+	default:
 	}
 }

@@ -73,6 +73,7 @@ type Upload struct {
 	writing     bool
 	splitting   bool
 	destination string    // store, bucket and prefix, once it is queued
+	keys        []string  // see listedKeys, once it is queued
 	failure     error     // of the last attempt
 	failedAt    time.Time // of the last attempt
 	refused     bool      // waiting does not fix failure
@@ -224,9 +225,9 @@ func (up *Upload) queue() {
 			return
 		}
 	}
-	target, _ := up.target()
-	destination := fmt.Sprint(target.Endpoint, "\x00", target.Bucket, "\x00", e.Prefix)
+	destination, keys := up.destinationName(), up.listedKeys()
 	u.mu.Lock()
+	up.keys = keys
 	second := false
 	for _, other := range u.open {
 		second = second || other.destination == destination && !other.refused

@@ -1,0 +1,81 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// An egress that has ended in an outage stores its last files after a backoff. The next egress with the same
+// names must wait for that, or those files would replace its own.
+
+const (
+	// earlierWait is how long one attempt waits for an earlier upload, and earlierPoll how often it checks.
+	earlierWait = 2 * time.Second
+	earlierPoll = 50 * time.Millisecond
+)
+
+var errEarlierUpload = errors.New("an earlier egress with the same names is not stored yet")
+
+// destinationName is equal for uploads with the same store, bucket and prefix.
+func (up *Upload) destinationName() string {
+	target, _ := up.target() // the attempt reports a missing one
+	return fmt.Sprint(target.Endpoint, "\x00", target.Bucket, "\x00", up.entry.Prefix)
+}
+
+// listedKeys are the keys that a finished upload of KindSegments will replace, in sorted order.
+func (up *Upload) listedKeys() (keys []string) {
+	if up.entry.Kind != KindSegments {
+		return nil
+	}
+
+	files, _ := up.listedFiles() // the attempt reports an invalid list
+	for _, f := range files {
+		keys = append(keys, f.name)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// awaitEarlier returns nil when no earlier upload of this node will replace one of the keys. It does not wait
+// for one that the store refuses, which may never end.
+func (up *Upload) awaitEarlier(ctx context.Context, keys ...string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+
+	destination := up.destinationName()
+	var cause error
+	pending := func() []*Upload {
+		return up.uploads.matching(func(other *Upload) bool {
+			isListed := func(key string) bool { _, found := slices.BinarySearch(other.keys, key); return found }
+			isEarlier := other.destination == destination && other.entry.Began.Before(up.entry.Began)
+			if !isEarlier || other.refused || !slices.ContainsFunc(keys, isListed) {
+				return false
+			}
+			cause = other.failure
+			return true
+		})
+	}
+
+	for _, other := range pending() {
+		other.endBackoff()
+	}
+	for deadline := time.Now().Add(earlierWait); len(pending()) > 0; {
+		switch late := time.Now().After(deadline); {
+		case late && cause != nil:
+			return fmt.Errorf("%w: %s", errEarlierUpload, cause.Error()) // not wrapped: it is no response to this upload
+		case late:
+			return errEarlierUpload
+		}
+
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(earlierPoll):
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package store
+
+import (
+	"errors"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// beginSegments begins an egress with one file, whose content is its name.
+func (n *testNode) beginSegments(name string, target Target) *Upload {
+	n.t.Helper()
+	up, err := n.Begin(filepath.Join(n.root, "streams", "r", name), Entry{Room: "r", Kind: KindSegments, Target: &target})
+	if err == nil {
+		err = os.WriteFile(filepath.Join(up.Folder(), "file"), []byte(name), 0o644)
+	}
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return up
+}
+
+func (n *testNode) awaitStatus(what string, match func(Status) bool) {
+	n.t.Helper()
+	testkit.Within(n.t, time.Minute, what, func() bool { return slices.ContainsFunc(n.Status(), match) })
+}
+
+// withStuckEgress returns a node with an ended egress that cannot store the segment before its playlist.
+func withStuckEgress(t *testing.T, status int, code string) (*fakeStore, *testNode) {
+	t.Parallel()
+	s, n := newFakeStore(t), startNode(t, Options{})
+	s.set(func() {
+		s.fault = func(r *http.Request) (int, string, bool) {
+			if strings.HasSuffix(r.URL.Path, "/last.m4s") {
+				return status, code, false
+			}
+			return 0, "", false
+		}
+	})
+
+	n.beginSegments("earlier", s.target).FinishWith([]Object{{"file", "last.m4s"}, {"file", "all.m3u8"}}, "", nil)
+	n.awaitStatus("the upload fails", func(s Status) bool { return s.Failure != nil })
+	return s, n
+}
+
+func TestEarlierEgressDoesNotReplaceALaterOne(t *testing.T) {
+	s, n := withStuckEgress(t, http.StatusServiceUnavailable, "SlowDown")
+	later := n.beginSegments("later", s.target)
+	if err := later.Send(t.Context(), Object{"file", "first.m4s"}); err != nil {
+		t.Errorf("a key of its own: %v", err)
+	}
+	if err := n.beginSegments("elsewhere", newFakeStore(t).target).Send(t.Context(), Object{"file", "all.m3u8"}); err != nil {
+		t.Errorf("the same key in another store: %v", err)
+	}
+
+	playlist := Object{"file", "all.m3u8"}
+	if err := later.Send(t.Context(), playlist); !errors.Is(err, errEarlierUpload) || !strings.Contains(err.Error(), "last.m4s") {
+		t.Errorf("while it runs: %v", err)
+	}
+	later.FinishWith([]Object{playlist}, "", nil)
+	n.awaitStatus("it waits after its end too", func(s Status) bool { return errors.Is(s.Failure, errEarlierUpload) })
+
+	s.set(func() { s.fault = nil })
+	n.uploaded()
+	n.uploaded()
+	if got := s.contents(); !maps.Equal(got, map[string]string{"first.m4s": "later", "last.m4s": "earlier", "all.m3u8": "later"}) {
+		t.Errorf("the bucket has %v", got)
+	}
+}
+
+func TestRefusedEgressHoldsUpNoLaterOne(t *testing.T) {
+	s, n := withStuckEgress(t, http.StatusForbidden, "AccessDenied")
+	if err := n.beginSegments("later", s.target).Send(t.Context(), Object{"file", "all.m3u8"}); err != nil {
+		t.Error(err)
+	}
+}
