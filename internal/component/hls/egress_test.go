@@ -273,6 +273,25 @@ func TestNoSegmentIsLostInRandomFaults(t *testing.T) {
 	}
 }
 
+func TestStoredEgressReportsLossesButNoDelay(t *testing.T) {
+	l := newEgressLab(t, true)
+	l.seat.NoteLoss("crash", errInterrupted)
+	l.bucket.refuse(always)
+	l.cut(2)
+
+	closing := make(chan struct{})
+	close(closing)
+	l.publish(t.Context(), closing)
+	if problem := l.seat.Problem().Current; !strings.Contains(problem, errDelayed.Error()) {
+		t.Errorf("in the outage, the problem is %q", problem)
+	}
+
+	l.bucket.refuse(nil)
+	if p := l.end(); p.Segments != 2 || p.Problem != errInterrupted.Error() {
+		t.Errorf("at the end: %+v", p)
+	}
+}
+
 func TestLivePlaylistKeepsThreeTargetDurations(t *testing.T) {
 	var list entries
 	for n, duration := range []int64{2000, 2000, 2000, 2000, 300, 400, 500, 2000} {

@@ -15,7 +15,10 @@ import (
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
-var errInterrupted = errors.New("the segments were interrupted, because their node stopped abruptly")
+var (
+	errInterrupted = errors.New("the segments were interrupted, because their node stopped abruptly")
+	errDelayed     = errors.New("segments are delayed, and wait on the node's disk")
+)
 
 // receipt is the result of an egress, from the end of its last run until its upload has ended. The journal seals
 // it. It is part of the format upload-6.
@@ -118,11 +121,19 @@ func ReportOutcome(report component.Reporter, o store.Outcome) {
 	}
 	if o.Retrying {
 		p.Stage = component.Ending
+	} else if o.Err == nil {
+		p.Problem = withoutDelays(p.Problem)
 	}
 	if r.Segments == 0 && (o.Err == nil || errors.Is(o.Err, store.ErrNoMedia)) {
 		p.Err, p.NoMedia = store.ErrNoMedia, true
 	}
 	report.Report(component.Options{component.EgressOption: r.Egress}, p)
+}
+
+// withoutDelays is for an egress that is stored: nothing waits any more, and a delay has lost nothing.
+func withoutDelays(problem string) string {
+	isDelay := func(cause string) bool { return strings.HasPrefix(cause, errDelayed.Error()) }
+	return component.JoinProblems(slices.DeleteFunc(strings.Split(problem, "; "), isDelay)...)
 }
 
 // storeAbandoned stores the segments that no later run has collected. They get a playlist of their own, because

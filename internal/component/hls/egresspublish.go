@@ -51,7 +51,7 @@ func (e *egress) publish(ctx context.Context, closing <-chan struct{}) {
 		wait, wake := time.Second, e.wake // the next step may find that awaitTime is over
 		switch {
 		case err != nil:
-			e.problems.Update("store", fmt.Errorf("segments are delayed, and wait on the node's disk: %w", err))
+			e.problems.Update("store", fmt.Errorf("%w: %w", errDelayed, err))
 			wait, wake, retry = retry, nil, min(2*retry, longestRetry)
 		case worked:
 			e.problems.Report("store", nil)
