@@ -72,7 +72,7 @@ func handleStart[In proto.Message](a API, mux *twirp.Mux[auth.Claims], method st
 
 func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
 	own, err := a.hooksOf(ctx, r.Webhooks)
-	if err = cmp.Or(rooms.CheckName(r.RoomName), r.check(), err); err != nil {
+	if err = cmp.Or(checkRoomName(r.RoomName), r.check(), err); err != nil {
 		return nil, err
 	}
 	in, err := a.awaitSource(ctx, &r)
@@ -84,6 +84,14 @@ func (a API) start(ctx context.Context, r request) (*lkpb.EgressInfo, error) {
 		return nil, err
 	}
 	return first.describe(time.Now()), a.launch(ctx, in, r, first, configs)
+}
+
+// checkRoomName names the field as the Egress service does.
+func checkRoomName(name string) error {
+	if rooms.CheckName(name) != nil {
+		return twirp.Errorf(twirp.InvalidArgument, "room_name must be a name of 1 to %d bytes", livekit.MaxName)
+	}
+	return nil
 }
 
 // plan returns the first record of an egress, and its components.

@@ -137,8 +137,8 @@ func TestRefusedRequests(t *testing.T) {
 		"video codec":          {`"file":{},"advanced":{"videoCodec":"VP8"}`, `501.*video_codec`},
 		"audio codec":          {`"file":{},"advanced":{"audioCodec":"AC_MP3"}`, `501.*audio_codec`},
 		"audio frequency":      {`"file":{},"advanced":{"audioFrequency":8000}`, `501.*audio_frequency`},
-		"stream protocol":      {`"stream":{"protocol":"SRT","urls":["rtmp://127.0.0.1/a/b"]}`, `501.*other than RTMP`},
-		"stream scheme":        {`"stream":{"urls":[" SRT://127.0.0.1:1"]}`, `501.*other than RTMP`},
+		"stream protocol":      {`"stream":{"protocol":"SRT","urls":["rtmp://127.0.0.1/a/b"]}`, `501.*other than RTMP, such as SRT`},
+		"stream scheme":        {`"stream":{"urls":[" SRT://127.0.0.1:1"]}`, `501.*other than RTMP, such as srt://`},
 		"audio stream":         {oneStream + `,"audioOnly":true`, `501.*with audio_only`},
 		"images alone":         {oneStream + `,"imageOutputs":[{}]`, `501.*without file_outputs`},
 		"images elsewhere":     {`"file":{},"imageOutputs":[{"s3":{"bucket":"b"}}]`, `501.*another s3`},
@@ -163,7 +163,7 @@ func TestRefusedRequests(t *testing.T) {
 	t.Run("eight webhooks", func(t *testing.T) {
 		newAPILab(t).start(`"file":{},"webhooks":[`+strings.Repeat(hook+",", 7)+hook+`]`, `200`)
 	})
-	t.Run("no room name", func(t *testing.T) { newAPILab(t).expect("StartRoomCompositeEgress", `{"file":{}}`, `400.*room`) })
+	t.Run("no room name", func(t *testing.T) { newAPILab(t).expect("StartRoomCompositeEgress", `{"file":{}}`, `400.*room_name`) })
 	t.Run("unknown room", func(t *testing.T) {
 		newAPILab(t).expect("StartRoomCompositeEgress", `{"roomName":"other","file":{}}`, `404`)
 	})

@@ -56,13 +56,24 @@ func (r request) ogg() bool {
 	return kind == lkpb.EncodedFileType_OGG || isDefault && !strings.HasSuffix(r.file.GetFilepath(), ".mp4") && r.GetAdvanced().GetAudioCodec() != lkpb.AudioCodec_AAC
 }
 
+// foreignProtocol names a protocol of the stream that LiveKit has and Fjord lacks; "": there is none.
+func (r request) foreignProtocol() string {
+	if protocol := r.stream.GetProtocol(); protocol > lkpb.StreamProtocol_RTMP {
+		return protocol.String()
+	}
+
+	for _, url := range r.stream.GetUrls() {
+		scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(url)), "://")
+		if found && slices.Contains([]string{"srt", "ws", "wss", "twitch", "mux"}, scheme) {
+			return scheme + "://"
+		}
+	}
+	return ""
+}
+
 // check refuses what Fjord would otherwise ignore.
 func (r request) check() error {
 	advanced, s3 := r.GetAdvanced(), r.file.GetS3()
-	foreign := func(url string) bool {
-		scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(url)), "://")
-		return found && slices.Contains([]string{"srt", "ws", "wss", "twitch", "mux"}, scheme)
-	}
 	unsupported := map[string]bool{
 		"custom_base_url": r.CustomBaseUrl != "", "audio_mixing " + r.AudioMixing.String(): r.AudioMixing != 0 && r.AudioMixing != lkpb.AudioMixing_DUAL_CHANNEL_AGENT,
 		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
@@ -73,7 +84,6 @@ func (r request) check() error {
 		"s3.proxy":                                             s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "",
 		"video_codec VP8": advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
 		"an audio_frequency other than 44100 and 48000":    !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
-		"stream_outputs with a protocol other than RTMP":   r.stream.GetProtocol() > lkpb.StreamProtocol_RTMP || slices.ContainsFunc(r.stream.GetUrls(), foreign),
 		"stream_outputs with audio_only":                   r.stream != nil && r.AudioOnly,
 		"image_outputs without file_outputs":               r.images != nil && r.file == nil,
 		"image_outputs with another s3 than file_outputs":  r.images != nil && r.file != nil && !proto.Equal(r.images.GetS3(), s3),
@@ -83,6 +93,9 @@ func (r request) check() error {
 	}
 	if name := unsupportedGCP(r.file); name != "" {
 		unsupported[name] = true
+	}
+	if name := r.foreignProtocol(); name != "" {
+		unsupported["stream_outputs with a protocol other than RTMP, such as "+name] = true
 	}
 	r.addUnsupportedOfSegments(unsupported)
 	maps.DeleteFunc(unsupported, func(_ string, used bool) bool { return !used })
