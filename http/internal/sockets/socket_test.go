@@ -250,6 +250,24 @@ func TestUpgradeFaults(t *testing.T) {
 	}
 }
 
+func TestOnlyHTTP10IsTakenForHTTP11(t *testing.T) {
+	for version, want := range map[string]string{
+		"HTTP/1.0": "<nil>",
+		"HTTP/1.1": "<nil>",
+		"HTTP/1.2": "HTTP version HTTP/1.2 unsupported",
+		"HTTP/2.0": "HTTP method GET unsupported",
+		"HTTP/3.0": "HTTP version HTTP/3.0 unsupported",
+	} {
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		r.Proto = version
+		r.ProtoMajor, r.ProtoMinor, _ = http.ParseHTTPVersion(version)
+		r.Header = http.Header{"Connection": {"upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Key": {"x"}, "Sec-Websocket-Version": {"13"}}
+		if _, err := new(Sockets).NewBinary(r); fmt.Sprint(err) != want {
+			t.Errorf("%s: %v, want %s", version, err, want)
+		}
+	}
+}
+
 func TestFrames(t *testing.T) {
 	for _, n := range []int{0, 1, 125, 126, 65535, 65536} {
 		client, server := net.Pipe()
