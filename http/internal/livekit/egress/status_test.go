@@ -75,6 +75,15 @@ func TestFileSaysWhatItLacks(t *testing.T) {
 	})
 }
 
+func TestEndOfAnErrorNeedsNoWebhook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newStatusLab(t, "recording")
+		l.report("recording", component.Progress{Stage: component.Active}, 2, "ACTIVE |  | ")
+		l.report("recording", component.Progress{Stage: component.Ending, Err: errors.New("denied")}, 1, "ENDING |  | denied")
+		l.report("recording", component.Progress{Stage: component.Ending}, 0, "ENDING |  | ")
+	})
+}
+
 func TestDestinationFailsAndRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, now := newStatusLab(t, "rtmp"), time.Now().UnixNano()

@@ -252,6 +252,26 @@ func TestDrainingNodeForwardsRequestsUntilItCloses(t *testing.T) {
 	}
 }
 
+func TestDrainingNodeFollowsOnlyOneMove(t *testing.T) {
+	l := start(t, true)
+	p := l.dial(l.enter(tokenOf("ana", "", "")).resumption())
+	l.frame()
+	l.draining.Store(true)
+	l.sink.Load().Close(1012, "Moved")
+	l.frame()
+
+	moved := l.sink.Load()
+	moved.Close(1012, "Moved")
+	var err error
+	for err == nil {
+		_, _, err = p.ws.Read(l.ctx)
+	}
+
+	if rejoined := l.sink.Load() != moved; rejoined || websocket.CloseStatus(err) != websocket.StatusServiceRestart {
+		t.Errorf("it has joined again: %t, and ends with %v", rejoined, err)
+	}
+}
+
 func TestClientsReturnAfterACrashOrAStop(t *testing.T) {
 	l := start(t, true)
 	p := l.enter(tokenOf("ana", "", ""))
