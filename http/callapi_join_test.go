@@ -19,7 +19,7 @@ func TestGuestIsToldOfIgnoredFields(t *testing.T) {
 	for _, c := range []struct{ contentType, body, warning string }{
 		{jsonContent, `{"invitation":"` + invitation + `","name":"Ana"}`, ""},
 		{jsonContent, `{"invitation":"` + invitation + `","name":7}`, `299 - "'name' is ignored, because it is not a string"`},
-		{form, "invitation=" + url.QueryEscape(invitation) + "&nmae=Ana", `299 - "unknown field 'nmae'; did you mean 'name'?"`},
+		{form, "invitation=" + url.QueryEscape(invitation) + "&names=Ana", `299 - "unknown field 'names'; did you mean 'name'?"`},
 	} {
 		w := send(api, "", "/call/join", c.contentType, strings.NewReader(c.body))
 		if warning := strings.Join(w.Header().Values("Warning"), "\n"); w.Code != http.StatusCreated || warning != c.warning {
