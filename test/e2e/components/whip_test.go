@@ -232,7 +232,7 @@ func TestWHEPPlayerRestartsICE(t *testing.T) {
 
 func TestDocsWHIP(t *testing.T) {
 	testkit.Terminal{}.Serve(t, "fjord", "127.0.0.1:5002")
-	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish with ffmpeg", 2)
+	commands := testkit.Doc(t, "docs/guides/whip.md", "Publish with ffmpeg", 4)
 	script := filepath.Join(t.TempDir(), "publish.sh")
 	if err := os.WriteFile(script, []byte("PATH="+filepath.Dir(testkit.WHIPFFmpeg(t))+":$PATH\n"+strings.Join(commands, "\n")), 0o600); err != nil {
 		t.Fatal(err)
