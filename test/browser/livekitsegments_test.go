@@ -84,6 +84,12 @@ func TestLiveKitSegments(t *testing.T) {
 	l.awaitStatus(n, audio, "ACTIVE")
 	l.awaitMore("live/talk/all.m3u8", 1)
 
+	d := openOn(t, "chromium", n.Host, n.API+"/dashboard")
+	d.fill(testkit.Token)
+	d.part("rooms")
+	d.says("#rooms", "Stream of an egress")
+	d.close()
+
 	store.fail()
 	l.await(n, audio, "details has the outage", func(e egressInfo) bool { return strings.Contains(e.Details, "segments are delayed") })
 	store.down.Store(false)

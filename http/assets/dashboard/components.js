@@ -10,6 +10,7 @@ const names = { rtsp: "Camera", file: "File", hls: "Stream", recording: "Recordi
 // state says in words how a component is, and what it is about.
 function state({ type, properties: p, tracks }) {
   if (p.problem) return [p.problem, "bad"];
+  if (p.segments) return ["of an egress", "dim"]; // it never becomes playable, because Fjord does not serve it
   switch (type) {
     case "hls": return p.playable ? ["live", "good"] : ["waiting for video or audio", "dim"];
     case "rtmp": return p.live ? ["live", "good"] : ["connects", "dim"];
