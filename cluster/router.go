@@ -22,10 +22,10 @@ type Router struct {
 
 var _ Rooms = (*Router)(nil)
 
-// Create places a room. Config.RoomID "" means a server-made id; then members
-// that fail are passed over. room.ErrExists when a client-given id is in use on
-// a media server; room.ErrUnreachable when the chosen member did not answer in
-// time or nobody is left.
+// Create places a room, and tries the next member if one fails. Config.RoomID "" means a
+// server-made id. With a client-given id, a failure that may have created the room is final.
+// room.ErrExists when that id is in use on a media server; room.ErrUnreachable when the chosen
+// member did not respond in time or all have failed; room.ErrDraining when no node takes rooms.
 func (r *Router) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
 	return r.creator.Create(ctx, cfg)
 }

@@ -38,7 +38,7 @@ type Migrating interface {
 	Standbys() []string
 	// Arrives reports whether the sink stands for a connection that another node has handed over.
 	Arrives() bool
-	// WillResume is called once if the client announces resume.
+	// WillResume is called once if the client announces resume, or has done so on the websocket that this one replaces.
 	WillResume()
 	// Checkpoint is the state from which the connection of a lost node continues, or nil.
 	Checkpoint() []byte
@@ -58,6 +58,7 @@ func (o *MediaPeerOptions) addMigration(sink PeerSink) {
 	}
 }
 
+// noteResumable reports once per websocket that the client can resume, so that a drain may move it.
 func (p *peerActor) noteResumable() {
 	if m, ok := p.session.sink.(Migrating); ok && !p.session.announced {
 		if _, p.session.announced = p.resumable(); p.session.announced {
@@ -122,7 +123,7 @@ func (p *peerActor) awaitResume(self *actor.Self, m awaitingResume) {
 	p.leave(m.session, m.reason)
 }
 
-// changeSocket moves the connection to another websocket of the same client, if that can resume.
+// changeSocket replaces the websocket of a client that can resume by another with the same client id.
 // The call report and the other peers see one connection.
 func (p *peerActor) changeSocket(req *actor.Request, m joinPeer) bool {
 	old := p.session

@@ -124,7 +124,8 @@ func (c *Rooms) complete(cfg room.Config) (room.Config, error) {
 	return cfg, cfg.Validate()
 }
 
-// Create makes a room unless the node is draining or full: room.ErrDraining.
+// Create makes a room unless the node is draining or full: room.ErrDraining. It calls Options.Local,
+// which is a *span.Rooms if rooms span nodes.
 func (c *Rooms) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
 	cfg, err := c.complete(cfg)
 	if err != nil {

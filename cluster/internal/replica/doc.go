@@ -6,7 +6,7 @@
 //
 // A room has one owner node per side of a partition. The owner runs its timers and records what the
 // media nodes of its peers report. Every other node is a standby. Older names, and the fields that
-// cross between nodes, call these `Home`, `Seat` and `heir`.
+// cross between nodes, call the owner `Home`, a media node `Seat`, and a standby `heir`.
 //
 // A Replica has two parts with their own state, Streams and Tombstones. Their files begin with their names.
 //

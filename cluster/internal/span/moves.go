@@ -68,7 +68,7 @@ type Moves struct {
 	Moved, Failed int
 }
 
-// moves is guarded by shared.mu.
+// moves hands this node's connections to other media nodes. It is guarded by shared.mu.
 type moves struct {
 	*shared
 	placer    *placer
@@ -164,7 +164,8 @@ func (s *moves) awaitWhileMoving(ctx context.Context, limit time.Duration, holds
 	return finished
 }
 
-// startMoves is called with s.mu held, at each tick.
+// startMoves begins as many moves as the window allows, after BeginMoves. It is called with s.mu held, at each
+// tick and after each move.
 func (s *moves) startMoves(now time.Time) {
 	if s.moving = s.moving && s.Draining(); !s.moving || s.stopping {
 		return
@@ -230,6 +231,8 @@ func (s *moves) startMove(p *part, peer string, c *connection, target candidate,
 	s.opts.Group.Go("move", func(ctx context.Context) error { s.move(ctx, p, c, target.node, request, why); return nil })
 }
 
+// move runs one move on the old media node; mediaNode.admit is the target's side. After a success it closes the
+// websocket, and after a failure the peer stays here.
 func (s *moves) move(ctx context.Context, p *part, c *connection, target replica.Node, r moveRequest, why purpose) {
 	begin := func(offer string) {
 		request := r
@@ -322,7 +325,7 @@ func (s *moves) reportersOf(id room.ID, c *connection, target replica.Node) (nod
 	return nodes
 }
 
-// moveWebsockets has clients that can resume reconnect, if only their websocket is on this node.
+// moveWebsockets redirects the clients that can resume, and whose media are on another node, to that node.
 func (s *moves) moveWebsockets() {
 	if !locked(s.shared, func() bool { return s.moving }) {
 		return

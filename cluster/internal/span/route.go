@@ -69,7 +69,9 @@ type decision struct {
 	late   bool         // see joinTerms
 }
 
-// decide returns the next step of a join. TestDecide is its specification.
+// decide returns the next step of a join or a resume: refuse it, wait for the peer's record, wait for a move to
+// end, or go to a media node. That is the one with the session if the client can only resume, and otherwise the
+// choice of placer.mediaNodeOf. TestDecide is its specification.
 func decide(f joinFacts) decision {
 	switch {
 	case f.step == arrived && f.refusesArrival(), f.step == hasFailed && f.refusesRetry():

@@ -136,7 +136,7 @@ func (s *signalingNode) place(ctx context.Context, j *pendingJoin, d decision) (
 	return mediaNode, request, found
 }
 
-// joinAt is one attempt.
+// joinAt is one attempt. It ends in mediaNode.joinMedia, on this node or on another.
 func (s *signalingNode) joinAt(ctx context.Context, mediaNode replica.Node, request joining, j *pendingJoin, d decision) (session room.PeerSession, err error) {
 	if mediaNode == s.opts.Self {
 		session, err = s.media.joinMedia(ctx, request, j.sink)

@@ -71,7 +71,7 @@ func New(ctx context.Context, o Options) *Service {
 	return s
 }
 
-// Drain begins to drain this node.
+// Drain begins to drain this node. It moves no calls; cluster.Cluster.BeginMoves does.
 func (s *Service) Drain(wait time.Duration) error {
 	s.drainer.begin(wait, false)
 	return nil
