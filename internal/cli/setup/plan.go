@@ -91,8 +91,13 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 		p.NeedsProxy = p.Fresh || r.HTTPS != "" || lacksLocalProxy
 		p.NoIPv6 = m.NoIPv6
 	}
-	if p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0 {
+	isSelfSignedCluster := p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0
+	if isSelfSignedCluster && isAddress(name) {
 		return Plan{}, errors.New("a cluster needs a DNS name, because browsers would refuse each further server's self-signed certificate")
+	}
+	if isSelfSignedCluster {
+		return Plan{}, errors.New("a cluster cannot use FJ_HTTPS=self-signed, because browsers would refuse each further server's certificate: " +
+			"remove that setting to get a certificate from a CA, or replace it with FJ_SSL_CERT_PATH and FJ_SSL_KEY_PATH")
 	}
 	if r.Servers != "" && p.Config.ACME.Used() && isAddress(name) {
 		return Plan{}, errors.New("a cluster needs a DNS name, because an address leads to only one of its servers")

@@ -241,6 +241,7 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{"", Request{Name: "192.168.1.20", HTTPS: "acme"}, "is a private address, and CAs certify only public ones"},
 		{"", Request{Name: "192.0.2.1", HTTPS: "acme", Servers: "192.0.2.1,192.0.2.2"}, "a cluster needs a DNS name"},
 		{"", Request{Name: "192.0.2.1", Servers: "192.0.2.1,192.0.2.2"}, "a cluster needs a DNS name"},
+		{"", Request{Name: "a.example", HTTPS: "self-signed", Servers: "192.0.2.1,192.0.2.2"}, "cannot use FJ_HTTPS=self-signed"},
 		{"", Request{Name: "a.example", Servers: "192.0.2.1:9000"}, "--servers: "},
 		{"", Request{Name: "a.example", Apps: []string{"ftp://a.example"}}, "--app: "},
 		{inUse, Request{Name: "b.example"}, "already has FJ_DOMAIN=a.example"},
