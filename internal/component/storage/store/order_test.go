@@ -60,10 +60,14 @@ func TestEarlierEgressDoesNotReplaceALaterOne(t *testing.T) {
 		t.Errorf("the same key in another store: %v", err)
 	}
 
-	playlist := Object{"file", "all.m3u8"}
+	playlist, began := Object{"file", "all.m3u8"}, time.Now()
 	if err := later.Send(t.Context(), playlist); !errors.Is(err, errEarlierUpload) || !strings.Contains(err.Error(), "last.m4s") {
 		t.Errorf("while it runs: %v", err)
 	}
+	if waited := time.Since(began); waited < earlierWait {
+		t.Errorf("it gave the earlier upload only %v to recover", waited)
+	}
+
 	later.FinishWith([]Object{playlist}, "", nil)
 	n.awaitStatus("it waits after its end too", func(s Status) bool { return errors.Is(s.Failure, errEarlierUpload) })
 
