@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -17,16 +18,19 @@ const (
 	earlierPoll = 50 * time.Millisecond
 )
 
-var errEarlierUpload = errors.New("an earlier egress with the same names is not stored yet")
+var errEarlierUpload = errors.New("an earlier egress or recording with the same name is not stored yet")
 
-// destinationName is equal for uploads with the same store, bucket and prefix.
-func (up *Upload) destinationName() string {
+// bucketName is equal for uploads with the same store and bucket. The prefix follows it in Upload.destination.
+func (up *Upload) bucketName() string {
 	target, _ := up.target() // the attempt reports a missing one
-	return fmt.Sprint(target.Endpoint, "\x00", target.Bucket, "\x00", up.entry.Prefix)
+	return fmt.Sprint(target.Google != nil, target.Endpoint, "\x00", target.Bucket, "\x00")
 }
 
-// listedKeys are the keys that a finished upload of KindSegments will replace, in sorted order.
+// listedKeys are the keys that a finished upload of segments or of one file will replace, in sorted order.
 func (up *Upload) listedKeys() (keys []string) {
+	if s := up.entry.Selection; s.Only != "" && s.Rename == s.Only {
+		return []string{s.To}
+	}
 	if up.entry.Kind != KindSegments {
 		return nil
 	}
@@ -46,12 +50,12 @@ func (up *Upload) awaitEarlier(ctx context.Context, keys ...string) error {
 		return nil
 	}
 
-	destination := up.destinationName()
+	bucket := up.bucketName()
 	var cause error
 	pending := func() []*Upload {
 		return up.uploads.matching(func(other *Upload) bool {
 			isListed := func(key string) bool { _, found := slices.BinarySearch(other.keys, key); return found }
-			isEarlier := other.destination == destination && other.entry.Began.Before(up.entry.Began)
+			isEarlier := strings.HasPrefix(other.destination, bucket) && other.entry.Began.Before(up.entry.Began)
 			if !isEarlier || other.refused || !slices.ContainsFunc(keys, isListed) {
 				return false
 			}

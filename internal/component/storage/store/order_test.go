@@ -85,3 +85,32 @@ func TestRefusedEgressHoldsUpNoLaterOne(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestEarlierFileDoesNotReplaceALaterOne(t *testing.T) {
+	t.Parallel()
+	s, n := newFakeStore(t), startNode(t, Options{})
+	deliver := func(name string) {
+		e := s.meeting()
+		e.Room, e.Prefix = "r", name // as each part has
+		up, err := n.Begin(filepath.Join(n.root, "streams", "r", name), e)
+		if err == nil {
+			err = os.WriteFile(filepath.Join(up.Folder(), "meeting.ogg"), []byte(name), 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		up.Finish(nil)
+	}
+
+	s.failAll(http.StatusServiceUnavailable, "SlowDown")
+	deliver("earlier")
+	testkit.Within(t, time.Minute, "its backoff has grown", func() bool { return s.count("PUT") >= 3 })
+	s.failAll(0, "")
+	deliver("later")
+
+	n.uploaded()
+	n.uploaded()
+	if got := s.contents(); !maps.Equal(got, map[string]string{"talk.ogg": "later"}) {
+		t.Errorf("the bucket has %v", got)
+	}
+}

@@ -225,7 +225,7 @@ func (up *Upload) queue() {
 			return
 		}
 	}
-	destination, keys := up.destinationName(), up.listedKeys()
+	destination, keys := up.bucketName()+e.Prefix, up.listedKeys()
 	u.mu.Lock()
 	up.keys = keys
 	second := false
