@@ -23,7 +23,6 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/cluster/internal/nodeadmin"
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
-	"github.com/fjord-media/fjord/cluster/internal/roomid"
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -119,21 +118,20 @@ type mediaLoad = unexported.Value[mediaload.Source]
 type Cluster struct {
 	leaveFunc
 
-	node     erlang // nil: standalone
-	address  string
-	system   *actor.System
-	local    *localrooms.Rooms
-	bus      *bus.Port
-	reports  *bus.Reports
-	cordons  *cordon.Store
-	targets  *mesh.Targets
-	ownCalls func(note func(kind string, id room.ID))
-	log      *slog.Logger
-	group    *run.Group
+	node    erlang // nil: standalone
+	address string
+	system  *actor.System
+	local   *localrooms.Rooms
+	bus     *bus.Port
+	reports *bus.Reports
+	cordons *cordon.Store
+	targets *mesh.Targets
+	log     *slog.Logger
+	group   *run.Group
 
 	// A standalone node has none of these.
-	visibility
-	exploration exploration
+	exploration mesh.Exploration
+	finder      *members.Finder
 	links       *mesh.Links
 	gateway     *Gateway
 	members     *members.View
@@ -141,9 +139,6 @@ type Cluster struct {
 	others      *remoterooms.Table
 	spanning    *spanning // nil: a room is on one node
 	directory   *directory.Directory
-	custom      *roomid.Custom
-	ids         *roomid.Arbiter
-	copies      *absence.Copies
 	absence     *absence.Reconciler // nil: rooms span, or are not a room.Local's
 	pubsub      *fishjam.PubSub     // nil without a real node
 	resending   *bus.Resender
@@ -184,10 +179,13 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 	if opts.Bus == nil {
 		opts.Bus = NewBus()
 	}
+	if n == nil { // a standalone node has no name that a cordon could match
+		opts.CordonFile = ""
+	}
 	c := &Cluster{
-		node: n, address: opts.Address, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(), ownCalls: opts.OwnCalls,
+		node: n, address: opts.Address, system: opts.System, log: opts.Logger, targets: mesh.NewTargets(),
 		bus: bus.PortOf(opts.Bus), cancel: func() {}, failed: make(chan error, 1),
-		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: openCordons(opts, n != nil),
+		group: run.NewGroup(context.WithoutCancel(ctx), "cluster", opts.Logger), cordons: cordon.Open(opts.CordonFile, opts.Logger),
 	}
 	c.group.OwnedBy(c.fail)
 	if n == nil {
@@ -208,11 +206,13 @@ func start(ctx context.Context, opts Options, n erlang) (*Cluster, error) {
 		c.group.Stop()
 		return nil, fmt.Errorf("restore rooms: %w", err)
 	}
-	if n != nil {
-		if err := c.listenToSpanningNodes(); err != nil {
+	if c.spanning != nil {
+		if err := c.spanning.channel.Listen(c.spanning.Receive); err != nil {
 			c.group.Stop()
 			return nil, fmt.Errorf("start cluster: %w", err)
 		}
+	}
+	if n != nil {
 		c.cancel = n.Subscribe(c.event)
 	}
 	if restore != nil {
@@ -311,37 +311,17 @@ func (c *Cluster) KeysOf(name string) []string {
 // Errors of Forget.
 var (
 	ErrUnknownNode = nodeadmin.ErrUnknownNode
-	ErrLinkedNode  = errors.New("the node is linked") // words:ok: a REST error
+	ErrLinkedNode  = nodeadmin.ErrLinkedNode
 )
 
 // Forget dismisses a node that is lost and will not be back: no node misses it any
 // more. It also lifts the node's cordon, so that a successor can use the name.
 // ErrUnknownNode, ErrLinkedNode.
 func (c *Cluster) Forget(name string) error {
-	err := c.forget(name)
-	if errors.Is(err, ErrLinkedNode) || !c.cordons.Has(name) || name == c.node.Name() {
-		return err
+	if c.node == nil {
+		return ErrUnknownNode
 	}
-	err = c.cordons.Decide(name, false)
-	c.cordonSync.Spread()
-	return err
-}
-
-func (c *Cluster) forget(name string) error {
-	for _, p := range c.Peers() {
-		switch {
-		case p.Node != name:
-		case p.State == Up:
-			return ErrLinkedNode
-		default:
-			c.dismiss(name)
-			if c.pubsub != nil {
-				c.pubsub.TellForget(name)
-			}
-			return nil
-		}
-	}
-	return ErrUnknownNode
+	return c.admin.Forget(name)
 }
 
 func (c *Cluster) dismiss(name string) {
@@ -363,14 +343,13 @@ const farewell = 300 * time.Millisecond
 // until their system stops.
 func (c *Cluster) Stop(ctx context.Context) error {
 	c.stopped.Store(true)
-	var err error
 	c.stopAPI(ctx)
 	if c.pubsub != nil {
 		c.pubsub.TellLeaves()
 		c.pubsub.Flush(ctx, farewell+c.Margin())
 	}
 	c.cancel()
-	err = c.group.StopAndWait(ctx)
+	err := c.group.StopAndWait(ctx)
 	if c.pubsub != nil {
 		err = errors.Join(err, c.pubsub.Stop(ctx))
 	}

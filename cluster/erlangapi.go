@@ -32,13 +32,6 @@ func (c *Cluster) ServeOperations(runner operations.Runner, ready func() error) 
 	}
 }
 
-// endSubscriptions reports a gap in the notifications to subscribers.
-func (c *Cluster) endSubscriptions() {
-	if api := c.api.Load(); api != nil {
-		api.ReportGap()
-	}
-}
-
 // stopAPI delivers the last notifications, such as the ends of this node's rooms, to subscribers.
 func (c *Cluster) stopAPI(ctx context.Context) {
 	if api := c.api.Load(); api != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/cordon"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/gateway"
-	"github.com/fjord-media/fjord/cluster/internal/roomserver"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -431,14 +430,13 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	})
 	c := &Cluster{node: n, log: log, group: group, bus: bus.PortOf(NewBus()), cordons: cordon.Open("", log)}
 	m.Cluster = c
-	if err := c.makeParts(Options{Local: m.local, Address: m.local.address, Routing: f.routing, UsageLimit: f.usageLimit}, nil); err != nil {
+	handler, err := c.makeParts(Options{Local: m.local, Address: m.local.address, Routing: f.routing, UsageLimit: f.usageLimit}, nil)
+	if err != nil {
 		t.Fatal(err)
 	}
-	server := fishjam.Serve(n, &roomserver.Handler{
-		Arbiter: c.ids, Local: c.local, Served: c.local, Members: c.members, Custom: c.custom, Routes: c.routes, Creator: c.creator,
-		Requests: c.cordonSync.Handlers(), Log: log,
-		Advertised: fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}, Ready: func() bool { return true },
-	}, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
+	handler.Requests, handler.Ready = c.cordonSync.Handlers(), func() bool { return true }
+	handler.Advertised = fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}
+	server := fishjam.Serve(n, handler, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() == "" {
 			continue

@@ -3,59 +3,31 @@ package cluster
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/bus"
 	"github.com/fjord-media/fjord/cluster/internal/failover"
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/internal/base/actor"
-	"github.com/fjord-media/fjord/room"
 )
 
-// incoming takes what other nodes send by PubSub.
-type incoming struct{ *Cluster }
-
-var _ fishjam.Listener = incoming{}
-
-func (c incoming) Event(from string, e room.Event) {
-	if room.OutlivesRoom(e) { // it is valid whatever became of its room, and changes no room's state
-		c.bus.Relay(func(tell func(Notification)) { tell(Notification{Event: e, Origin: from}) })
-		return
-	}
-	if c.members.Replicates(from) { // the replica derives these events itself
-		return
-	}
-	c.others.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
+// incoming takes what other nodes send by PubSub. The Watcher takes all that is about rooms.
+type incoming struct {
+	*remoterooms.Watcher
+	bus     *bus.Port
+	reports *bus.Reports
+	dismiss func(node string)
 }
 
 func (c incoming) Numbered(from string, number int64, message []byte) {
-	c.resending.Receive(from, number, message)
+	c.Resender.Receive(from, number, message)
 }
 
 func (c incoming) Metrics(from, report string) {
 	c.bus.Relay(func(tell func(Notification)) { tell(Notification{Metrics: report, Origin: from}) })
 }
 
-func (c incoming) Webhook(from string, id room.ID, url string) {
-	if !c.members.Replicates(from) {
-		c.others.Webhook(from, id, url)
-	}
-}
-
-func (c incoming) RoomsMoved(owner string, ids []room.ID) {
-	c.others.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Moved(owner, ids, now) })
-}
-
-func (c incoming) WebhooksSent(node string, ids []room.ID) {
-	c.watcher.Webhooks.SentByOther(node, ids, time.Now())
-}
-
-func (c incoming) RoomsLost(node string, ids []room.ID) {
-	if node != c.node.Name() && !c.members.Replicates(node) {
-		c.others.ReportLost(node, ids, time.Now())
-	}
-}
-
 func (c incoming) Leaves(from string) {
-	c.members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from) })
+	c.Members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from) })
 }
 
 func (c incoming) Forget(node string) { c.dismiss(node) }

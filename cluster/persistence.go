@@ -25,7 +25,7 @@ func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(co
 // explored reports whether this node has tried all nodes that discovery names, and whether there are any.
 func (c *Cluster) explored() (done, named bool) {
 	unregistered := func(name string) bool { return !c.members.Get(name).Connected }
-	return c.exploration.done() && !slices.ContainsFunc(c.Nodes(), unregistered), len(c.Peers()) > 0
+	return c.exploration.Done() && !slices.ContainsFunc(c.Nodes(), unregistered), len(c.Peers()) > 0
 }
 
 // restoreInBackground runs the function of restoreRooms. Until it ends,

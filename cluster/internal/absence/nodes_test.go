@@ -110,7 +110,7 @@ func startNode(t *testing.T, name string, epmdPort int) *Reconciler {
 	group, trouble := run.NewGroup(t.Context(), name, log), logx.NewRepeats(log)
 	stopLater(group.StopAndWait)
 
-	view := members.NewView(0, false)
+	view := members.NewView(0, false, nil, nil)
 	client := members.NewClient(erlang, view, group, log)
 	others := remoterooms.NewTable(view, 0, bus.PortOf(bus.New()))
 	a, err := New(Options{

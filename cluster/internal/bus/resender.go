@@ -29,6 +29,8 @@ type ResenderOptions struct {
 	Client     *members.Client
 	Bus        *Port
 	PubSub     *fishjam.PubSub // nil without a real node
+	Source     *resend.Source  // numbers the events that PubSub sends
+	Replicas   *resend.Source  // the same for the nodes that replicate this node's rooms
 	Spans      bool            // the rooms of this node span nodes
 	FlushLimit time.Duration   // bounds a wait for queued notifications
 	// Gap says that notifications are missing: for certain if lost, or else possibly. It must not block.
@@ -41,8 +43,6 @@ type ResenderOptions struct {
 // subscriptions miss no notification when a connection breaks.
 type Resender struct {
 	ResenderOptions
-	Source   *resend.Source
-	Replicas *resend.Source // for the nodes that replicate this node's rooms
 
 	mu        sync.Mutex
 	receivers map[string]*resend.Receiver
@@ -51,7 +51,7 @@ type Resender struct {
 
 // NewResender subscribes to the members.
 func NewResender(o ResenderOptions) *Resender {
-	r := &Resender{ResenderOptions: o, Source: resend.NewSource(), Replicas: resend.NewSource(), receivers: map[string]*resend.Receiver{}, broken: map[string]bool{}}
+	r := &Resender{ResenderOptions: o, receivers: map[string]*resend.Receiver{}, broken: map[string]bool{}}
 	o.Members.Subscribe(r.memberChanged)
 	return r
 }

@@ -80,9 +80,10 @@ type Options struct {
 	IDs        *roomid.Arbiter
 	Custom     *roomid.Custom
 	Cordons    *cordonsync.Syncer
-	Routes     *routing.Router
-	Announced  func()        // waits until the other nodes are notified of a new room
-	ReportLost func(room.ID) // sends the webhook of a lost room that is about to get a successor
+	Locator    routing.Locator
+	Recreate   func(context.Context, room.Config) (room.Created, error) // for a restored room of any node
+	Announced  func()                                                   // waits until the other nodes are notified of a new room
+	ReportLost func(room.ID)                                            // sends the webhook of a lost room that is about to get a successor
 	Group      *run.Group
 	Log        *slog.Logger
 	Trouble    *logx.Repeats
@@ -98,7 +99,7 @@ type Creator struct {
 
 // New makes one.
 func New(o Options) *Creator {
-	return &Creator{Options: o, Balancer: placement.New(o.Self, o.PlainRule, o.Local.Usage, o.Limits.total), stale: newStaleRooms()}
+	return &Creator{Options: o, Balancer: placement.New(o.Self, o.PlainRule, o.Local.Usage, o.Limits.total), stale: &staleRooms{ids: map[string]map[room.ID]struct{}{}}}
 }
 
 // Create places a room; cluster.Router.Create lists the errors.
@@ -111,7 +112,7 @@ func (r *Creator) Create(ctx context.Context, cfg room.Config) (room.Created, er
 	if !known && !r.Members.AnyStores() { // only a restored room can be recreated
 		return created, err
 	}
-	created, err = r.Routes.Recreate(ctx, cfg)
+	created, err = r.Recreate(ctx, cfg)
 	// A spanning room that was stored only for its deletions ends when a node takes it over.
 	if errors.Is(err, room.ErrExists) && known && !r.Local.Has(cfg.RoomID) {
 		return r.createNew(ctx, cfg, nil)
@@ -120,10 +121,10 @@ func (r *Creator) Create(ctx context.Context, cfg room.Config) (room.Created, er
 }
 
 func (r *Creator) createNew(ctx context.Context, cfg room.Config, token tokenCheck) (room.Created, error) {
-	if err := r.Routes.Locator().Ready(ctx); err != nil {
+	if err := r.Locator.Ready(ctx); err != nil {
 		return room.Created{}, err
 	}
-	if r.Routes.Locator().NamesOwner() && cfg.Dialect == "" {
+	if r.Locator.NamesOwner() && cfg.Dialect == "" {
 		cfg.RoomID = "" // ids end with their owner's name, so the server makes them
 	}
 	if cfg.RoomID != "" && r.Directory.Rejoining.Load() {
@@ -161,7 +162,7 @@ func (r *Creator) createAlone(ctx context.Context, cfg room.Config, token tokenC
 
 // existing refuses the creation of a room that exists.
 func (r *Creator) existing(ctx context.Context, cfg room.Config) (room.Created, error) {
-	if err := r.Routes.Locator().Confirm(ctx, cfg.RoomID); err != nil {
+	if err := r.Locator.Confirm(ctx, cfg.RoomID); err != nil {
 		return room.Created{}, err
 	}
 	return room.Created{}, fmt.Errorf("room %s: %w", cfg.RoomID, room.ErrExists)
@@ -191,7 +192,7 @@ func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom boo
 	}
 	created, err := r.Local.Create(ctx, cfg)
 	if errors.Is(err, room.ErrUnconfirmed) && !custom { // no client learns its id
-		r.Routes.Locator().Discard(cfg.RoomID)
+		r.Locator.Discard(cfg.RoomID)
 	}
 	if err != nil {
 		return room.Created{}, err
@@ -205,7 +206,7 @@ func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom boo
 
 // newID is a server-made id for a room on a node.
 func (r *Creator) newID(node string) room.ID {
-	if r.Routes.Locator().NamesOwner() {
+	if r.Locator.NamesOwner() {
 		return fishjam.RoutedID(node)
 	}
 	return room.NewID()

@@ -160,8 +160,6 @@ type staleRooms struct {
 	ids map[string]map[room.ID]struct{} // by member
 }
 
-func newStaleRooms() *staleRooms { return &staleRooms{ids: map[string]map[room.ID]struct{}{}} }
-
 func (d *staleRooms) add(node string, id room.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

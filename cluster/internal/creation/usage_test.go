@@ -73,7 +73,18 @@ func (silentNode) Call(context.Context, string, string, string, ...etf.Term) (et
 
 // pollingCreator has what a Creator needs to judge the responses of a poll.
 func pollingCreator(t *testing.T, book *logtest.Book) *Creator {
-	log, view := slog.New(book), members.NewView(0, false)
+	log, view := slog.New(book), members.NewView(0, false, nil, nil)
 	group := run.NewGroup(t.Context(), "test", log)
 	return &Creator{Options: Options{Limits: DeadlinesFor(0), Members: view, Client: members.NewClient(silentNode{}, view, group, log), Group: group, Log: log}}
+}
+
+// The View has no dialect for a node that has gone, which is not a change of its dialect.
+func TestMemberThatGoesDuringAPollIsLogged(t *testing.T) {
+	book := &logtest.Book{}
+	r := pollingCreator(t, book)
+
+	r.failed(t.Context(), fishjam.Remote{Node: "main@h", Dialect: fishjam.Main}, node.ErrNoConnection, time.Now())
+	if lines := book.Containing("member went"); len(lines) != 1 {
+		t.Errorf("log: %q", lines)
+	}
 }

@@ -16,7 +16,7 @@ func TestKeysOfLostRooms(t *testing.T) {
 			crash, _ := e.(room.RoomCrashed)
 			last, _ = errors.AsType[*room.LostRoomError](crash.Reason)
 			return true
-		})
+		}, nil)
 	}
 	x, now := Room{"dead", "r", "http://backend"}, time.Now()
 	lose := func(w *Webhooks, creation uint32) string {

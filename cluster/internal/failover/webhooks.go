@@ -28,10 +28,8 @@ const (
 // node does that, the one of the greatest name, and tells the others; should it
 // not, because it has died or hangs too or never knew the room, the next does.
 type Webhooks struct {
-	// WithoutURL gets the events of rooms without a webhook, for the event log. It may be nil.
-	WithoutURL func(room.Event)
-
-	send func(url string, e room.Event) bool // false: it was not taken
+	send       func(url string, e room.Event) bool // false: it was not taken
+	withoutURL func(room.Event)                    // gets the events of rooms without a webhook, for the event log; may be nil
 
 	mu          sync.Mutex
 	list        []due
@@ -52,8 +50,11 @@ func (r Room) key() key { return key{r.Node, r.ID} }
 
 // NewWebhooks makes one that sends with send, which reports false when it could
 // not: then it is asked again. Without send there are no webhooks.
-func NewWebhooks(send func(url string, e room.Event) bool) *Webhooks {
-	return &Webhooks{send: send, restored: map[key]bool{}, sentByOther: map[key]time.Time{}, sent: newMemory[struct{}](maxSentByOther, endedFor), returns: newMemory[int](maxSentByOther, endedFor)}
+func NewWebhooks(send func(url string, e room.Event) bool, withoutURL func(room.Event)) *Webhooks {
+	return &Webhooks{
+		send: send, withoutURL: withoutURL, restored: map[key]bool{}, sentByOther: map[key]time.Time{},
+		sent: newMemory[struct{}](maxSentByOther, endedFor), returns: newMemory[int](maxSentByOther, endedFor),
+	}
 }
 
 // Lost takes a room that went with its node, whose Erlang creation distinguishes it from a later
@@ -64,7 +65,7 @@ func (w *Webhooks) Lost(x Room, creation uint32, now time.Time) {
 	until, told := w.sentByOther[x.key()]
 	delete(w.sentByOther, x.key())
 	delete(w.restored, x.key())
-	if w.send != nil && (x.Webhook != "" || w.WithoutURL != nil) && !(told && now.Before(until)) {
+	if w.send != nil && (x.Webhook != "" || w.withoutURL != nil) && !(told && now.Before(until)) {
 		returns, _ := w.returns.get(x.key())
 		cause := &room.LostRoomError{Err: ErrNodeGone, Key: fmt.Sprintln(x.Node, creation, returns, x.ID), At: now}
 		w.list = append(w.list, due{x, now.Add(webhookWait), cause})
@@ -105,8 +106,8 @@ func (w *Webhooks) report(url string, e room.Event) bool {
 	if url != "" {
 		return w.send(url, e)
 	}
-	if w.WithoutURL != nil {
-		w.WithoutURL(e)
+	if w.withoutURL != nil {
+		w.withoutURL(e)
 	}
 	return true
 }

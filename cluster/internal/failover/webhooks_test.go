@@ -82,7 +82,7 @@ func TestWhoTellsWebhooks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var urls []string
-			o := &webhookScript{NewWebhooks(func(url string, _ room.Event) bool { urls = append(urls, url); return true })}
+			o := &webhookScript{NewWebhooks(func(url string, _ room.Event) bool { urls = append(urls, url); return true }, nil)}
 			if got := tt.do(o); !slices.Equal(got, tt.want) {
 				t.Errorf("sent at last %v, want %v", got, tt.want)
 			}
@@ -102,7 +102,7 @@ func TestUnsentWebhooksAreNotClaimed(t *testing.T) {
 			sent++
 		}
 		return takes
-	})
+	}, nil)
 	now := time.Now()
 	o.Lost(Room{"dead", "1", hook}, 1, now)
 	o.Lost(Room{"dead", "2", hook}, 1, now)
@@ -117,7 +117,7 @@ func TestUnsentWebhooksAreNotClaimed(t *testing.T) {
 }
 
 func TestToldIsBounded(t *testing.T) {
-	o := NewWebhooks(nil)
+	o := NewWebhooks(nil, nil)
 	ids := make([]room.ID, 2*maxSentByOther)
 	for i := range ids {
 		ids[i] = room.NewID()
@@ -144,7 +144,7 @@ func TestWebhookOfARoomThatIsBack(t *testing.T) {
 		"told by another": {func(w *Webhooks) { w.SentByOther("b", []room.ID{"1"}, now) }, nil},
 	} {
 		var sent []string
-		w := NewWebhooks(func(_ string, e room.Event) bool { sent = append(sent, fmt.Sprintf("%T", e)); return true })
+		w := NewWebhooks(func(_ string, e room.Event) bool { sent = append(sent, fmt.Sprintf("%T", e)); return true }, nil)
 		w.Lost(Room{"b", "1", hook}, 1, now)
 		tt.told(w)
 		w.Back(Room{"b", "1", hook}, now)
@@ -157,8 +157,8 @@ func TestWebhookOfARoomThatIsBack(t *testing.T) {
 
 func TestRestoredRoomIsNotReportedAsCrashed(t *testing.T) {
 	var reported []room.ID
-	o := NewWebhooks(func(_ string, e room.Event) bool { reported = append(reported, e.Room()); return true })
-	o.WithoutURL = func(e room.Event) { reported = append(reported, e.Room()) }
+	o := NewWebhooks(func(_ string, e room.Event) bool { reported = append(reported, e.Room()); return true },
+		func(e room.Event) { reported = append(reported, e.Room()) })
 	for _, x := range []Room{{"n", "restored", "u"}, {"n", "lost", "u"}, {"n", "unhooked", ""}} {
 		o.Lost(x, 1, time.Now())
 	}

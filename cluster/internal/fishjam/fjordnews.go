@@ -23,7 +23,7 @@ const (
 
 // tell sends a message to the Fjord nodes.
 func (s *PubSub) tell(msg etf.Term) {
-	for _, name := range s.fjords() {
+	for _, name := range s.Fjords() {
 		s.direct(s.fishjam, name, topicFjord, msg)
 	}
 }

@@ -53,22 +53,23 @@ type Listener interface {
 	Reports(from string, wanted bool)
 }
 
+// Audience says which nodes get which form of an event.
+type Audience struct {
+	Fjords          func() []string        // the connected Fjord nodes
+	ReadsIdentities func(node string) bool // a node has abilityIdentities
+	SendsReasons    bool                   // those nodes receive the reasons of disconnects
+	Numbering       Numbering              // has the nodes that get numbered events instead
+	Replicas        Numbering              // the same for the nodes that need only the events that outlive a room
+}
+
 // PubSub are the notifications that servers send each other. With them come the services
 // that every node of the original runs beside its rooms: global, and pg's scope of
 // Phoenix.PubSub. Jellyfish nodes have a PubSub of another name; it is joined too.
 type PubSub struct {
-	node     *node.Node
-	log      *slog.Logger
-	listener Listener
-	fjords   func() []string // connected Fjord nodes
-	// ReadsIdentities reports whether a node has abilityIdentities. Set it before the first Event.
-	ReadsIdentities func(node string) bool
-	// SendsReasons has those nodes receive the reasons of disconnects. Set it likewise.
-	SendsReasons bool
-	// Numbering has the nodes that get numbered events instead. Set it likewise.
-	Numbering Numbering
-	// Replicas is Numbering for the nodes that need only the events that outlive a room.
-	Replicas  Numbering
+	Audience
+	node      *node.Node
+	log       *slog.Logger
+	listener  Listener
 	global    *global.Server
 	scope     *pg.Scope
 	fishjam   *pubsub.PubSub
@@ -78,9 +79,9 @@ type PubSub struct {
 
 // StartPubSub starts them; global is left out on a hidden node, which has no
 // part in it, and without connectAll, because it connects all nodes.
-// fjords lists the connected Fjord nodes. What other nodes send comes after Listen.
-func StartPubSub(n *node.Node, connectAll bool, fjords func() []string, log *slog.Logger) (s *PubSub, err error) {
-	s = &PubSub{node: n, log: log, fjords: fjords}
+// What other nodes send comes after Listen.
+func StartPubSub(n *node.Node, connectAll bool, audience Audience, log *slog.Logger) (s *PubSub, err error) {
+	s = &PubSub{node: n, log: log, Audience: audience}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.Stop(context.Background()))
@@ -198,7 +199,7 @@ func (s *PubSub) Event(e room.Event) {
 			s.direct(s.fjord, name, room.TopicOf(e), topicTerm(e))
 		}
 	case fjordsOnly: // Fishjam's subscribers crash on what they do not know
-		s.sendEach(rest(s.fjords()), e)
+		s.sendEach(rest(s.Fjords()), e)
 	default:
 		s.sendEach(rest(slices.Collect(maps.Keys(s.inFishjam()))), e)
 		for _, name := range rest(s.onlyJellyfish()) {

@@ -53,7 +53,12 @@ type Options struct {
 	Stores     bool        // the node has a state file
 	Resources  func() placement.Resources
 
+	// Both are nil unless rooms span nodes.
+	SpanningCount func() int                               // the peers in the rooms that this node owns
+	SpanningPeers func(note func(kind string, id room.ID)) // names those that a drain waits for
+
 	// The rest are those of cluster.Options.
+	OwnCalls                    func(note func(kind string, id room.ID))
 	Unreachable                 func() bool
 	Revoke                      func(ctx context.Context, id room.ID, until int64)
 	Decide                      func(context.Context, admit.Decided)

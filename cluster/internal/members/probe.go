@@ -209,3 +209,67 @@ func (c *Client) ping(ctx context.Context, name string, conn *Connection) (wasSu
 	}
 	return false
 }
+
+// Finder asks connected nodes for further nodes and media servers, as this node's visibility requires.
+type Finder struct {
+	Self           string
+	Client         *Client
+	Links          *mesh.Links
+	Hidden         bool // BEAM nodes do not list this node in nodes()
+	HiddenFromBEAM bool // it is hidden, and Fjord nodes are members all the same
+	NoConnectAll   bool
+}
+
+// NeighboursOf lists the nodes to connect to because a connected node knows them. It also
+// probes a member of unknown kind.
+func (f *Finder) NeighboursOf(ctx context.Context, name string) (mesh.Neighbours, error) {
+	f.Client.StartProbe(name)
+	link, up := f.Links.Find(name)
+	switch {
+	case !up, f.NoConnectAll:
+		return mesh.Neighbours{}, nil
+	case link.Mesh:
+		members, err := f.Client.Members(ctx, name)
+		return mesh.Neighbours{Nodes: members}, err
+	}
+	nodes, err := f.Client.Nodes(ctx, name)
+	if err != nil || !f.HiddenFromBEAM {
+		return mesh.Neighbours{Nodes: nodes}, err
+	}
+	// Hidden Fjord nodes that were each given only a node of the application meet this way.
+	fjords, err := f.Client.HiddenFjords(ctx, name, func(other string) bool {
+		_, connected := f.Links.Find(other)
+		return connected || other == f.Self
+	})
+	if err != nil { // older Fjord nodes do not serve erpc:multicall
+		f.Client.log.Debug("could not list the hidden Fjord nodes of a node", "node", name, "error", err)
+	}
+	return mesh.Neighbours{Nodes: fjords, Applications: nodes}, nil
+}
+
+// IdentifyNonMember finds out in the background whether a node that this hidden node is
+// connected to is a media server. If so, the operator probably expects them to share rooms.
+func (f *Finder) IdentifyNonMember(ev node.NodeEvent) {
+	delays := []time.Duration{0, ProbeSoon, ProbeAgain}
+	if ev.PeerHidden { // a tool, or a Fjord node that dials only after it has started
+		delays = delays[:1]
+	}
+	f.Client.group.GoOwned("probe", nil, func(ctx context.Context) error {
+		for _, delay := range delays {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-time.After(delay):
+			}
+			if link, up := f.Links.Find(ev.Node); !up || link.ID != ev.Link {
+				return nil // a call would connect again
+			}
+			if kind := f.Client.ServerKind(ctx, ev.Node); kind != "" {
+				f.Client.log.Warn("this node is hidden from a media server, so they share no rooms or notifications", "node", ev.Node, "kind", kind)
+				f.Links.SetServer(ev.Node, ev.Link, kind)
+				return nil
+			}
+		}
+		return nil
+	})
+}

@@ -49,9 +49,11 @@ func StateOf[T any](c *Connection) *T {
 	return state.(*T)
 }
 
-// NewView makes an empty one. spanning says that the rooms of this node span nodes.
-func NewView(grace time.Duration, spanning bool) *View {
+// NewView makes an empty one. spanning says that the rooms of this node span nodes. rtt and recentRTT may be nil.
+func NewView(grace time.Duration, spanning bool, rtt, recentRTT func(name string) time.Duration) *View {
 	m := &View{Registry: membership.NewRegistry(grace), spanning: spanning, connections: map[string]*Connection{}}
+	m.MeasureWith(rtt)
+	m.MeasureRecentWith(recentRTT)
 	m.Subscribe(func(c membership.Change) {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -1,13 +1,16 @@
 package mesh
 
 import (
+	"errors"
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/discovery"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/node"
 )
 
 // Targets keeps each strategy's last targets. It outlives the actors that write
@@ -77,4 +80,45 @@ func (b *Targets) union() map[string]bool {
 		}
 	}
 	return all
+}
+
+// quietStrategyWait is how long a starting node waits for a strategy that has named no node, such as
+// GOSSIP on the first node.
+const quietStrategyWait = 2 * time.Second
+
+// Exploration is how far a starting node has come in connecting to the nodes that discovery names.
+type Exploration struct {
+	Began      time.Time
+	Strategies int
+	covered    atomic.Int64 // one more than the strategies whose nodes are all decided; 0: some node is not
+}
+
+// Record is Options.Explored.
+func (e *Exploration) Record(all bool, strategies int) {
+	if !all {
+		strategies = -1
+	}
+	e.covered.Store(int64(strategies) + 1)
+}
+
+// Done reports whether all those nodes are decided.
+func (e *Exploration) Done() bool {
+	covered := int(e.covered.Load()) - 1
+	return covered >= e.Strategies || covered >= 0 && time.Since(e.Began) > quietStrategyWait
+}
+
+// ReachedEnough is Done for spanning rooms. Every acknowledged room has a copy on a second node, so a start waits
+// only briefly for silent machines while they are at most half of the cluster, as in spanningRooms.outvoted.
+func (e *Exploration) ReachedEnough(peers []PeerStatus, briefly time.Duration) bool {
+	nodes, unreached, refused := 1, 0, false
+	for _, p := range peers {
+		if p.State == Up {
+			nodes++
+		} else if p.Wanted {
+			nodes++
+			unreached++
+			refused = refused || errors.Is(p.Reason.Err, node.ErrCookieMismatch) // that node runs
+		}
+	}
+	return e.Done() || (!refused && 2*unreached <= nodes && time.Since(e.Began) > briefly)
 }

@@ -24,6 +24,9 @@ import (
 // ErrUnknownNode says that no node has a name.
 var ErrUnknownNode = errors.New("no such node is known")
 
+// ErrLinkedNode says that a node is still connected.
+var ErrLinkedNode = errors.New("the node is linked") // words:ok: a REST error
+
 // Admin serves an operator's requests about nodes.
 type Admin struct {
 	Self    string
@@ -33,6 +36,7 @@ type Admin struct {
 	Local   *localrooms.Rooms
 	Cordons *cordonsync.Syncer
 	Usages  func(context.Context) map[string]room.Usage // polls the members
+	Dismiss func(name string)                           // makes all nodes stop missing a node
 
 	cordoning sync.Mutex // two cordons at once must not remove the last two nodes
 }
@@ -266,6 +270,25 @@ func (a *Admin) SetRemoved(ctx context.Context, removed bool) (unconfirmed []str
 		}
 	}
 	return unconfirmed
+}
+
+// Forget dismisses a lost node, and lifts its cordon. Errors: ErrUnknownNode, ErrLinkedNode.
+func (a *Admin) Forget(name string) (err error) {
+	peers := a.Peers()
+	switch i := slices.IndexFunc(peers, func(p mesh.PeerStatus) bool { return p.Node == name }); {
+	case i < 0:
+		err = ErrUnknownNode
+	case peers[i].State == mesh.Up:
+		return ErrLinkedNode
+	default:
+		a.Dismiss(name)
+	}
+
+	if a.Cordons.Has(name) && name != a.Self {
+		err = a.Cordons.Decide(name, false)
+		a.Cordons.Spread()
+	}
+	return err
 }
 
 // ExcusingRemoved shows the removed nodes as having left, and as wanted by no strategy.

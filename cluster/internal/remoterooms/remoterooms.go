@@ -110,20 +110,11 @@ func (w *Watcher) mayRestore(name string) bool {
 	return x.Info.Stores || !x.Probed
 }
 
-// greater is how many linked Fjord nodes have a greater name than this one.
-func (w *Watcher) greater() (n int) {
-	for _, name := range w.Members.AllFjord() {
-		if name > w.Self {
-			n++
-		}
-	}
-	return n
-}
-
 // SendDueWebhooks sends the webhooks of lost rooms that are due, and has the other
 // nodes know.
 func (w *Watcher) SendDueWebhooks(now time.Time) {
-	w.tellWebhooksSent(w.Webhooks.SendDue(now, w.greater()))
+	greater := w.Members.Names(func(x *members.Node) bool { return x.Fjord && x.Node > w.Self }) // they send first
+	w.tellWebhooksSent(w.Webhooks.SendDue(now, len(greater)))
 }
 
 // ReportLost precedes the creation of a room with a custom id.
@@ -188,4 +179,40 @@ func (w *Watcher) fetchWebhook(c failover.Change) {
 		}
 		return nil
 	})
+}
+
+// Event takes a notification of another node.
+func (w *Watcher) Event(from string, e room.Event) {
+	if room.OutlivesRoom(e) { // it is valid whatever became of its room, and changes no room's state
+		w.Table.bus.Relay(func(tell func(bus.Notification)) { tell(bus.Notification{Event: e, Origin: from}) })
+		return
+	}
+	if w.Members.Replicates(from) { // the replica derives these events itself
+		return
+	}
+	w.Table.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Event(from, e, now) })
+}
+
+// Webhook takes the URL of a room that its node is about to announce.
+func (w *Watcher) Webhook(from string, id room.ID, url string) {
+	if !w.Members.Replicates(from) {
+		w.Table.Webhook(from, id, url)
+	}
+}
+
+// RoomsMoved takes the new owner of spanning rooms.
+func (w *Watcher) RoomsMoved(owner string, ids []room.ID) {
+	w.Table.Change(func(r *failover.Rooms, now time.Time) []failover.Change { return r.Moved(owner, ids, now) })
+}
+
+// WebhooksSent notes that another node has sent the webhooks of a dead node's rooms.
+func (w *Watcher) WebhooksSent(node string, ids []room.ID) {
+	w.Webhooks.SentByOther(node, ids, time.Now())
+}
+
+// RoomsLost takes the young rooms that went with their node.
+func (w *Watcher) RoomsLost(node string, ids []room.ID) {
+	if node != w.Self && !w.Members.Replicates(node) {
+		w.Table.ReportLost(node, ids, time.Now())
+	}
 }

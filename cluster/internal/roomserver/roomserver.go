@@ -17,7 +17,6 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
-	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
@@ -29,15 +28,16 @@ var errNotReady = errors.New("room service is not running")
 // Handler answers what other nodes ask of this node's rooms.
 type Handler struct {
 	*roomid.Arbiter
-	Local      *localrooms.Rooms
-	Served     fishjam.Rooms // for requests that other nodes pass on
-	Members    *members.View
-	Custom     *roomid.Custom
-	Routes     *routing.Router
-	Creator    *creation.Creator
-	Advertised fishjam.Info
-	Signer     localrooms.Signer // nil: none
-	Requests   members.Handlers
+	Local            *localrooms.Rooms
+	Served           fishjam.Rooms // for requests that other nodes pass on
+	Members          *members.View
+	Custom           *roomid.Custom
+	Creator          *creation.Creator
+	Advertised       fishjam.Info
+	Signer           localrooms.Signer // nil: none
+	Requests         members.Handlers
+	NamesOwner       bool        // see routing.Locator
+	BindsInvitations func() bool // see routing.Router
 	// Ready says that the registered names can be called. Usage without them
 	// would draw rooms that then fail.
 	Ready func() bool
@@ -69,7 +69,7 @@ func (s *Handler) IsFishjam(name string) bool {
 // Create makes a room for another node.
 func (s *Handler) Create(ctx context.Context, o fishjam.CreateRequest) (room.Created, error) {
 	cfg := o.Config
-	if o.Routed && s.Routes.Locator().NamesOwner() {
+	if o.Routed && s.NamesOwner {
 		cfg.RoomID = "" // ids name their owner
 	}
 	if err := s.checkLimits(cfg); err != nil {
@@ -117,7 +117,7 @@ func (s *Handler) Invitation(id room.ID, until time.Time) (string, error) {
 		return "", localrooms.ErrNoSigner
 	}
 	binder, ok := s.Signer.(localrooms.BindingSigner)
-	if !ok || !s.Routes.BindsInvitations() {
+	if !ok || !s.BindsInvitations() {
 		return s.Signer.Invitation(id, until), nil
 	}
 	life, err := s.Local.Life(context.Background(), id)

@@ -94,11 +94,9 @@ func (r *Router) Recreate(ctx context.Context, cfg room.Config) (room.Created, e
 	if err != nil {
 		return room.Created{}, err
 	}
-	address, err := routed(ctx, search, cfg.RoomID, r.ownAddress, r.client.PeerAddress)
+	address, err := routed(ctx, search, cfg.RoomID, func() (string, error) { return r.address, nil }, r.client.PeerAddress)
 	return room.Created{Room: existing, Address: address}, err
 }
-
-func (r *Router) ownAddress() (string, error) { return r.address, nil }
 
 // BindsInvitations reports whether every node that may get an invitation reads those that are bound to a life.
 func (r *Router) BindsInvitations() bool {

@@ -1,4 +1,4 @@
-package cluster
+package localrooms
 
 import (
 	"cmp"
@@ -8,26 +8,43 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/unexported"
+	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
+// OwnedPeers is the number of peers in the rooms that this node owns.
+func (c *Rooms) OwnedPeers(ctx context.Context) (n int) {
+	if c.SpanningCount != nil {
+		return c.SpanningCount()
+	}
+	if count := unexported.Of[roomtype.WithoutPeers](c.Local).PeerCount; count != nil { // a program may have its own Local
+		return count()
+	}
+	rooms, _ := c.List(ctx) // never fails
+	for _, r := range rooms {
+		n += len(r.Peers)
+	}
+	return n
+}
+
 // WaitsFor describes the peers and components that a drain waits for, with one phrase for each kind.
-func (c *Cluster) WaitsFor(ctx context.Context) []string {
+func (c *Rooms) WaitsFor(ctx context.Context) []string {
 	componentKinds := map[string]string{"sip": "phone calls", "recording": "recordings", "hls": "HLS streams", "rtsp": "RTSP cameras", "rtmp": "RTMP streams"}
 	kinds := roomsByKind{}
-	if c.spanning != nil {
-		c.spanning.EachRemainingPeer(kinds.note)
+	if c.SpanningPeers != nil {
+		c.SpanningPeers(kinds.note)
 	}
-	if c.ownCalls != nil {
-		c.ownCalls(kinds.note)
+	if c.OwnCalls != nil {
+		c.OwnCalls(kinds.note)
 	}
-	rooms, _ := c.local.Local.List(ctx) // never fails
+	rooms, _ := c.Local.List(ctx) // never fails
 	for _, r := range rooms {
 		for _, component := range r.Components {
 			kinds.note(cmp.Or(componentKinds[component.Type], component.Type+" components"), r.ID)
 		}
 		for _, p := range r.Peers {
-			if c.spanning == nil && p.Status == room.Connected {
+			if c.SpanningPeers == nil && p.Status == room.Connected {
 				kinds.note("connected peers", r.ID)
 			}
 		}
