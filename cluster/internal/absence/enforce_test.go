@@ -20,3 +20,12 @@ func TestOnlyTheTombstoneOfAMemberWaitsForItsRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestTombstoneOfAPeerThatTheRoomLacksIsEnforced(t *testing.T) {
+	a := connected(t, 1)[0]
+	createHeld(t, a)
+
+	if err := a.enforce(t.Context(), a.newEntry("r", "peer", time.Now())); err != nil {
+		t.Error(err)
+	}
+}
