@@ -105,8 +105,8 @@ func (r *Relay) Move(ctx context.Context, roomID, peer, node, id string, begin f
 
 // firstEventLimit is how long a move waits for the first event of a websocket that has replaced another. In
 // other dialects than Fishjam's, the signaling node sends that event, and may be paused.
-func (p *Peer) firstEventLimit() time.Duration {
-	if p.options.Dialect != "" {
+func firstEventLimit(dialect string) time.Duration {
+	if dialect != "" {
 		return admit.ResumeTime + admit.LongestPause
 	}
 	return admit.ResumeTime

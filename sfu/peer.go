@@ -75,7 +75,8 @@ type Peer struct {
 	dialect dialect.Dialect
 	budget  budget.Client
 
-	firstEventDue atomic.Pointer[time.Time] // of a websocket that has replaced another; nil once it has arrived
+	firstEventLimit time.Duration             // constant like dialect, whereas the mailbox may replace options
+	firstEventDue   atomic.Pointer[time.Time] // of a websocket that has replaced another; nil once it has arrived
 
 	retired     bool      // guarded by room.mu
 	connectedAt time.Time // since when it counts as connected; guarded by room.mu
@@ -109,7 +110,7 @@ func (p *Peer) useDialect(name string) (err error) {
 	if factory == nil {
 		return fmt.Errorf("peer %s: this node does not have the dialect %.32q", p.id, name)
 	}
-	p.options.Dialect = name
+	p.options.Dialect, p.firstEventLimit = name, firstEventLimit(name)
 	p.dialect, err = factory(dialectPeer{p})
 	return err
 }
@@ -255,7 +256,7 @@ func (p *Peer) Resumable() bool { return p.dialect.Resumable() }
 // nil, the peer has no websocket for now. Until the client resumes, its events are kept.
 func (p *Peer) Reattach(send func(mediaEvent []byte)) {
 	if send != nil {
-		p.firstEventDue.Store(new(time.Now().Add(p.firstEventLimit())))
+		p.firstEventDue.Store(new(time.Now().Add(p.firstEventLimit)))
 	}
 	p.box.Post(p.dialect.Reattach(send))
 }

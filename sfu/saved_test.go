@@ -22,6 +22,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 	}, saved.Transient{
 		"the new node makes its own peer":                "settler id room log box closed waiting retired connectedAt sessionlessAt arriving",
 		"only a client that cannot move has a successor": "successor",
+		"each websocket has its own first event":         "firstEventLimit firstEventDue",
 		"rate limits start full":                         "limiter budget complaints",
 	})
 	saved.Check[Rules, state](t, saved.As{"Permissions": "Report.Permissions", "Grants": "Report.Grants", "selection": "Report.Selection"}, saved.Transient{

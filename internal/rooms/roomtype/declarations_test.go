@@ -74,6 +74,7 @@ func TestEveryErrorIsDeclared(t *testing.T) {
 	}
 	ofComponents, all := values("../../component/*.go"), values("*.go", "../../rules/admit/*.go", "../../../room/*.go")
 	delete(all, "ErrNotResumed") // the cause of a closed websocket, which no request returns
+	delete(all, "ErrSilent")     // why a move has failed, which only its own node reads
 	if all["ErrNotFound"] == "" {
 		t.Fatal("the search misses the errors")
 	}
