@@ -76,8 +76,8 @@ type server struct {
 	stateless error             // why it does
 	disk      diskspace.Disk    // of FJ_RESOURCES_BASE_PATH
 
-	forced        <-chan struct{} // closed by a second signal
-	nodesDeadline time.Time       // see withNodesDeadline
+	forced        <-chan struct{}           // closed by a second signal
+	nodesDeadline atomic.Pointer[time.Time] // see withNodesDeadline
 
 	liveKitJoins atomic.Int64 // that have no result yet
 	quickRestart atomic.Bool  // the rooms are stored, and their calls wait for the next start
@@ -307,7 +307,7 @@ func (s *server) stop(ctx context.Context) error {
 		errs = append(errs, s.rooms.StopAll(rooms, !s.drain.Drained()))
 		cancel()
 		s.recordings.FlushUploads(ctx, recordings.Ending{
-			Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced, Limit: uploadLimit, CollectBy: s.nodesDeadline,
+			Drained: s.drain.Drained(), Unused: s.drain.Unused(), Forced: s.forced, Limit: uploadLimit, CollectBy: s.deadlineForNodes(),
 		})
 	}
 	try(s.frontend != nil, func(ctx context.Context) error { return s.frontend.close(ctx) })

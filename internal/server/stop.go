@@ -61,10 +61,16 @@ func timeAfterDrain(cfg config.Config) (sum time.Duration) {
 
 // withNodesDeadline returns the context of a wait for other nodes. The first call of a stop sets the deadline.
 func (s *server) withNodesDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.nodesDeadline.IsZero() {
-		s.nodesDeadline = time.Now().Add(s.drain.Unused() + timeForNodes(s.drain.Drained()))
+	s.nodesDeadline.CompareAndSwap(nil, new(time.Now().Add(s.drain.Unused()+timeForNodes(s.drain.Drained()))))
+	return context.WithDeadline(ctx, s.deadlineForNodes())
+}
+
+// deadlineForNodes is zero until a stop has waited for other nodes.
+func (s *server) deadlineForNodes() time.Time {
+	if deadline := s.nodesDeadline.Load(); deadline != nil {
+		return *deadline
 	}
-	return context.WithDeadline(ctx, s.nodesDeadline)
+	return time.Time{}
 }
 
 // leaveCluster gives the rooms of a spanning node to the others. A second signal ends the waits before the handover.
