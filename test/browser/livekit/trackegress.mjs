@@ -55,7 +55,8 @@ async function join(url, identity, hertz, videos) {
   const talk = async (seconds) => {
     for (let n = 0; n < 10 * seconds; n++) await once(sent, "frame");
   };
-  return (people[identity] = { room, sids, talk });
+  people[identity] = { room, sids, talk };
+  return people[identity];
 }
 
 const { VP8, H264, VP9, AV1 } = rtc.VideoCodec;
@@ -72,7 +73,8 @@ function keysOf(ended) {
   const playlists = ended.flatMap((info) => info.segmentResults).map((s) => ({ ...s, filename: s.playlistName, location: s.playlistLocation }));
   return [...ended.flatMap((info) => info.fileResults), ...playlists].map(({ filename, location, size, duration }) => {
     assert(decodeURIComponent(location).endsWith(`/${filename}`) && size > 0 && duration > 1e9, `${filename} at ${location}: ${size} bytes, ${duration} ns`);
-    return filename.replace(/TR_[A-Z2-7]+/, "SID").replace(/\d{4}-\d\d-\d\dT\d{6}/, "TIME") + "=" + filename;
+    const pattern = filename.replace(/TR_[A-Z2-7]+/, "SID").replace(/\d{4}-\d\d-\d\dT\d{6}/, "TIME");
+    return `${pattern}=${filename}`;
   });
 }
 
