@@ -18,6 +18,8 @@ import (
 
 const (
 	moveRetry = 2 * time.Second
+	// recoveryTime is how long a client gets after a pause to resume, and to restart ICE.
+	recoveryTime = time.Second
 	// stopAttempts is the number of failed moves after which a stop no longer waits for a client.
 	stopAttempts = 2
 	// redirectPeriod spares a client that cannot reach another node, and so comes back.
@@ -181,7 +183,8 @@ func (s *moves) startMoves(now time.Time) {
 		if c == nil || !c.movable() || c.target != "" || s.placer.backsOff(c, now) || s.replica.Interrupted(p.id, peer) {
 			continue
 		}
-		if target, found := s.placer.moveTarget(p, c); found && !s.placer.trunkResumes(target.node, now) {
+		target, found := s.placer.moveTarget(p, c)
+		if found && !s.placer.trunkResumes(target.node, now) && !s.placer.recoversFromPause(c, target.node, now) {
 			p.moveTarget, p.moveRegion = target.node, c.region
 			s.startMove(p, peer, c, target, forDrain)
 		}

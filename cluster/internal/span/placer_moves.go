@@ -35,6 +35,13 @@ func (s *placer) trunkResumes(n replica.Node, now time.Time) bool {
 	return !up
 }
 
+// recoversFromPause reports whether a connection's move has failed at a node that has just returned from a pause. Its
+// client is then about to resume here, and may have no media until it has. A retry would prolong that. s.mu is held.
+func (s *placer) recoversFromPause(c *connection, n replica.Node, now time.Time) bool {
+	m := s.members.byName[n.Name()]
+	return c.failedTarget == n && m != nil && now.Sub(m.quietAt) < recoveryTime
+}
+
 // backsOff reports whether a connection waits after a failed move. The backoff protects a client that
 // cannot move, so it ends if the target has stopped or begun to drain. s.mu is held.
 func (s *placer) backsOff(c *connection, now time.Time) bool {

@@ -68,6 +68,7 @@ func TestRandomPauses(t *testing.T) {
 		101150, 101536, // A client leaves its paused target, and is moved there again.
 		111087, // A move begins in the middle of a resume.
 		200933, // A paused signaling node holds back the first message of a resume.
+		407596, // The retry of a move begins before the resume that the failed one has caused.
 	}
 	for number := range simlab.Seeds(t, len(points), 300, pinned...) {
 		point := points[number%uint64(len(points))]
