@@ -166,7 +166,8 @@ func TestSegmentsOutlastRestartsAndCrashes(t *testing.T) {
 
 	var before *hlscheck.Playlist
 	for i, end := range []func(){n.Terminate, func() { n.Kill(t) }, n.Terminate} {
-		if end(); i == 0 {
+		end()
+		if i == 0 {
 			saveSegmentSample(t, n)
 		}
 		before = l.storedSegments(n, "all.m3u8")

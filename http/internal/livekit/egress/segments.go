@@ -43,12 +43,13 @@ func withStorage(segments *lkpb.SegmentedFileOutput, s storage) *lkpb.SegmentedF
 // addUnsupportedOfSegments adds the names of what Fjord lacks.
 func (r request) addUnsupportedOfSegments(unsupported map[string]bool) {
 	s := r.segments()
+	gcp := unsupportedGCP(s)
 	for name, used := range map[string]bool{
 		"azure":                         s.GetAzure() != nil,
 		"aliOSS":                        s.GetAliOSS() != nil,
 		"s3.proxy":                      s.GetS3().GetProxy() != nil,
 		"s3.assume_role_arn":            s.GetS3().GetAssumeRoleArn() != "",
-		unsupportedGCP(s):               unsupportedGCP(s) != "",
+		gcp:                             gcp != "",
 		"a segment_duration above 60 s": s.GetSegmentDuration() > maxSegmentDuration,
 	} {
 		if used {

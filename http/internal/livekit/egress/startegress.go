@@ -34,7 +34,7 @@ func translate(req *lkpb.StartEgressRequest) (_ request, err error) {
 	}
 
 	for _, o := range req.Outputs {
-		// An unused storage is checked too, because responses repeat it, and only the secrets of s3 can be hidden.
+		// An unused storage is checked too, so that no part of a request is ignored.
 		if err := cmp.Or(checkStorage(req.Storage), checkStorage(o.Storage), addOutput(c, o, storageOf(o, req))); err != nil {
 			return request{}, err
 		}

@@ -20,8 +20,8 @@ const (
 
 var errEarlierUpload = errors.New("an earlier egress or recording with the same name is not stored yet")
 
-// bucketName is equal for uploads with the same store and bucket. The prefix follows it in Upload.destination.
-func (up *Upload) bucketName() string {
+// bucketID is equal for uploads with the same store and bucket. The prefix follows it in Upload.destination.
+func (up *Upload) bucketID() string {
 	target, _ := up.target() // the attempt reports a missing one
 	return fmt.Sprint(target.Google != nil, target.Endpoint, "\x00", target.Bucket, "\x00")
 }
@@ -50,7 +50,7 @@ func (up *Upload) awaitEarlier(ctx context.Context, keys ...string) error {
 		return nil
 	}
 
-	bucket := up.bucketName()
+	bucket := up.bucketID()
 	var cause error
 	pending := func() []*Upload {
 		return up.uploads.matching(func(other *Upload) bool {

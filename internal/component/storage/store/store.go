@@ -225,7 +225,7 @@ func (up *Upload) queue() {
 			return
 		}
 	}
-	destination, keys := up.bucketName()+e.Prefix, up.listedKeys()
+	destination, keys := up.bucketID()+e.Prefix, up.listedKeys()
 	u.mu.Lock()
 	up.keys = keys
 	second := false
@@ -295,7 +295,8 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 				if err := repair(up.Folder(), up.entry); err != nil {
 					up.log().Warn("Cannot repair an interrupted recording", "reason", err)
 				}
-				if isStream := up.entry.Kind == kindHLS || up.entry.Kind == KindSegments; isStream && up.entry.Component != "" && u.options.Paused != nil {
+				isStream := up.entry.Kind == kindHLS || up.entry.Kind == KindSegments
+				if isStream && up.entry.Component != "" && u.options.Paused != nil {
 					u.options.Paused(up, up.entry)
 					return
 				}
