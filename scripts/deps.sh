@@ -2,7 +2,7 @@
 # Installs what the tests need, and says what for. Quick when nothing is missing. Without root,
 # or without Debian's package manager, it lists the missing packages and installs the rest.
 #
-#   scripts/deps.sh TARGET    for make compat, test, lint-web, lint-elixir or site
+#   scripts/deps.sh TARGET    for make test, lint-web, lint-elixir or site
 #   scripts/deps.sh           for everything but make soak
 #   scripts/deps.sh soak      for everything
 set -euo pipefail
@@ -10,9 +10,9 @@ cd "$(dirname "$0")/.."
 
 # targets|reason|Debian's packages|programs that show them on other systems
 needs=(
-  "test compat lint-elixir|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir|erl elixir mix"
-  "test compat|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
-  "test compat|the client SDKs and our pages in Chromium|chromium|chromium"
+  "test lint-elixir|real Erlang and Elixir nodes|erlang-base erlang-crypto erlang-ssl erlang-os-mon elixir|erl elixir mix"
+  "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
+  "test|the client SDKs and our pages in Chromium|chromium|chromium"
   "test|speech|espeak-ng|espeak-ng"
   "test|cameras and players|ffmpeg|ffmpeg ffprobe"
   "test|the manual's commands|ca-certificates curl jq procps openssl|curl jq ps openssl"
@@ -35,7 +35,7 @@ has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
 
 # Node may come from elsewhere than Debian.
 if ! has node || ! has npm; then
-  needs+=("test compat lint-web site|Node, which drives the browser and builds the site|nodejs npm|node npm")
+  needs+=("test lint-web site|Node, which drives the browser and builds the site|nodejs npm|node npm")
 fi
 
 # npm_packages installs those of a folder of test/, outside the repository.
@@ -158,18 +158,18 @@ livekit_programs() {
   [ "$scope" != soak ] || scripts/install-livekit.sh "$cache/peers/livekit-server"
 }
 
-# Tests build the earlier releases inside a network namespace, where Go cannot download their modules.
-# make soak runs all releases, and compiles them here so that no compiler delays its real-time tests.
+# Tests build the last release inside a network namespace, where Go cannot download its modules.
+# For make soak it is compiled here, so that no compiler delays the real-time tests.
 release_modules() {
   local commit source compile=false
   [ "$scope" != soak ] || compile=true
-  for commit in $(grep '^var releases = ' internal/testkit/release.go | grep -o '"[^"]*"' | tr -d '"'); do
-    git cat-file -e "$commit" 2>/dev/null || continue # a shallow clone or a source archive
-    source=$(mktemp -d)
-    git archive "$commit" | tar -x -C "$source"
-    GOWORK= CGO_ENABLED=0 go -C "$source" list -deps -export="$compile" -trimpath -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
-    rm -rf "$source"
-  done
+  commit=$(sed -n 's/^[[:space:]]*Release *= "\([^"]*\)".*/\1/p' internal/testkit/release.go)
+  git cat-file -e "$commit" 2>/dev/null || return 0 # a shallow clone or a source archive
+
+  source=$(mktemp -d)
+  git archive "$commit" | tar -x -C "$source"
+  GOWORK= CGO_ENABLED=0 go -C "$source" list -deps -export="$compile" -trimpath -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
+  rm -rf "$source"
 }
 
 # OTP's test suite of EPMD runs inside a network namespace too, so it cannot download its own source.
@@ -200,8 +200,8 @@ select_missing() {
 
 scope=${1:-all}
 case $scope in
-  all | compat | test | lint-web | lint-elixir | site | soak) ;;
-  *) echo "usage: scripts/deps.sh [compat | test | lint-web | lint-elixir | site | soak]" >&2; exit 2 ;;
+  all | test | lint-web | lint-elixir | site | soak) ;;
+  *) echo "usage: scripts/deps.sh [test | lint-web | lint-elixir | site | soak]" >&2; exit 2 ;;
 esac
 debian=yes
 has dpkg-query && has apt-get || debian=no
@@ -227,7 +227,6 @@ else
 fi
 [[ $scope != lint-* && $scope != site ]] || exit 0
 npm_packages browser
-[ "$scope" != compat ] || exit 0
 npm_packages serversdk
 [ "$scope" = test ] || { bucket; npm_packages backends; npm_packages livekit; livekit_programs; generator; }
 [ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; encoder; player; }

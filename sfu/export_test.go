@@ -86,15 +86,6 @@ func (p *Peer) SetAudience(track string, a *forward.Audience) {
 // SetAudience replaces who may receive a track.
 func (m *Member) SetAudience(track string, a *forward.Audience) { m.setAudience(track, a) }
 
-// ForgetRestricts has a node count as one of release 915440e2.
-func (r *Relay) ForgetRestricts(node string) {
-	mu := private[sync.Mutex](r.links, "mu")
-	mu.Lock()
-	defer mu.Unlock()
-	n := reflect.ValueOf(r.links).Elem().FieldByName("nodes").MapIndex(reflect.ValueOf(node))
-	*(*bool)(n.Elem().FieldByName("restricts").Addr().UnsafePointer()) = false
-}
-
 // TrackIDs lists all tracks of the room.
 func (r *Room) TrackIDs() (ids []string) {
 	for _, t := range r.tracksExcept("") {

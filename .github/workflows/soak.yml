@@ -40,7 +40,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # tests build the earlier releases
+          fetch-depth: 0 # tests build the last release
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: make deps ${{ matrix.target }}

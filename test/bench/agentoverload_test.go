@@ -61,7 +61,7 @@ func startBystanders(t *testing.T, f *testkit.Fjord) *onsets {
 }
 
 // TestBenchAgentOverload measures a call of two clients on a node with one core and too many agents, beside
-// release 0.6.0. AGENTS is their number; by default 100, which is at least twice as many as such a node carries.
+// the last release. AGENTS is their number; by default 100, which is at least twice as many as such a node carries.
 func TestBenchAgentOverload(t *testing.T) {
 	const period = 20 * time.Second
 	agents, err := strconv.Atoi(cmp.Or(os.Getenv("AGENTS"), "100"))

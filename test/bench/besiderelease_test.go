@@ -22,7 +22,7 @@ type figure struct {
 
 // Targets against the release.
 const (
-	noMoreDelay = "no more than 0.6.0"
+	noMoreDelay = "no more than " + testkit.ReleaseName
 	similarCPU  = "at most 5 % more"
 )
 
@@ -30,14 +30,11 @@ func delayFigure(name string, delays []time.Duration, q float64, target string) 
 	return figure{name + ", ms", quantile(delays, q).Seconds() * 1000, target}
 }
 
-// besideRelease measures this tree and release 0.6.0 in three rounds, and prints the median and the range of each
+// besideRelease measures this tree and the last release in three rounds, and prints the median and the range of each
 // figure. The order alternates, so that a change of the machine's speed does not favour one of them.
 func besideRelease(t *testing.T, measure func(t *testing.T, binary string) []figure) {
-	released, found := testkit.ReleaseBinary(t, "28a43990")
-	if !found {
-		t.Skip("this clone lacks release 0.6.0")
-	}
-	names, binaries := [2]string{"this tree", "0.6.0"}, [2]string{"", released}
+	released := testkit.ReleaseBinary(t)
+	names, binaries := [2]string{"this tree", testkit.ReleaseName}, [2]string{"", released}
 	var rounds [2][][]figure
 	for _, i := range []int{0, 1, 1, 0, 0, 1} {
 		if !t.Run(names[i], func(t *testing.T) { rounds[i] = append(rounds[i], measure(t, binaries[i])) }) {
@@ -48,7 +45,7 @@ func besideRelease(t *testing.T, measure func(t *testing.T, binary string) []fig
 		t.Log(rounds)
 		return
 	}
-	table := "\n| | this tree | 0.6.0 | target |\n|---|---|---|---|\n"
+	table := "\n| | this tree | " + testkit.ReleaseName + " | target |\n|---|---|---|---|\n"
 	for n, f := range rounds[0][0] {
 		table += "| " + f.name
 		for _, results := range rounds {

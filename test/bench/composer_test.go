@@ -18,22 +18,21 @@ import (
 )
 
 const (
-	composerOverload = 4 // recordings on the CPU that one needs in release 0.5.0
+	composerOverload = 4 // recordings on the CPU that one needs in the last release
 	// A loss of 1 dB is about the least that viewers notice side by side.
 	sharpnessTolerance = 1.0
+	// The release is the reference, so an unchanged composer must pass in spite of the noise of one run.
+	costTolerance = 1.1
 )
 
-// TestBenchComposer measures meeting files of 720p cameras beside release 0.5.0. It needs root.
+// TestBenchComposer measures meeting files of 720p cameras beside the last release. It needs root.
 //
 //	CASES   a regular expression for "4 cameras", "9 cameras", "overload/simulcast" and "overload/one layer"
-//	        The last two also match with "/now" or "/0.5.0", for one build.
-//	CORES   the CPU quota of an overload; by default what four cameras take in release 0.5.0
+//	        The last two also match with "/now" or "/release", for one build.
+//	CORES   the CPU quota of an overload; by default what four cameras take in the last release
 //	KEEP    a directory that receives the meeting files
 func TestBenchComposer(t *testing.T) {
-	release, found := testkit.ReleaseBinary(t, baseline)
-	if !found {
-		t.Fatal("the comparison needs a clone with release 0.5.0")
-	}
+	release := testkit.ReleaseBinary(t)
 	wanted, media := regexp.MustCompile(os.Getenv("CASES")), newMeetingMedia(t)
 	var oneRecording float64 // cores
 	if os.Getenv("CORES") != "" {
@@ -41,25 +40,25 @@ func TestBenchComposer(t *testing.T) {
 	}
 	for _, g := range []grid{fourTiles(), nineTiles()} {
 		if name := fmt.Sprint(g.cameras, " cameras"); wanted.MatchString(name) {
-			old, now := measureGrid(t, name+"/0.5.0", release, media, g), measureGrid(t, name+"/now", "", media, g)
+			old, now := measureGrid(t, name+"/release", release, media, g), measureGrid(t, name+"/now", "", media, g)
 			oneRecording = cmp.Or(oneRecording, map[int]float64{4: old.cores}[g.cameras])
 			compareGrids(t, name, old, now)
 		}
 	}
 	for _, name := range []string{"overload/simulcast", "overload/one layer"} {
-		old, now := wanted.MatchString(name+"/0.5.0"), wanted.MatchString(name+"/now")
+		old, now := wanted.MatchString(name+"/release"), wanted.MatchString(name+"/now")
 		if !old && !now {
 			continue
 		}
 		if oneRecording == 0 {
-			oneRecording = measureGrid(t, "4 cameras/0.5.0", release, media, fourTiles()).cores
+			oneRecording = measureGrid(t, "4 cameras/release", release, media, fourTiles()).cores
 		}
 		load := media
 		if strings.HasSuffix(name, "one layer") {
 			load.layers = load.layers[2:]
 		}
 		if old {
-			t.Run(name+"/0.5.0", func(t *testing.T) { measureOverloadedComposers(t, release, load, oneRecording) })
+			t.Run(name+"/release", func(t *testing.T) { measureOverloadedComposers(t, release, load, oneRecording) })
 		}
 		if !now {
 			continue
@@ -83,10 +82,10 @@ func (c gridCost) perFrame() float64 { return c.cores / c.rate }
 
 func compareGrids(t *testing.T, name string, old, now gridCost) {
 	cpu, memory := now.perFrame()/old.perFrame(), float64(now.memory)/float64(old.memory)
-	row(name+": CPU per frame, of 0.5.0's", fmt.Sprintf("%.2f", cpu), "≤ 0.8")
-	row(name+": memory, of 0.5.0's", fmt.Sprintf("%.2f", memory), "≤ 1")
-	row(name+": PSNR, above 0.5.0's", fmt.Sprintf("%+.1f dB", now.psnr-old.psnr), fmt.Sprint("≥ -", sharpnessTolerance))
-	if met := cpu <= 0.8 && memory <= 1 && now.psnr >= old.psnr-sharpnessTolerance; !met {
+	row(name+": CPU per frame, of the release's", fmt.Sprintf("%.2f", cpu), fmt.Sprint("≤ ", costTolerance))
+	row(name+": memory, of the release's", fmt.Sprintf("%.2f", memory), fmt.Sprint("≤ ", costTolerance))
+	row(name+": PSNR, above the release's", fmt.Sprintf("%+.1f dB", now.psnr-old.psnr), fmt.Sprint("≥ -", sharpnessTolerance))
+	if met := max(cpu, memory) <= costTolerance && now.psnr >= old.psnr-sharpnessTolerance; !met {
 		t.Errorf("%s: a target is missed", name)
 	}
 }

@@ -16,8 +16,6 @@ import (
 	"testing"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
@@ -54,9 +52,9 @@ func stateFileIn(t *testing.T, folder string) string {
 	return files[0]
 }
 
-func measureStart(t *testing.T, binary, folder string) endedCost {
+func measureStart(t *testing.T, folder string) endedCost {
 	t.Helper()
-	f := startSpanning(t, binary, folder)
+	f := startSpanning(t, "", folder)
 	cpu := cpuTime(t, f.Pid)
 	for range warmUp {
 		if status, body, err := f.Do(http.MethodGet, "/health", ""); status != http.StatusOK {
@@ -125,26 +123,11 @@ func multiply(t *testing.T, folder string, table statestore.Table, group string,
 	})
 }
 
-func setVersion1(t *testing.T, folder string) {
-	t.Helper()
-	db, err := bolt.Open(stateFileIn(t, folder), 0o600, nil)
-	if err == nil {
-		err = errors.Join(db.Update(func(tx *bolt.Tx) error { return tx.Bucket([]byte("meta")).Put([]byte("version"), []byte("1")) }), db.Close())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestBenchEndedMeetings starts a spanning node whose file has 90,000 copies of one meeting that has ended
-// two days ago, and no events. Release 24202af3 has held that meeting.
+// two days ago, and no events.
 func TestBenchEndedMeetings(t *testing.T) {
-	release, found := testkit.ReleaseBinary(t, "24202af3")
-	if !found {
-		t.Skip("this clone lacks commit 24202af3, the last release with version 1 of the state file")
-	}
 	template, old, grown := t.TempDir(), t.TempDir(), t.TempDir()
-	f := startSpanning(t, release, template)
+	f := startSpanning(t, testkit.ReleaseBinary(t), template)
 	f.MustPostRoom(t, `{"roomId":"`+templateID+`","persistent":true,"maxPeers":20}`)
 	if status, body, err := f.Do(http.MethodDelete, "/room/"+templateID, ""); status != http.StatusNoContent {
 		t.Fatal(status, body, err)
@@ -153,9 +136,8 @@ func TestBenchEndedMeetings(t *testing.T) {
 	_, records := recordsOfOne(t, template, statestore.Records, templateID)
 	records[""] = regexp.MustCompile(`"Ended":\d+`).ReplaceAll(records[""], fmt.Appendf(nil, `"Ended":%d`, time.Now().Add(-48*time.Hour).UnixMilli()))
 	multiply(t, old, statestore.Records, templateID, records)
-	setVersion1(t, old)
 
-	empty := measureStart(t, "", t.TempDir())
+	empty := measureStart(t, t.TempDir())
 	report := func(what string, c endedCost, limited bool) {
 		memory, file, target := c.memory-empty.memory, c.file-empty.file, ""
 		if limited {
@@ -169,14 +151,13 @@ func TestBenchEndedMeetings(t *testing.T) {
 		}
 	}
 	row("empty node: anonymous memory, CPU time", fmt.Sprintf("%.0f MB, %.2f s", float64(empty.memory)/1e6, empty.cpu.Seconds()), "")
-	report("release 24202af3", measureStart(t, release, old), false)
-	report("first start with its file", measureStart(t, "", old), false)
-	report("second start", measureStart(t, "", old), true)
+	report("first start, which makes the tombstones", measureStart(t, old), false)
+	report("second start", measureStart(t, old), true)
 
 	_, tombstone := recordsOfOne(t, old, statestore.Records, "")
 	multiply(t, grown, statestore.Records, templateID, tombstone)
-	report("file that has grown with the meetings", measureStart(t, "", grown), true)
+	report("file that has grown with the meetings", measureStart(t, grown), true)
 	key, revocation := recordsOfOne(t, template, statestore.Revocations, templateID)
 	multiply(t, grown, statestore.Revocations, key, revocation)
-	report("the same with a revocation of join tokens each", measureStart(t, "", grown), false)
+	report("the same with a revocation of join tokens each", measureStart(t, grown), false)
 }

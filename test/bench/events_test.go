@@ -56,10 +56,7 @@ func TestBenchEventBacklog(t *testing.T) {
 
 // TestBenchEventDelay measures from POST /room to the arrival of room_created, on two nodes in turn.
 func TestBenchEventDelay(t *testing.T) {
-	release, found := testkit.ReleaseBinary(t, "915440e2")
-	if !found {
-		t.Skip("this clone lacks commit 915440e2, the last release without an event log")
-	}
+	release := testkit.ReleaseBinary(t)
 	const turns = 1000
 	arrivals := make(chan time.Time, 2*turns) // with space for the ends of the rooms
 	backend := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { arrivals <- time.Now() }))
@@ -74,6 +71,6 @@ func TestBenchEventDelay(t *testing.T) {
 			delays[f] = append(delays[f], (<-arrivals).Sub(began))
 		}
 	}
-	row("webhook delay of release 915440e2, median", millis(quantile(delays[old], 0.5)), "")
+	row("webhook delay of the last release, median", millis(quantile(delays[old], 0.5)), "")
 	row("webhook delay, median", millis(quantile(delays[current], 0.5)), "≤ 20 ms more")
 }

@@ -27,7 +27,6 @@ import (
 const (
 	stockBuffer    = 212_992 // Linux's default of net.core.rmem_max and wmem_max
 	overloadWindow = 8 * time.Second
-	baseline       = "f99d79c3" // release 0.5.0
 )
 
 // overloadCase is a load, and the limit under which the viewers' node carries it.
@@ -40,7 +39,7 @@ type overloadCase struct {
 }
 
 // TestBenchOverload measures the audio that viewers get from a node that lacks CPU or bandwidth, and
-// the video that they get from one that lacks neither, beside release 0.5.0. These variables change the run:
+// the video that they get from one that lacks neither, beside the last release. These variables change the run:
 //
 //	CASES   a regular expression for names such as "CPU/stock/2 threads/feedback/now"
 //	ROUNDS  the number of rounds; by default 1
@@ -50,10 +49,7 @@ func TestBenchOverload(t *testing.T) {
 		inNamespace(t)
 		return
 	}
-	release, found := testkit.ReleaseBinary(t, baseline)
-	if !found {
-		t.Fatal("the comparison needs a clone with release 0.5.0")
-	}
+	release := testkit.ReleaseBinary(t)
 	wanted := regexp.MustCompile(os.Getenv("CASES"))
 	mustRun(t, "ip", "link", "del", "v0")
 	for _, c := range []overloadCase{
@@ -66,7 +62,7 @@ func TestBenchOverload(t *testing.T) {
 	} {
 		for _, v := range overloadVariants() {
 			for range int(numberFromEnv(t, "ROUNDS", 1)) {
-				for _, build := range [][2]string{{"now", ""}, {"0.5.0", release}} {
+				for _, build := range [][2]string{{"now", ""}, {"release", release}} {
 					if name := c.name + "/" + v.String() + "/" + build[0]; wanted.MatchString(name) {
 						t.Run(name, func(t *testing.T) { c.measure(t, name, v, build[1]) })
 					}

@@ -33,7 +33,7 @@ const (
 	beepPeriod = 30 * phonePacket
 )
 
-// TestBenchPhoneMix compares what a phone hears, and what a meeting of phones costs, with release 0.6.0.
+// TestBenchPhoneMix compares what a phone hears, and what a meeting of phones costs, with the last release.
 func TestBenchPhoneMix(t *testing.T) {
 	t.Run("audio", func(t *testing.T) { besideRelease(t, phoneAudio) })
 	for _, size := range []int{2, 20} {

@@ -94,11 +94,7 @@ func startOursWithoutSegmentation(t *testing.T) loadtest.Server {
 }
 
 func startLastRelease(t *testing.T) loadtest.Server {
-	binary, ok := testkit.ReleaseBinary(t, testkit.Releases()[0])
-	if !ok {
-		return nil
-	}
-	return startBinary(t, binary, map[string]string{})
+	return startBinary(t, testkit.ReleaseBinary(t), map[string]string{})
 }
 
 // startOursAsLiveKit gives Fjord the client that LiveKit has.

@@ -66,10 +66,7 @@ func TestBenchStoredRooms(t *testing.T) {
 
 // TestBenchStoredCreations alternates between three nodes in short turns, because a machine's speed drifts.
 func TestBenchStoredCreations(t *testing.T) {
-	release, found := testkit.ReleaseBinary(t, "915440e2")
-	if !found {
-		t.Skip("this clone lacks commit 915440e2, the last release without a state file")
-	}
+	release := testkit.ReleaseBinary(t)
 	const turns, perTurn = 40, 1000
 	kinds := []struct {
 		name, binary, body, target string
@@ -77,7 +74,7 @@ func TestBenchStoredCreations(t *testing.T) {
 		node      *testkit.Fjord
 		took, cpu time.Duration
 	}{
-		{name: "rooms of release 915440e2", binary: release, body: "{}"},
+		{name: "rooms of the last release", binary: release, body: "{}"},
 		{name: "rooms", body: "{}", target: "≥ 0.9"},
 		{name: "persistent rooms", body: persistentRoom, target: "≥ 0.25"},
 	}

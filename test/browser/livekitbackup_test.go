@@ -63,7 +63,7 @@ func TestLiveKitBackupCodec(t *testing.T) {
 	ana.never(lkRecoveries...)
 }
 
-// AV1 with an H.264 backup feeds HLS without ffmpeg, moves with both sides, and shares a room with release 24202af3.
+// AV1 with an H.264 backup feeds HLS without ffmpeg, and moves with both sides.
 //
 //fjord:soak restarts nodes under three browsers
 func TestLiveKitBackupCodecInACluster(t *testing.T) {
@@ -89,9 +89,6 @@ func TestLiveKitBackupCodecInACluster(t *testing.T) {
 	cy.decodesAs(video, "video/H264")
 	for _, n := range l.Nodes[1:] {
 		n.Terminate()
-		if release, found := testkit.ReleaseBinary(t, "24202af3"); found && n == l.node(2) {
-			n.Binary, n.Env["FJ_RESOURCES_BASE_PATH"] = release, t.TempDir() // it cannot read the state file
-		}
 		(&lkCall{lkLab: l}).start(n)
 		cy.decodesAs(video, "video/H264")
 		ben.decodesAs(video, "video/AV1")

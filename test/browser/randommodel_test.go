@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // clientKind is a client that takes part in TestRandomMeeting.
@@ -29,7 +31,7 @@ var clientKinds = []clientKind{
 		options: map[string]any{"pool": map[string]int{"audio": 4, "video": 6}},
 	},
 	{name: "ts-client 0.5", sdk: newest.sdk, app: "fishjamApp"},
-	{name: "fjord 1528153", release: "1528153", app: "fjordApp", stopsDevices: true},
+	{name: "fjord " + testkit.ReleaseName, release: testkit.Release, app: "fjordApp", resumes: true, subscribes: true, stopsDevices: true},
 }
 
 // device is the model of a camera, a microphone or a screen.

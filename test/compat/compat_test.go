@@ -194,22 +194,18 @@ func TestServerEvents(t *testing.T) {
 	}
 }
 
-// TestVersions reads the lists of several versions as one.
-func TestVersions(t *testing.T) {
-	root := t.TempDir()
-	if err := compat.WriteLists(filepath.Join(root, "v1"), map[string][]string{"metrics.txt": {"rooms", "peers"}, "calls.txt": nil}); err != nil {
+func TestExtendKeepsWhatIsListed(t *testing.T) {
+	folder := t.TempDir()
+	if err := os.WriteFile(filepath.Join(folder, "metrics.txt"), []byte("rooms\npeers\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := compat.WriteLists(filepath.Join(root, "v2"), map[string][]string{"metrics.txt": {"tracks"}, "calls.txt": {"version"}}); err != nil {
+
+	if err := compat.Extend(folder, map[string][]string{"metrics.txt": {"tracks"}}); err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string][]string{"metrics.txt": {"rooms", "peers", "tracks"}, "calls.txt": {"version"}, "routes.txt": nil} {
-		lines, err := compat.Read(root, name)
-		if diff := cmp.Diff(want, lines); err != nil || diff != "" {
-			t.Errorf("%s (-want +got): %v\n%s", name, err, diff)
-		}
-	}
-	if _, err := os.Stat(filepath.Join(root, "v1", "calls.txt")); !os.IsNotExist(err) {
-		t.Errorf("an empty list was written: %v", err)
+
+	lines, err := compat.Read(folder, "metrics.txt")
+	if diff := cmp.Diff([]string{"rooms", "peers", "tracks"}, lines); err != nil || diff != "" {
+		t.Errorf("list (-want +got): %v\n%s", err, diff)
 	}
 }

@@ -3,14 +3,12 @@
 package compat_test
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // maxStarting limits the scenarios that are starting their servers. Starts take most of the test's
@@ -52,116 +50,27 @@ func scenarios() []scenario {
 	}
 }
 
-// version is a binary in the comparison.
-type version struct {
-	name string
-	path string // empty if this clone lacks the commit
-}
-
-// findVersion takes the commit of a release, or the path of a binary.
-func findVersion(t *testing.T, name string) version {
-	t.Helper()
-	if !strings.Contains(name, "/") {
-		path, _ := testkit.ReleaseBinary(t, name)
-		return version{name, path}
-	}
-	if !filepath.IsAbs(name) {
-		name = filepath.Join(testkit.Root(t), name)
-	}
-	return version{filepath.Base(name), name}
-}
-
-// chosenVersion reports false if the variable is unset.
-func chosenVersion(t *testing.T, variable string) (version, bool) {
-	t.Helper()
-	name := os.Getenv(variable)
-	if name == "" {
-		return version{}, false
-	}
-	v := findVersion(t, name)
-	if v.path == "" {
-		t.Fatalf("%s: this clone lacks commit %s", variable, name)
-	}
-	return v, true
-}
-
-func (v version) supports(l layout) bool {
-	return v.path != "" && (l != spanning || v.name != "8772480")
-}
-
-// TestBackendConclusions runs simple backends against a release and against this tree, and compares
-// what they conclude. FJORD_COMPAT_OLD and FJORD_COMPAT_NEW choose other versions.
+// TestBackendConclusions runs simple backends through outages, and checks what they conclude. The
+// scenarios run concurrently. They mostly wait, so the limit of t.Parallel would only multiply the duration.
 func TestBackendConclusions(t *testing.T) {
-	newer, chosen := chosenVersion(t, "FJORD_COMPAT_NEW")
-	if !chosen {
-		newer = version{"this tree", testkit.Binary(t)}
-	}
-	if older, chosen := chosenVersion(t, "FJORD_COMPAT_OLD"); chosen {
-		t.Run(older.name, func(t *testing.T) { compareVersions(t, older, newer) })
-		return
-	}
-	for _, commit := range testkit.Releases() {
-		t.Run(commit, func(t *testing.T) {
-			older := findVersion(t, commit)
-			if older.path == "" {
-				t.Logf("this clone lacks commit %s, so only the required conclusions are checked", commit)
-			}
-			compareVersions(t, older, newer)
-		})
-	}
-}
-
-// compareVersions runs all scenarios concurrently. They mostly wait, so the limit of t.Parallel
-// would only multiply the duration.
-func compareVersions(t *testing.T, older, newer version) {
 	var running sync.WaitGroup
 	defer running.Wait()
+
 	starting := make(chan struct{}, maxStarting)
 	for _, s := range scenarios() {
 		for _, l := range s.layouts {
 			for _, i := range s.interruptions {
-				if !newer.supports(l) || i == upgrade && !older.supports(l) {
-					continue
-				}
 				starting <- struct{}{}
 				started := sync.OnceFunc(func() { <-starting })
 				running.Go(func() {
 					defer started()
-					t.Run(s.name+","+string(l)+","+string(i), func(t *testing.T) { compareTrials(t, s.play, l, i, older, newer, started) })
+					t.Run(s.name+","+string(l)+","+string(i), func(t *testing.T) {
+						d := newDeployment(t, l, i)
+						started()
+						s.play(&trial{deployment: d, timeout: wait.Timeout})
+					})
 				})
 			}
 		}
 	}
-}
-
-func compareTrials(t *testing.T, play func(*trial), l layout, i interruption, older, newer version, started func()) {
-	before, after := &trial{}, &trial{}
-	var olderTrial sync.WaitGroup
-	defer olderTrial.Wait()
-	if older.supports(l) {
-		olderTrial.Go(func() {
-			t.Run("old", func(t *testing.T) { before.run(newDeployment(t, l, i, older.path, older.path), play) })
-		})
-	}
-	// The verdict is in this subtest, so that a failure prints the logs of the newer nodes.
-	t.Run("new", func(t *testing.T) {
-		first := newer.path
-		if i == upgrade {
-			first = older.path
-		}
-		d := newDeployment(t, l, i, first, newer.path)
-		started()
-		after.run(d, play)
-		if !slices.ContainsFunc(after.conclusions, conclusion.wrong) {
-			before.irrelevant.Store(true)
-		}
-		olderTrial.Wait()
-		for _, c := range after.conclusions {
-			if text, ok := judge(c, before.conclusions, older.name, newer.name); ok {
-				t.Log(text)
-			} else {
-				t.Error(text)
-			}
-		}
-	})
 }

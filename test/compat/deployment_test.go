@@ -30,7 +30,7 @@ type interruption string
 const (
 	restart interruption = "restart" // SIGTERM
 	kill    interruption = "kill"
-	upgrade interruption = "upgrade" // SIGTERM in a cluster of the older version; it returns with the newer one
+	upgrade interruption = "upgrade" // SIGTERM in a cluster of the last release; it returns with this build
 	freeze  interruption = "freeze"  // SIGSTOP, which other nodes cannot tell from a lost machine
 )
 
@@ -43,7 +43,6 @@ type deployment struct {
 	t            *testing.T
 	layout       layout
 	interruption interruption
-	nextBinary   string // of a node that returns
 	servers      []*server
 	away         *server
 	turn         int
@@ -56,9 +55,14 @@ type server struct {
 	env     map[string]string
 }
 
-func newDeployment(t *testing.T, l layout, i interruption, binary, nextBinary string) *deployment {
+func newDeployment(t *testing.T, l layout, i interruption) *deployment {
 	t.Helper()
-	d := &deployment{t: t, layout: l, interruption: i, nextBinary: nextBinary}
+	d := &deployment{t: t, layout: l, interruption: i}
+	binary := testkit.Binary(t)
+	if i == upgrade {
+		binary = testkit.ReleaseBinary(t)
+	}
+
 	names := []string{"n1@localhost", "n2@localhost", "n3@localhost"}
 	names = names[:map[layout]int{single: 1, routingOff: 2, transparent: 2, spanning: 3}[l]]
 	var epmdPort string
@@ -138,7 +142,7 @@ func (d *deployment) restore() {
 	if d.interruption == freeze {
 		d.away.Signal(d.t, syscall.SIGCONT)
 	} else {
-		d.away.start(d.t, d.nextBinary)
+		d.away.start(d.t, testkit.Binary(d.t))
 	}
 	d.away = nil
 	d.waitReady()

@@ -27,19 +27,7 @@ import (
 
 const lists = "testdata"
 
-var pin = flag.String("pin", "", "write lists of what is new in this checkout, under this version")
-
-// TestMain keeps lists that are there from being written over.
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if folder := filepath.Join(lists, *pin); *pin != "" {
-		if _, err := os.Stat(folder); err == nil {
-			fmt.Fprintf(os.Stderr, "there are lists of %s already: remove %s first\n", *pin, folder)
-			os.Exit(1)
-		}
-	}
-	os.Exit(m.Run())
-}
+var pin = flag.Bool("pin", false, "add what is new in this checkout to the lists")
 
 // report makes a test of each result.
 func report(t *testing.T, results []compat.Result) {
@@ -65,30 +53,25 @@ func read(t *testing.T, name string) []string {
 	return lines
 }
 
-// goLists are the files with Go names of all versions.
-func goLists(t *testing.T) []string {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(lists, "*", "go", "*.go.txt"))
+// TestGoNames compiles the list of each package of the library against this checkout.
+func TestGoNames(t *testing.T) {
+	folder := filepath.Join(lists, "go")
+	files, err := goapi.Files(folder)
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no lists of Go names: %v", err)
 	}
-	return files
-}
 
-// TestGoNames compiles each package's list against this checkout.
-func TestGoNames(t *testing.T) {
-	files := goLists(t)
 	imports, err := goapi.Imports(files)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := goapi.Load(testkit.Root(t), "nomsgpack", imports...)
+	m, err := goapi.Load(testkit.Root(t), "nomsgpack", append(imports, "./beam", "./epmd", "./node/...")...)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, file := range files {
-		version := filepath.Base(filepath.Dir(filepath.Dir(file)))
-		t.Run(version+"/"+strings.TrimSuffix(filepath.Base(file), ".go.txt"), func(t *testing.T) {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".go.txt"), func(t *testing.T) {
 			_, names, changes, err := m.Check(file)
 			if err != nil || names == 0 {
 				t.Fatalf("%d names checked: %v", names, err)
@@ -98,8 +81,10 @@ func TestGoNames(t *testing.T) {
 			}
 		})
 	}
-	if *pin != "" {
-		if err := m.Write(filepath.Join(lists, *pin, "go"), files...); err != nil {
+
+	// The new lists replace the old ones, and so would hide a name that is gone.
+	if *pin && !t.Failed() {
+		if err := m.Write(folder); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -251,7 +236,7 @@ func TestProgram(t *testing.T) {
 		report(t, results)
 	})
 	t.Run("pinnable functions", func(t *testing.T) { checkPinnable(t, caller) })
-	if *pin != "" {
+	if *pin {
 		s.pin(t, caller, answers, scrapes)
 	}
 }
@@ -314,13 +299,13 @@ func (s *scene) pin(t *testing.T, caller *node.Node, answers, scrapes []string) 
 	}
 	all, err := r.Lists(t.Context(), lists)
 	if err == nil {
-		err = compat.WriteLists(filepath.Join(lists, *pin), all)
+		err = compat.Extend(lists, all)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, what := range r.Unfinished {
-		t.Error("the lists of " + *pin + " are written, but not complete: " + what)
+		t.Error("the lists are written, but not complete: " + what)
 	}
 }
 

@@ -4,79 +4,62 @@ package compat_test
 
 import (
 	"fmt"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
-const (
-	pollInterval = 250 * time.Millisecond
-	// shortWait limits each wait of an irrelevant trial.
-	shortWait = 3 * time.Second
-)
+const pollInterval = 250 * time.Millisecond
 
-// trial is one run of a scenario with one version. A wrong result of the server becomes a
-// conclusion and does not end the test, because releases have known faults.
+// trial is one run of a scenario. A wrong conclusion does not end it, so a failure shows all of them.
 type trial struct {
 	*deployment
-	conclusions []conclusion
-	timeout     time.Duration // of conclude
-	// irrelevant is set for the older version once the newer one has been right in everything.
-	// No result can then change the verdict, so waiting for a faulty release would be wasted.
-	irrelevant atomic.Bool
+	timeout time.Duration // of conclude
 }
 
-func (r *trial) run(d *deployment, play func(*trial)) {
-	r.deployment, r.timeout = d, wait.Timeout
-	play(r)
-}
-
-// await reports whether cond became true in time.
-func (r *trial) await(timeout time.Duration, cond func() bool) (ok bool) {
-	began := time.Now()
-	wait.PollFor(timeout, pollInterval, func() bool {
-		ok = cond()
-		return ok || r.irrelevant.Load() && time.Since(began) > shortWait
-	})
-	return ok
+// await waits until cond is true, or the time is over.
+func (r *trial) await(timeout time.Duration, cond func() bool) {
+	wait.PollFor(timeout, pollInterval, cond)
 }
 
 // observe gives events that must not happen the time to happen.
-func (r *trial) observe(d time.Duration) { r.await(d, func() bool { return false }) }
+func (r *trial) observe(d time.Duration) { time.Sleep(d) }
 
-// check reads a conclusion.
-type check func() conclusion
-
-// required is a count that the newer version must get right.
-func required(subject string, want int, got func() int) check {
-	return func() conclusion { return conclusion{subject, fmt.Sprint(got()), fmt.Sprint(want), true} }
+// conclusion is a count that a backend must get right at some point of a scenario.
+type conclusion struct {
+	subject string
+	want    int
+	got     func() int
 }
 
-// compared is a count that the newer version must get right if the older one does.
-func compared(subject string, want int, got func() int) check {
-	return func() conclusion { return conclusion{subject, fmt.Sprint(got()), fmt.Sprint(want), false} }
+func required(subject string, want int, got func() int) conclusion {
+	return conclusion{subject, want, got}
 }
 
-// conclude waits until all checks are right at the same time, and records their last results.
-func (r *trial) conclude(checks ...check) {
-	last := make([]conclusion, len(checks))
+// conclude waits until all conclusions are right at the same time.
+func (r *trial) conclude(conclusions ...conclusion) {
+	r.t.Helper()
+	var wrong []string
 	r.await(r.timeout, func() bool {
-		for i, c := range checks {
-			last[i] = c()
+		wrong = nil
+		for _, c := range conclusions {
+			if got := c.got(); got != c.want {
+				wrong = append(wrong, fmt.Sprintf("%s: %d, want %d", c.subject, got, c.want))
+			}
 		}
-		return !slices.ContainsFunc(last, conclusion.wrong)
+		return len(wrong) == 0
 	})
-	r.conclusions = append(r.conclusions, last...)
+
+	for _, text := range wrong {
+		r.t.Error(text)
+	}
 }
 
-// succeeds records the result of an operation that must work, and reports whether it did.
+// succeeds reports whether an operation that must work did.
 func (r *trial) succeeds(subject string, err error) bool {
-	c := conclusion{subject: subject, got: "yes", want: "yes", required: true}
+	r.t.Helper()
 	if err != nil {
-		c.got = fmt.Sprintf("no (%v)", err)
+		r.t.Errorf("%s: %v", subject, err)
 	}
-	r.conclusions = append(r.conclusions, c)
 	return err == nil
 }

@@ -44,7 +44,7 @@ func trackAttendance(r *trial, h habits, meetings int) {
 	r.observe(settleTime)
 	r.conclude(
 		required("meetings whose participants are known after the outage", meetings, count(rooms, hooks.knowsParticipants(b))),
-		compared("meetings whose departures are known", meetings, count(rooms, hooks.knowsDepartures(b))),
+		required("meetings whose departures are known", meetings, count(rooms, hooks.knowsDepartures(b))),
 	)
 }
 
@@ -66,7 +66,7 @@ func slowReceiver(r *trial) {
 	r.succeeds("a meeting starts after the outage", each(after, b.join))
 	r.conclude(
 		required("meetings whose participants are known after the outage", 1, count(after, hooks.knowsParticipants(b))),
-		compared("meetings whose departures are known", 1, count(before, hooks.knowsDepartures(b))),
+		required("meetings whose departures are known", 1, count(before, hooks.knowsDepartures(b))),
 	)
 }
 

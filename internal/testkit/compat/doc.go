@@ -1,9 +1,9 @@
 // Package compat holds a checkout against what earlier versions offered, so that
 // programs, scripts, dashboards and nodes that rely on it go on working.
 //
-// test/compat/testdata has a folder for each version with lists, one thing a line:
+// test/compat/testdata has the lists, one thing a line:
 //
-//	go/*.go.txt    exported Go names with their exact types (package goapi)
+//	go/*.go.txt    the Go names of the library with their exact types (package goapi)
 //	commands.txt   commands, and the flags of each with a value that it takes
 //	calls.txt      command lines that end with status 0 beside two running nodes
 //	variables.txt  variable, its old name or -, its flag, a value; all values fit together
@@ -13,9 +13,8 @@
 //	messages.txt   what travels on the websockets: fields of protobuf messages and of media events
 //	functions.txt  functions that other Erlang nodes can call, and names of processes they reach
 //
-// The list of a version has only what older ones lack, and `make compat-pin` writes
-// it. A person adds to routes.txt the pages and websockets, which the server's
-// description lacks, and whatever else make compat-pin asks for.
+// `make compat-pin` adds what is new. A person adds to routes.txt the pages and websockets,
+// which the server's description lacks, and whatever else make compat-pin asks for.
 //
 // A promise that is taken back on purpose is one line removed from a list, in the
 // commit that says why.

@@ -1,8 +1,6 @@
 package compat
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,38 +13,17 @@ type Result struct {
 	Broken string // a sentence that names it; empty: it works
 }
 
-// Versions are the folders of root, in the order of their names.
-func Versions(root string) ([]string, error) {
-	entries, err := os.ReadDir(root)
+// Read returns the lines of one list.
+func Read(folder, name string) ([]string, error) {
+	text, err := os.ReadFile(filepath.Join(folder, name))
 	if err != nil {
 		return nil, err
 	}
-	var folders []string
-	for _, e := range entries {
-		if e.IsDir() {
-			folders = append(folders, filepath.Join(root, e.Name()))
-		}
-	}
-	return folders, nil
-}
 
-// Read returns the lines of one list of all versions. Not every version has
-// something new of each kind.
-func Read(root, name string) ([]string, error) {
-	folders, err := Versions(root)
-	if err != nil {
-		return nil, err
-	}
 	var lines []string
-	for _, folder := range folders {
-		text, err := os.ReadFile(filepath.Join(folder, name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
-		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimSpace(line); line != "" {
-				lines = append(lines, line)
-			}
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
 		}
 	}
 	return lines, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -183,14 +182,18 @@ func (r *Running) routes(ctx context.Context) (lines []string, err error) {
 // shape is a path without the names of its parameters.
 func shape(path string) string { return regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, "{}") }
 
-// WriteLists writes lists into the folder of a version; those that are empty are
-// left out.
-func WriteLists(folder string, lists map[string][]string) error {
-	err := os.MkdirAll(folder, 0o755)
-	for name, lines := range lists {
-		if len(lines) > 0 {
-			err = errors.Join(err, os.WriteFile(filepath.Join(folder, name), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+// Extend adds lines to the lists in a folder, by file name.
+func Extend(folder string, lists map[string][]string) error {
+	for name, added := range lists {
+		lines, err := Read(folder, name)
+		if err != nil {
+			return err
+		}
+
+		text := strings.Join(append(lines, added...), "\n") + "\n"
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -38,14 +38,7 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 	var jobs []*job
 	for _, name := range names {
 		s := suites[name]
-		if s.released == nil {
-			jobs = append(jobs, &job{name: name, suite: s, budget: s.budget.of(m)})
-		}
-		for _, part := range s.released {
-			if part.inCI != "" {
-				jobs = append(jobs, &job{name: part.suite + " of the previous release", suite: suites[part.suite], budget: part.budget})
-			}
-		}
+		jobs = append(jobs, &job{name: name, suite: s, budget: s.budget.of(m)})
 	}
 	var now, end, endOfAll time.Duration
 	lanes := map[string]time.Duration{}

@@ -14,23 +14,23 @@ import (
 )
 
 // The page imports the clients from these paths.
-const thisClient, releasedClient, liveKitClient = "/this.mjs", "/0.5.0.mjs", "/livekit.mjs"
+const thisClient, releasedClient, liveKitClient = "/this.mjs", "/released.mjs", "/livekit.mjs"
 
 func serveClients(t *testing.T, mux *http.ServeMux) {
 	const bundle = "http/assets/client/fjord.js"
 	root := testkit.Root(t)
 	mux.HandleFunc("GET "+thisClient, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, filepath.Join(root, bundle)) })
 	mux.HandleFunc("GET "+releasedClient, func(w http.ResponseWriter, r *http.Request) {
-		script, err := exec.CommandContext(r.Context(), "git", "-C", root, "show", releaseCommits["0.5.0"]+":"+bundle).Output()
+		script, err := exec.CommandContext(r.Context(), "git", "-C", root, "show", testkit.Release+":"+bundle).Output()
 		if err != nil {
-			t.Error("read the client of 0.5.0 from git:", err)
+			t.Error("read the released client from git:", err)
 		}
 		w.Header().Set("Content-Type", "text/javascript")
 		_, _ = w.Write(script) // the page reports a failed import
 	})
 }
 
-// ownClient compares Fjord's client with that of 0.5.0 on the same server, and with livekit-client on LiveKit.
+// ownClient compares Fjord's client with the released one on the same server, and with livekit-client on LiveKit.
 func ownClient(t *trial) {
 	const ownRow = "RTT 100 ms: first audio with this client, or LiveKit's own, ms"
 	t.warmUp()
@@ -42,13 +42,13 @@ func ownClient(t *trial) {
 	}
 	result := t.onPage(t.fjordJob())
 	t.put(clientDelay, ownRow, result.median(thisClient))
-	t.put(untargeted, "RTT 100 ms: first audio with the client of 0.5.0, ms", result.median(releasedClient))
+	t.put(untargeted, "RTT 100 ms: first audio with the released client, ms", result.median(releasedClient))
 	t.blockUDP()
 	result = t.onPage(t.fjordJob())
 	current, released := result.median(thisClient), result.median(releasedClient)
 	t.put(untargeted, "RTT 100 ms, no UDP: first audio with this client, ms", current)
-	t.put(untargeted, "RTT 100 ms, no UDP: first audio with the client of 0.5.0, ms", released)
-	t.put(clientShare, "RTT 100 ms, no UDP: this client's time, % of that of 0.5.0", 100*current/released)
+	t.put(untargeted, "RTT 100 ms, no UDP: first audio with the released client, ms", released)
+	t.put(clientShare, "RTT 100 ms, no UDP: this client's time, % of the released one's", 100*current/released)
 }
 
 // median is that of the rows with a name.

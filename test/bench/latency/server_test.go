@@ -24,11 +24,9 @@ import (
 )
 
 // The targets apply to the columns of thisBuild, and refer to those of baseline and liveKit.
-const thisBuild, baseline, liveKit = "this", "0.4.0", "livekit"
+const thisBuild, baseline, liveKit = "this", testkit.ReleaseName, "livekit"
 
 const key, secret = "APIlatency", "0123456789abcdef0123456789abcdef"
-
-var releaseCommits = map[string]string{"0.4.0": "24202af3", "0.5.0": "f99d79c3"}
 
 // column is a program, on one node or on two with spanning rooms.
 type column struct {
@@ -46,7 +44,7 @@ func (c column) String() string {
 func chosenColumns(t *testing.T) (columns []column) {
 	list := os.Getenv("COLS")
 	if list == "" || list[0] == '+' {
-		defaults := "this,2:this,0.4.0,2:0.4.0,"
+		defaults := "this,2:this," + baseline + ",2:" + baseline + ","
 		if liveKitBinary(t) != "" {
 			defaults += liveKit + ","
 		}
@@ -68,13 +66,14 @@ func binaryOf(t *testing.T, name string) string {
 	switch {
 	case name == thisBuild:
 		return testkit.Binary(t)
+	case name == baseline:
+		return testkit.ReleaseBinary(t)
 	case name == liveKit:
 		return liveKitBinary(t)
 	case filepath.IsAbs(name):
 		return name
 	}
-	path, _ := testkit.ReleaseBinary(t, cmp.Or(releaseCommits[name], name))
-	return path
+	return ""
 }
 
 func liveKitBinary(t *testing.T) string {

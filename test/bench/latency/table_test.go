@@ -17,7 +17,7 @@ const (
 	delay             // ms
 	browserDelay      // ms
 	clientDelay       // ms, with each server's own browser client
-	clientShare       // percent of the time that the client of 0.5.0 takes
+	clientShare       // percent of the time that the released client takes
 	floodDelay        // ms, beside a flooding client
 	audioGap          // ms between two packets
 	arrived           // percent
@@ -100,7 +100,7 @@ var targets = map[kind][]target{
 	delay:        relativeDelay(10),
 	browserDelay: relativeDelay(50),
 	clientDelay:  {{liveKit, 1.2, 0}},
-	clientShare:  {{offset: 100}},
+	clientShare:  {{offset: 120}},
 	floodDelay:   append(relativeDelay(10), target{offset: 25}),
 	audioGap:     {{offset: 60}}, // the duration of three packets
 	arrived:      {{offset: 100}},

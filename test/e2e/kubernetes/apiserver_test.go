@@ -13,9 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// releasedChart is the commit whose chart users have installed.
-const releasedChart = "1528153"
-
 // controlPlane is etcd, an API server and its controllers on the loopback of a network namespace.
 // The StatefulSet controller creates pods, which stay pending.
 type controlPlane struct {
@@ -236,10 +233,10 @@ env: {FJ_HOST: a.example.com, FJ_COMPONENTS_USED: sip hls, FJ_WEBRTC_TURN_TCP_PO
 	})
 
 	released := t.TempDir()
-	unpack := exec.Command("sh", "-c", `git archive "$0" deploy/fjord | tar -x -C "$1"`, releasedChart, released)
+	unpack := exec.Command("sh", "-c", `git archive "$0" deploy/fjord | tar -x -C "$1"`, testkit.Release, released)
 	unpack.Dir = testkit.Root(t)
 	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("the upgrade tests need a clone that has commit %s: %v\n%s", releasedChart, err, out)
+		t.Fatalf("the upgrade tests need a clone that has commit %s: %v\n%s", testkit.Release, err, out)
 	}
 	released = filepath.Join(released, "deploy", "fjord")
 

@@ -10,21 +10,11 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// A rolling upgrade moves calls from a release to this build, and a rollback moves them back.
+// During a rolling upgrade, a node that stops moves its calls to nodes of either version.
 // Each peer publishes and subscribes, and neither may join again.
 func TestCallsMoveToAndFromARelease(t *testing.T) {
 	t.Parallel()
-	for _, commit := range testkit.ReleasesSince("915440e2") { // earlier ones cannot move calls
-		realSubtest(t, commit, func(t *testing.T) { moveToAndFrom(t, commit) })
-	}
-}
-
-func moveToAndFrom(t *testing.T, commit string) {
-	t.Helper()
-	release, found := testkit.ReleaseBinary(t, commit)
-	if !found {
-		t.Log("this clone lacks the commit, so both nodes run the current version")
-	}
+	release := testkit.ReleaseBinary(t)
 	c := spanlab.New(t)
 	current, older := c.AddNode(nil), c.AddNode(nil)
 	older.Binary = release

@@ -14,7 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// life is one installation, from a single server of release 0.4.0 to a cluster and back.
+// life is one installation, from a single server of the last release to a cluster and back.
 type life struct {
 	*site
 	current   string   // the package under test
@@ -22,7 +22,7 @@ type life struct {
 	full      *machine // whose disk is full
 	links     []links
 	recording recording
-	keyBase   bool // the operator also sets FJ_SECRET_KEY_BASE, as the checklist of 0.4.0 asked
+	keyBase   bool // the operator also sets FJ_SECRET_KEY_BASE
 }
 
 // TestLifeOfAServer follows the manual on Debian systems with systemd. The links and the recording of
@@ -86,13 +86,13 @@ func (l *life) install() {
 	l.first = l.addMachine("192.0.2.3") // the one that the manual removes
 	m := l.first
 	l.serve(m)
-	m.download(releasedPackage(t, "24202af3"))
+	m.download(releasedPackage(t))
 	m.run("dpkg -i fjord_*.deb")
 	m.set(m.labOnly...)
 	features := section(t, "docs/start/install.md", "Change the settings")
 	m.set(strings.TrimSpace(strings.TrimPrefix(features.steps(3)[1].quoted("env\n")[0], "env")), "FJ_JOIN_KEY="+joinKey)
 	if !testkit.Soak() {
-		m.set("FJ_DRAIN_TIMEOUT=1s") // release 0.4.0 waits 25 s for an idle room
+		m.set("FJ_DRAIN_TIMEOUT=1s") // so that the upgrade waits for no room
 	}
 	m.run(testkit.Doc(t, "docs/operate/https.md", "Set the variables yourself", 3)...)
 	l.Token = m.settings().Setting(t, "FJ_SERVER_API_TOKEN")
@@ -110,7 +110,7 @@ func (l *life) upgrade() {
 	m.run(testkit.Doc(l.t, "docs/operate/restarts.md", "Upgrade a single server", 3)...)
 	m.waitReady()
 	if m.run("sha256sum </proc/$(systemctl show --value -p MainPID fjord)/exe") == before {
-		l.t.Fatal("release 0.4.0 still runs")
+		l.t.Fatal("the release still runs")
 	}
 }
 

@@ -231,14 +231,11 @@ func debianPackage(t *testing.T, source, binary, version string) string {
 	return deb
 }
 
-// releasedPackage has the binary, the units and the settings of an earlier commit.
-func releasedPackage(t *testing.T, commit string) string {
+// releasedPackage has the binary, the units and the settings of the last release.
+func releasedPackage(t *testing.T) string {
 	t.Helper()
-	binary, ok := testkit.ReleaseBinary(t, commit)
-	if !ok {
-		testkit.Lacks(t, "a clone with the commit "+commit)
-	}
+	binary := testkit.ReleaseBinary(t)
 	source := t.TempDir()
-	command(t, testkit.Root(t), "sh", "-ec", `git archive "$0" release | tar -x -C "$1"`, commit, source)
+	command(t, testkit.Root(t), "sh", "-ec", `git archive "$0" release | tar -x -C "$1"`, testkit.Release, source)
 	return debianPackage(t, source, binary, "0")
 }

@@ -38,7 +38,7 @@ func write(t *testing.T, source string) string {
 
 func load(t *testing.T, dir string, further ...string) *goapi.Module {
 	t.Helper()
-	m, err := goapi.Load(dir, "extra", further...)
+	m, err := goapi.Load(dir, "extra", append(further, "./...")...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,35 +86,6 @@ func TestChanges(t *testing.T) {
 				t.Errorf("%d names of %q were checked", names, of)
 			}
 		})
-	}
-}
-
-// TestNextList lists only what is new or different.
-func TestNextList(t *testing.T) {
-	t.Setenv("GOWORK", "off")
-	const first = "package shop\n\nimport \"io\"\n\ntype Size int\n\nfunc Open() {}\nfunc Sell(io.Reader) {}\nfunc Buy(Size) {}\n"
-	older, newer := t.TempDir(), t.TempDir()
-	if err := load(t, write(t, first)).Write(older); err != nil {
-		t.Fatal(err)
-	}
-	files, err := goapi.Files(older)
-	if err != nil {
-		t.Fatal(err)
-	}
-	second := strings.Replace(first, "Open()", "Open(int)", 1) + "func Close() {}\n"
-	m := load(t, write(t, second))
-	if err := m.Write(newer, files...); err != nil {
-		t.Fatal(err)
-	}
-	if files, err = goapi.Files(newer); err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, names, changes, err := m.Check(files[0]); err != nil || names != 2 || len(changes) > 0 {
-		t.Errorf("%d names, want Open and Close; changes %v (%v):\n%s", names, changes, err, text)
 	}
 }
 
@@ -167,7 +138,7 @@ func TestNoList(t *testing.T) {
 	if files, err := goapi.Files(t.TempDir()); err == nil {
 		t.Errorf("an empty folder is a list: %v", files)
 	}
-	if _, err := goapi.Load(t.TempDir(), ""); err == nil {
+	if _, err := goapi.Load(t.TempDir(), "", "./..."); err == nil {
 		t.Error("an empty folder is a module")
 	}
 }

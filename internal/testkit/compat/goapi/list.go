@@ -12,21 +12,10 @@ import (
 // accident.
 const suffix = ".go.txt"
 
-// Write writes the list into folder, a file for each package. What the files of
-// older lists say already is left out.
-func (m *Module) Write(folder string, older ...string) error {
+// Write writes the list into folder, a file for each package.
+func (m *Module) Write(folder string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
-	}
-	known := map[string]bool{}
-	for _, name := range older {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		for line := range strings.Lines(string(text)) {
-			known[filepath.Base(name)+" "+line] = true
-		}
 	}
 	for _, path := range m.packages {
 		p, err := m.imports.Import(path)
@@ -37,7 +26,7 @@ func (m *Module) Write(folder string, older ...string) error {
 		if name == suffix {
 			name = p.Name() + suffix // the module's root
 		}
-		w := newWriter(p, func(line string) bool { return known[name+" "+line] })
+		w := newWriter(p)
 		for _, name := range p.Scope().Names() {
 			if o := p.Scope().Lookup(name); o.Exported() {
 				w.object(o)
@@ -64,12 +53,18 @@ func (w *writer) object(o types.Object) {
 	case *types.Func:
 		w.function(name, o.Signature())
 	case *types.TypeName:
-		if o.IsAlias() {
+		// An alias is the only way to the methods of an internal type, so it stands for that type.
+		if o.IsAlias() && !isInternalType(o.Type()) {
 			w.exact(name, types.Unalias(o.Type()), "var _ *%s = (*p."+name+")(nil)", "type _ = p."+name)
 			return
 		}
-		w.defined(name, o.Type())
+		w.defined(name, types.Unalias(o.Type()))
 	}
+}
+
+func isInternalType(t types.Type) bool {
+	named, ok := types.Unalias(t).(*types.Named)
+	return ok && named.Obj().Pkg() != nil && isInternal(named.Obj().Pkg().Path())
 }
 
 func (w *writer) function(name string, s *types.Signature) {

@@ -32,12 +32,12 @@ type listed struct {
 	Module                   *struct{ Path, Dir string }
 }
 
-// Load compiles the module in dir with the build tags. further names packages of
-// others that must be known too, such as those that a list mentions.
-func Load(dir, tags string, further ...string) (*Module, error) {
+// Load compiles packages of the module in dir with the build tags. The patterns may also name
+// packages of other modules that must be known, such as those that a list mentions.
+func Load(dir, tags string, patterns ...string) (*Module, error) {
 	args := append([]string{
-		"list", "-e", "-trimpath", "-tags", tags, "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,GoFiles,Module", "./...",
-	}, further...)
+		"list", "-e", "-trimpath", "-tags", tags, "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly,GoFiles,Module",
+	}, patterns...)
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err

@@ -14,13 +14,12 @@ type writer struct {
 	of    *types.Package
 	names map[string]string // of imported packages, by path
 	taken map[string]bool
-	known func(line string) bool // what need not be written again
 	body  bytes.Buffer
 	uses  int
 }
 
-func newWriter(p *types.Package, known func(string) bool) *writer {
-	return &writer{of: p, known: known, names: map[string]string{}, taken: map[string]bool{"p": true, "f": true, "c": true, "v": true}}
+func newWriter(p *types.Package) *writer {
+	return &writer{of: p, names: map[string]string{}, taken: map[string]bool{"p": true, "f": true, "c": true, "v": true}}
 }
 
 func (w *writer) file() []byte {
@@ -37,11 +36,8 @@ func (w *writer) file() []byte {
 
 // use writes a line that uses the name.
 func (w *writer) use(name, format string, args ...any) {
-	line := fmt.Sprintf(format+" // %s\n", append(args, name)...)
-	if !w.known(line) {
-		w.uses++
-		w.body.WriteString(line)
-	}
+	w.uses++
+	fmt.Fprintf(&w.body, format+" // %s\n", append(args, name)...)
 }
 
 // exact writes a line that holds the type t. Where other modules cannot write it
