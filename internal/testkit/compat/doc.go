@@ -13,7 +13,7 @@
 //	messages.txt   what travels on the websockets: fields of protobuf messages and of media events
 //	functions.txt  functions that other Erlang nodes can call, and names of processes they reach
 //
-// `make compat-pin` adds what is new. A person adds to routes.txt the pages and websockets,
+// `make compat-pin` adds what is new. Add by hand to routes.txt the pages and websockets,
 // which the server's description lacks, and whatever else make compat-pin asks for.
 //
 // A promise that is taken back on purpose is one line removed from a list, in the
