@@ -88,9 +88,15 @@ func (e *Edit) recreate(a room.Recreate) error {
 	if max(e.Life.At.Time, e.Recreated.At.Time) >= e.Since || e.Config().Persistent || !e.Persistent(e.ExpiryTime()) {
 		return room.ErrExists
 	}
-	cfg.RoomID = e.ID
+
+	usable := withUsableCodec(e, cfg)
+	if cfg.VideoCodec != nil && codecName(usable.VideoCodec) != *cfg.VideoCodec { // any codec serves a request for none
+		return room.ErrExists
+	}
+
+	usable.RoomID = e.ID
 	h := e.Header
-	h.Recreated = write(e, withUsableCodec(e, cfg))
+	h.Recreated = write(e, usable)
 	if cfg.Persistent {
 		h.retain(forever)
 	}

@@ -206,18 +206,15 @@ func (r layoutRoom) restoreWithInvitation() {
 	time.Sleep(5 * time.Second)
 }
 
-// createAgain asks for H.264, and checks the response, and the codec of a video between two new peers.
-func (r layoutRoom) createAgain(want string) {
+// createAgain checks the response, and the codec of a video between two new peers.
+func (r layoutRoom) createAgain(requested any, want string) {
 	r.t.Helper()
 	var created struct {
 		Room struct{ Config struct{ VideoCodec string } }
 	}
-	response := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}))
+	response := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": requested}))
 	if !response.into(&created) || created.Room.Config.VideoCodec != want {
 		r.t.Fatalf("the response is %d %s, want the codec %s", response.status, response.body, want)
-	}
-	if strings.Contains(response.warning, "keeps its videoCodec") == (want == "h264") {
-		r.t.Errorf("the response with the codec %s has the warning %q", want, response.warning)
 	}
 	camera := spanlab.Video("camera")
 	camera.Codec = strings.ToUpper(want)
@@ -240,7 +237,7 @@ func TestRestoredRoomTakesANewCodec(t *testing.T) {
 		r.restoreWithInvitation()
 		r.enter(r.add(`{"type":"webrtc"}`), nil).leave()
 		time.Sleep(time.Second)
-		r.createAgain("h264")
+		r.createAgain("h264", "h264")
 	})
 }
 
@@ -249,8 +246,14 @@ func TestRestoredRoomInUseKeepsItsCodec(t *testing.T) {
 		r.restoreWithInvitation()
 		r.enter(r.add(`{"type":"webrtc"}`), nil)
 		time.Sleep(time.Second)
-		r.createAgain("vp8")
-		const warning = "keeps its videoCodec (vp8) instead of the requested one (h264)"
+
+		refused := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}))
+		if refused.status != http.StatusBadRequest || !strings.Contains(refused.body, "room already exists") {
+			t.Errorf("a request for another codec gets %d %s", refused.status, refused.body)
+		}
+
+		r.createAgain(nil, "vp8")
+		const warning = "keeps its videoCodec (vp8) instead of the requested one (any)"
 		if !slices.ContainsFunc(r.Nodes, func(n *spanlab.Node) bool { return strings.Contains(n.Log(), warning) }) {
 			t.Errorf("no node has logged %q", warning)
 		}
