@@ -61,7 +61,6 @@ type Config struct {
 	JoinKey            Secret   // verifies join tokens; empty: none is accepted
 	OldJoinKey         Secret   // verifies them as well; empty: none
 	JoinAudience       string   // their claim aud must name it; empty: not required
-	JoinStrict         bool     // refuse those with unknown parts
 	WebhookSecret      Secret   // key that signs webhooks, as bytes; empty: they are not signed
 	OldWebhookSecret   Secret   // signs them as well; empty: none
 	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions

@@ -1,9 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"strconv"
-)
+import "fmt"
 
 // leastJoinKey is the length in bytes that RFC 7518 §3.2 requires for HS256.
 const leastJoinKey = 32
@@ -32,12 +29,6 @@ func joinKeyVariables() []Variable {
 			Doc:  "Refuse join tokens whose claim `aud` does not name this value. Set it if the same key signs tokens for other services.",
 			read: func(r *reader, v value) { r.c.JoinAudience = v.text },
 			show: func(c Config) string { return c.JoinAudience },
-		},
-		{
-			Name: "FJ_JOIN_STRICT", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
-			Doc:  "Refuse join tokens with [unknown claims](../guides/join-tokens.md#unknown-claims) instead of logging a warning.",
-			read: boolean("FJ_JOIN_STRICT", func(c *Config) *bool { return &c.JoinStrict }),
-			show: func(c Config) string { return strconv.FormatBool(c.JoinStrict) },
 		},
 	}
 }

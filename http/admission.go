@@ -214,16 +214,25 @@ func readJoin(j token.Join) (r joinRequest, err error) {
 	if err = r.peer.ReadHidden(j.Hidden); err != nil {
 		return r, token.ClaimError(err.Error())
 	}
-	r.replace = j.Replace == true          // other values were ignored by earlier releases, and still are
-	r.peer.Entry.Exempt = j.Exempt == true // likewise
+
+	err = r.peer.ReadExempt(j.Exempt)
+	if err != nil {
+		return r, token.ClaimError(err.Error())
+	}
+
+	replace, isBoolean := room.ReadBoolean(j.Replace)
+	if j.Replace != nil && !isBoolean {
+		return r, token.ClaimError("'replace' must be true or false")
+	}
+	r.replace = replace
+
 	if r.create, err = readCreate(r.room, j.Create); err != nil {
 		return r, token.ClaimError("create: " + err.Error())
 	}
 	return r, nil
 }
 
-// readCreate takes true, or the fields of POST /room. It refuses others, because a token gets no
-// response that could carry a warning.
+// readCreate takes true, or the fields of POST /room.
 func readCreate(id room.ID, given any) (*room.Config, error) {
 	options, ok := given.(map[string]any)
 	if given == nil || given == false {

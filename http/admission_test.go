@@ -57,7 +57,7 @@ func TestJoinTokenRefusals(t *testing.T) {
 // PHP writes an empty object as a list, and many backends have numbers as user IDs.
 func TestJoinTokenAsBackendsWriteIt(t *testing.T) {
 	r, err := newAdmission().read(testkit.JoinToken(oldJoinKey, "r", "", map[string]any{
-		"sub": 42, "aud": "other", "create": []any{}, "attributes": map[string]any{"name": "<b>Zoë</b>", "id": uint64(1 << 60)},
+		"sub": 42, "iss": "app", "create": []any{}, "attributes": map[string]any{"name": "<b>Zoë</b>", "id": uint64(1 << 60)},
 	}))
 	want := room.Identity{Subject: "42", Attributes: `{"id":1152921504606846976,"name":"<b>Zoë</b>"}`}
 	if err != nil || r.peer.Identity != want || *r.create.PeerlessPurgeTimeout != emptyRoomSeconds || r.create.RoomID != "r" {

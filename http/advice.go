@@ -89,15 +89,6 @@ var furtherNeeds = map[string]string{
 	room.ComponentRTMP: "the type rtmp also needs ffmpeg",
 }
 
-// keptCodecAdvice is for a restored room that was created again while it was in use. It is empty if the
-// room has the requested codec.
-func keptCodecAdvice(requested, actual *string) string {
-	if requested == nil && actual == nil || requested != nil && actual != nil && *requested == *actual {
-		return ""
-	}
-	return "the restored room keeps its videoCodec, because a peer is connected or a component runs; for another codec, use a new room"
-}
-
 // codecAdvice explains room.ErrComponentCodec, which a room also gets if it enforces no codec.
 func codecAdvice(kind string, enforced bool) string {
 	const newRoom = `use a new room with "videoCodec":"h264"` +

@@ -82,6 +82,13 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 		}
 		return
 	}
+
+	err = checkCallFields(c)
+	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+
 	r, err := a.Admission.Rooms().Get(roomtype.WithAttendingPeers(c.Request.Context()), request.room)
 	missing := errors.Is(err, room.ErrNotFound)
 	switch {
@@ -116,12 +123,20 @@ func (a *callAPI) refuseLink(c *gin.Context, err error) {
 	}
 }
 
-// caller returns what a request is granted, and its room. Expiry and revocation limit only the start of a session:
-// after them, the peer token of a session that still runs grants what the invitation did, with a zero Until.
+// caller returns what a request is granted, and its room.
 func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
+	invited, r, err := a.grantOf(c)
+	if err != nil {
+		return invited, r, err
+	}
+	return invited, r, checkCallFields(c)
+}
+
+// grantOf is caller without the check of the fields. Expiry and revocation limit only the start of a session:
+// after them, the peer token of a session that still runs grants what the invitation did, with a zero Until.
+func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	invited, refusal := a.invitation(c)
 	if refusal == nil {
-		adviseOnFields(c)
 		r, err := a.invitedRoom(c, invited)
 		if err != nil || !r.Meeting.Revokes(invited.Edition) {
 			return invited, r, err
@@ -224,7 +239,7 @@ func isStreamed(r room.Room) bool {
 // hostTool reads the query, because only the invitation is kept of the body.
 func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
-		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())}, described(c).Query)
+		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
 		if err != nil {
 			return errHostQuery
 		}

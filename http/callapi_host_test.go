@@ -125,7 +125,7 @@ func TestInvitationOptionsAreRefused(t *testing.T) {
 	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
 	for body, want := range map[string]int{
 		`{"host":1}`: http.StatusBadRequest, `{"chat":"yes"}`: http.StatusBadRequest,
-		`{"host":true}`: http.StatusNotImplemented, `{"chat":true}`: http.StatusNotImplemented, `{"host":false,"chat":null}`: http.StatusCreated,
+		`{"host":true}`: http.StatusNotImplemented, `{"chat":true}`: http.StatusNotImplemented, `{"host":false,"chat":null}`: http.StatusNotImplemented,
 	} {
 		response := drive(t, besideOlderNode, http.MethodPost, path, body)
 		if _ = response.Body.Close(); response.StatusCode != want {

@@ -43,11 +43,14 @@ type joinedJSON struct {
 // before its signature is checked.
 func (a *callAPI) joinCall(c *gin.Context) {
 	invited, err := a.invitation(c)
+	if err == nil {
+		err = checkCallFields(c)
+	}
 	if err != nil {
 		a.refuseLink(c, err)
 		return
 	}
-	adviseOnFields(c)
+
 	name, _ := paramsOf(c.Request).body["name"].(string)
 	guest := token.Guest{Life: invited.Life, Edition: invited.Edition, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
@@ -126,6 +129,12 @@ var callErrors = []struct {
 }
 
 func (a *callAPI) joinFailed(c *gin.Context, err error) {
+	unread, isUnread := errors.AsType[unreadError](err)
+	if isUnread {
+		writeError(c.Writer, http.StatusBadRequest, unread.Error())
+		return
+	}
+
 	for _, e := range callErrors {
 		if errors.Is(err, e.err) {
 			writeError(c.Writer, e.status, e.text)

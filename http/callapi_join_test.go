@@ -9,21 +9,33 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-func TestGuestIsToldOfIgnoredFields(t *testing.T) {
+func TestUnreadFieldsOfAVisitorAreRefused(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, nil)
-	link, _ := invite(t, api, newRoom(t, s, room.Config{}), "")
-	_, invitation, _ := strings.Cut(link, "#")
+	id := newRoom(t, s, room.Config{})
+	invitation := invitationTo(t, api, id, `{"host":true}`)
+	with := func(members string) string { return `{"invitation":"` + invitation + `"` + members + `}` }
 
 	const form = "application/x-www-form-urlencoded"
-	for _, c := range []struct{ contentType, body, warning string }{
-		{jsonContent, `{"invitation":"` + invitation + `","name":"Ana"}`, ""},
-		{jsonContent, `{"invitation":"` + invitation + `","name":7}`, `299 - "'name' is ignored, because it is not a string"`},
-		{form, "invitation=" + url.QueryEscape(invitation) + "&names=Ana", `299 - "unknown field 'names'; did you mean 'name'?"`},
+	for _, c := range []struct {
+		path, contentType, body string
+		status                  int
+		text                    string
+	}{
+		{"/call/join", jsonContent, with(`,"name":"Ana","token":"t","viewer":null`), 201, "peer_websocket_url"},
+		{"/call/join", jsonContent, with(`,"name":7`), 400, "'name' is ignored, because it is not a string"},
+		{"/call/join", form, "invitation=" + url.QueryEscape(invitation) + "&names=Ana", 400, "unknown field 'names'; did you mean 'name'?"},
+		{"/call/join", jsonContent, `{"invite":"x"}`, 400, "This link is not complete"},
+		{"/call/mute_all", jsonContent, with(`,"except":["p"]`), 400, "send it in the query"},
+		{"/call/mute_all?except=a;b", jsonContent, with(""), 400, "a part of the query is ignored"},
+		{"/call/mute_all?except=a&except=b", jsonContent, with(""), 400, "several values"},
+		{"/call/settings?locked=true&waitingroom=true", jsonContent, with(""), 400, "'waitingRoom'?"},
 	} {
-		w := send(api, "", "/call/join", c.contentType, strings.NewReader(c.body))
-		if warning := strings.Join(w.Header().Values("Warning"), "\n"); w.Code != http.StatusCreated || warning != c.warning {
-			t.Errorf("%s: %d %q, want %q", c.body, w.Code, warning, c.warning)
+		w := send(api, "", c.path, c.contentType, strings.NewReader(c.body))
+		if w.Code != c.status || !strings.Contains(w.Body.String(), c.text) {
+			t.Errorf("%s %s: %d %s, want %d %q", c.path, c.body, w.Code, w.Body, c.status, c.text)
 		}
 	}
+
+	expectAnswer(t, api, http.MethodGet, "/room/"+string(id)+"/meeting", "", http.StatusOK, `"locked":false`)
 }

@@ -12,6 +12,12 @@ import (
 // read Fishjam 0.6's responses, which all other clients get unchanged.
 func isCloudSDK(r *http.Request) bool { return r.Header.Get("X-Fishjam-Api-Client") != "" }
 
+// isCloudRoomField reports whether Fishjam's Python SDK sends a field of POST /room although its user has not set
+// it. Its versions before 0.25 lack the header of isCloudSDK.
+func isCloudRoomField(name string) bool {
+	return name == "roomType" || name == "public" || name == "batchWebhookNotifications"
+}
+
 // validateCredentials is GET /validate. The middleware has checked the token.
 func validateCredentials(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusOK, data{map[string]bool{"valid": true}})

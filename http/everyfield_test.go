@@ -178,14 +178,22 @@ func (l fieldLab) vary(in operations.Input, s *operations.Schema, within func(ob
 				expect(with(name, other), clean, name)
 			}
 		}
-		expect(with(name+"z", value), "a warning", name)
+
+		misspelled := with(name+"z", value)
+		expect(misspelled, "a refusal", name)
+		result, _ := l.send(in.Method, in.Path, misspelled)
+		tooManyWrongLinks := name == "invitation" && strings.HasPrefix(result, "429")
+		if !strings.HasPrefix(result, "400") && !tooManyWrongLinks {
+			l.t.Errorf("%s %s with %sz: %s", in.Method, in.Path, name, result)
+		}
+
 		count += 1 + l.vary(in, property, func(object any) any { return with(name, object) })
 	}
 	return count
 }
 
 // Each documented field is sent as null, misspelled, and with other JSON types. The request gets the result
-// of the clean one, or a message that names the field.
+// of the clean one, or a message that names the field. A misspelled one is always refused.
 func TestEveryFieldIsReadOrNamed(t *testing.T) {
 	document, _ := assets.Read("openapi.json")
 	inputs, err := operations.ReadInputs(document)
@@ -208,7 +216,8 @@ func TestEveryFieldIsReadOrNamed(t *testing.T) {
 			body = sampleOf("", in.Body)
 		}
 		for name := range in.Query.Properties {
-			if _, message := l.send(in.Method, in.Path+"?"+name+"z=1", body); !strings.Contains(message, "unknown field '"+name+"z'") {
+			result, message := l.send(in.Method, in.Path+"?"+name+"z=1", body)
+			if !strings.HasPrefix(result, "400") || !strings.Contains(message, "unknown field '"+name+"z'") {
 				t.Errorf("%s %s?%sz=1: %q", in.Method, in.Path, name, message)
 			}
 		}
@@ -226,8 +235,12 @@ func TestValuesAsBackendsWriteThem(t *testing.T) {
 		{"/sip/r/c/call", `{"phoneNumber":1.2025550100123456789e19}`, `^400`, "phoneNumber"},
 		{"/telephony/rule", `{"roomId":7,"pin":4711,"attributes":[],"createRoom":"true"}`, `^201 .*"pin":"4711"`, ""},
 		{"/telephony/trunk", `{"direction":"inbound","numbers":[15550100],"maxCallSeconds":60.0}`, `^201 .*\["15550100"\].*"maxCallSeconds":60`, ""},
-		{"/telephony/trunk", `{"direction":"inbound","numbers":["+1555*"]}`, `^201`, "'numbers' takes no patterns"},
-		{"/telephony/rule?pin=1", `{"roomId":"r"}`, `^201`, "the query is ignored"},
+		{"/telephony/trunk", `{"direction":"inbound","numbers":["+1555*"]}`, `^400`, "'numbers' takes no patterns"},
+		{"/telephony/rule", `{"roomId":"r","callers":["+1555*"]}`, `^400`, "'callers' takes no patterns"},
+		{"/telephony/trunk", `{"direction":"outbound","address":"127.0.0.1","numbers":["1"],"maxCallSeconds":60}`, `^400`, "'maxCallSeconds' has no effect"},
+		{"/room/r/component/c/subscribe", `{"origins":"p"}`, `^400`, "'origins' must be a list"},
+		{"/room/r/component/c/subscribe", `{"origins":["p",{"id":"q"}]}`, `^400`, "'origins' must be a list"},
+		{"/telephony/rule?pin=1", `{"roomId":"r"}`, `^400`, "the query is ignored"},
 		{"/telephony/call", `{"trunkId":"a","phoneNumber":1,"roomId":"r","identity":42,"attributes":{"a":1},"ringingSeconds":"1.5"}`, `^404`, ""},
 		{"/room/r/component", `{"type":"recording","options":{"meetingFile":true,"format":null,"layout":null,"compose":null}}`, `^201`, ""},
 		{"/room/r/component", `{"type":"hls","options":{"lowLatency":null}}`, `^400 .*"Invalid request body structure"`, "lowLatency"},
@@ -239,21 +252,28 @@ func TestValuesAsBackendsWriteThem(t *testing.T) {
 	}
 }
 
-func TestDroppedRoomFilterIsNamed(t *testing.T) {
+func TestRoomFilterIsNeverDropped(t *testing.T) {
 	api := surfaceAPI(startSurface(t, nil), func(o *httpapi.Options) { o.Archive, o.Events = testArchive(t, t.TempDir()), testEvents(t) })
 	for _, path := range []string{"GET /local-recording", "GET /events"} {
 		for query, want := range map[string]string{
-			"?roomId=":           "is empty, so the response covers all rooms",
-			"?room":              "is empty, so the response covers all rooms",
+			"?roomId=":           "is empty",
+			"?room":              "is empty",
 			"?roomId=a%":         "a part of the query is ignored",
 			"?roomId=a;limit=5":  "a part of the query is ignored",
 			"?room=a&roomId=b":   "several rooms",
-			"?roomId=a&roomId=b": "several rooms",
+			"?roomId=a&roomId=b": "several values",
+			"?room=a&roomId=":    "is empty",
+			"?room_id=a":         "unknown field",
 			"?room=a&roomId=a":   "",
 		} {
-			w, warning := warned(api, path+query, "", "")
-			if w.Code != http.StatusOK || !strings.Contains(warning, want) || (want == "") != (warning == "") {
-				t.Errorf("%s%s: %d %q, want 200 %q", path, query, w.Code, warning, want)
+			status := http.StatusBadRequest
+			if want == "" {
+				status = http.StatusOK
+			}
+
+			w, _ := warned(api, path+query, "", "")
+			if w.Code != status || !strings.Contains(w.Body.String(), want) {
+				t.Errorf("%s%s: %d %s, want %d %q", path, query, w.Code, w.Body, status, want)
 			}
 		}
 	}

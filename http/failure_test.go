@@ -100,7 +100,7 @@ func TestBodyLimit(t *testing.T) {
 		body != `{"errors":{"detail":"Request Entity Too Large"}}` {
 		t.Errorf("9 MB: %d %s", status, body)
 	}
-	if status, _ := do(t, h, "POST", "/room", `{"x":"`+strings.Repeat("a", 7_000_000)+`"}`); status != 201 {
+	if status, _ := do(t, h, "POST", "/room", `{"roomType":"`+strings.Repeat("a", 7_000_000)+`"}`); status != 201 {
 		t.Errorf("7 MB: %d", status)
 	}
 	if status, _ := do(t, h, "POST", "/room", "  \n"); status != 400 {

@@ -66,7 +66,13 @@ func (a *fileAPI) listLocalRecordings(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	page := a.Archive.List(c.Request.Context(), a.errors.roomFilter(c, "roomId", "room"), offset, limit)
+
+	id, ok := roomFilter(c, "roomId", "room")
+	if !ok {
+		return
+	}
+
+	page := a.Archive.List(c.Request.Context(), id, offset, limit)
 	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
 	for _, r := range page.Recordings {
 		list.Recordings = append(list.Recordings, describeRecording(r))

@@ -43,8 +43,10 @@ func (a *fileAPI) listRecordings(c *gin.Context) {
 		writeError(c.Writer, http.StatusNotFound, "Unable to obtain recordings")
 		return
 	}
-	for _, f := range missing {
-		a.errors.warn(c, fmt.Sprintf("the streams of %s are not listed: %v", f.Node, f.Err))
+	if len(missing) > 0 { // the response has no field that could say that it is incomplete
+		text := fmt.Sprintf("The streams of %s are not known: %v. Retry the request, or list one node's with ?node=self", missing[0].Node, missing[0].Err)
+		writeError(c.Writer, http.StatusServiceUnavailable, text)
+		return
 	}
 	writeJSON(c.Writer, http.StatusOK, data{ids})
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -39,14 +38,8 @@ func actionsOf(command admit.Command) []room.Action {
 	return actions
 }
 
-func readCommand(tool admit.Tool, target string, p params, known fields.Schema) (c admit.Command, err error) {
+func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err error) {
 	c = admit.Command{Tool: tool, Target: target}
-	// Ignoring a mistyped field would leave the room open, or mute the presenter.
-	if known != nil && !p.ignored {
-		if unknown := append(known.Warnings(p.body, "_format", "_method"), known.Warnings(p.query, "_format", "invitation")...); len(unknown) > 0 {
-			return c, fmt.Errorf("Nothing was changed: %s", unknown[0])
-		}
-	}
 	if tool == admit.Configure {
 		c.Settings, err = readSettings(p)
 	}
@@ -86,9 +79,6 @@ func readSettings(p params) (map[string]int, error) {
 
 // readExcept also takes a single id.
 func readExcept(p params) (ids []string, _ error) {
-	if p.ignored { // the presenter would be muted too
-		return nil, missing(`{"except": ["PEER_ID"]}`)
-	}
 	given, _ := p.get("except")
 	list, isList := given.([]any)
 	if !isList && given != nil {

@@ -1,21 +1,17 @@
 package httpapi
 
 import (
-	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/logx"
 )
 
-// JoinPolicy handles correctly signed join tokens that may be meant for another service, or that
-// have a misspelled claim. The zero value admits them, as earlier releases did.
+// JoinPolicy refuses correctly signed join tokens that may be meant for another service, or that
+// have a misspelled claim, without which they could grant more.
 type JoinPolicy struct {
-	Audience string        // if set, the claim aud must name it
-	Strict   bool          // refuse a token instead of warning of it
-	Warnings *logx.Repeats // nil: none
+	Audience string // if set, the claim aud must name it
 }
 
 // verify is token.JoinKeys.Verify with the policy's checks. Their errors precede token.ErrExpired,
@@ -28,13 +24,10 @@ func (p JoinPolicy) verify(keys token.JoinKeys, text string) (token.Join, error)
 	if p.Audience != "" && !namesAudience(j.Raw.Claims["aud"], p.Audience) {
 		return j, token.ClaimError("'aud' must name this server's FJ_JOIN_AUDIENCE")
 	}
-	for _, problem := range p.problems(j.Raw) {
-		if p.Strict {
-			return j, token.ClaimError(problem)
-		}
-		if p.Warnings != nil {
-			p.Warnings.Log(slog.LevelWarn, problem, "ignoring part of a join token; FJ_JOIN_STRICT=true would refuse it", "reason", problem)
-		}
+
+	problems := p.problems(j.Raw)
+	if len(problems) > 0 {
+		return j, token.ClaimError(problems[0])
 	}
 	return j, err
 }
@@ -55,9 +48,11 @@ func (p JoinPolicy) problems(raw *token.RawJoin) []string {
 	known := fields.Of("room", "sub", "iat", "exp", "attributes", "hidden", "replace", "exempt")
 	known["permissions"] = describedRoute("POST", "/room/:room_id/peer").Known["permissions"]
 	known["create"] = describedRoute("POST", "/room").Known
+	known.DropUnknownNulls(raw.Claims)
+
 	names := map[string]any{} // without the values, which readJoin checks
 	for name := range raw.Claims {
 		names[name] = nil
 	}
-	return append(problems, known.Warnings(names, "aud", "iss", "jti", "nbf")...)
+	return append(problems, known.Faults(names, "aud", "iss", "jti", "nbf")...)
 }

@@ -2,12 +2,10 @@ package httpapi
 
 import (
 	"errors"
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
@@ -16,7 +14,7 @@ func joinTokenWith(header, claims string) string {
 	return testkit.SignJWT(testkit.JoinKey, `{"alg":"HS256"`+header+`}`, `{"room":"r","sub":"ana","iat":1,"exp":9e9`+claims+`}`)
 }
 
-func TestJoinPolicyWarnsOrRefuses(t *testing.T) {
+func TestJoinTokenWithUnreadPartsIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		joinTokenWith(`,"crit":["x"],"x":1`, ""):               "'crit'",
 		joinTokenWith("", `,"aud":"billing-api"`):              "FJ_JOIN_AUDIENCE",
@@ -24,20 +22,12 @@ func TestJoinPolicyWarnsOrRefuses(t *testing.T) {
 		joinTokenWith("", `,"publishAudio":false`):             "did you mean 'permissions.publishAudio'?",
 		joinTokenWith("", `,"max_peers":2`):                    "did you mean 'create.maxPeers'?",
 		joinTokenWith("", `,"Hidden":true`):                    "did you mean 'hidden'?",
+		joinTokenWith("", `,"exempt":1`):                       "exempt",
+		joinTokenWith("", `,"replace":"yes"`):                  "'replace' must be true or false",
 	} {
-		var log strings.Builder
-		a := newAdmission()
-		a.Policy.Warnings = logx.NewRepeats(slog.New(slog.NewTextHandler(&log, nil)))
-		for range 2 {
-			_, err := a.read(text)
-			if err != nil || strings.Count(log.String(), want) != 1 {
-				t.Errorf("error %v and log %q, want one warning of %s", err, log.String(), want)
-			}
-		}
-		a.Policy.Strict = true
-		_, err := a.read(text)
+		_, err := newAdmission().read(text)
 		if !errors.Is(err, token.ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("strict: %v, want %s", err, want)
+			t.Errorf("%v, want %s", err, want)
 		}
 	}
 }
@@ -60,10 +50,9 @@ func TestJoinAudience(t *testing.T) {
 	}
 }
 
-func TestStrictJoinPolicyAcceptsWhatLibrariesWrite(t *testing.T) {
+func TestJoinPolicyAcceptsWhatLibrariesWrite(t *testing.T) {
 	a := newAdmission()
-	a.Policy.Strict = true
-	r, err := a.read(joinTokenWith(`,"kid":"1"`, `,"room":42,"iss":"app","jti":"1","nbf":1,"permissions":[],"create":{"roomId":42}`))
+	r, err := a.read(joinTokenWith(`,"kid":"1"`, `,"room":42,"iss":"app","jti":"1","nbf":1,"permissions":[],"email":null,"create":{"roomId":42,"roomType":null}`))
 	if err != nil || r.room != "42" || r.create.RoomID != "42" {
 		t.Errorf("%+v %v", r, err)
 	}

@@ -32,12 +32,11 @@ type eventPage struct {
 
 // listEvents is GET /events.
 func (a *operatorAPI) listEvents(c *gin.Context) {
-	for name := range paramsOf(c.Request).query { // with "cursor" for "after", a backend would read the first page forever
-		if _, known := described(c).Query[name]; !known {
-			writeError(c.Writer, http.StatusBadRequest, "Expected only the parameters after, room and limit, got: "+inspect(name))
-			return
-		}
+	id, ok := roomFilter(c, "room", "roomId")
+	if !ok {
+		return
 	}
+
 	limit, err := wholeNumber(c, "limit", usualEventPage, 1, eventcluster.MaxPage)
 	if err != nil {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
@@ -53,7 +52,7 @@ func (a *operatorAPI) listEvents(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Expected after to be the whole cursor of an earlier response, got: "+inspect(c.Query("after")))
 		return
 	}
-	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, a.errors.roomFilter(c, "room", "roomId"), limit))
+	a.writeEvents(c, a.Events.Read(c.Request.Context(), after, id, limit))
 }
 
 func (a *operatorAPI) writeEvents(c *gin.Context, page eventcluster.Page) {

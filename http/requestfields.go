@@ -3,6 +3,8 @@ package httpapi
 import (
 	"bytes"
 	"maps"
+	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -34,67 +36,157 @@ func described(c *gin.Context) fields.Request {
 	return describedRoute(c.Request.Method, c.FullPath()).For(kind)
 }
 
-// readFields converts the values of a request to their documented types, and warns of what its route does
-// not read. It refuses nothing, because Fishjam accepts such requests.
+// readFields converts the values of a request to their documented types, and refuses a request with parts
+// that its route does not read. Without a misspelled restriction, it would grant, list or delete more.
 func (a *api) readFields(c *gin.Context) {
-	if text := malformedQueryAdvice(c.Request.URL.RawQuery); text != "" {
-		a.errors.warn(c, text)
-	}
-
 	p := paramsOf(c.Request)
-	if len(p.body)+len(p.query) == 0 && !p.ignored {
+	if c.Request.URL.RawQuery == "" && len(p.body) == 0 && !p.ignored {
 		return
 	}
-	if _, err := describedRequests(); err != nil {
+
+	_, err := describedRequests()
+	if err != nil {
 		a.errors.internalError(c, err)
 		c.Abort()
 		return
 	}
+
 	request := described(c)
+	request.Known.DropUnknownNulls(p.body)
 	request.Convert(p.body)
 	request.Convert(p.query)
-	warnings := request.Known.Warnings(p.query, "_format")
-	if !p.ignored { // JSON that is sent as a form would become a name, with all its values
-		warnings = append(warnings, request.Known.Warnings(p.body, "_format", "_method")...)
-	} else if len(request.Known) > 0 {
-		warnings = append(warnings, ignoredBody(request.Known))
+
+	faults := slices.Concat(queryFaults(c.Request.URL, request.Known), a.bodyFaults(c, request.Known))
+	if len(faults) == 0 {
+		return
 	}
-	for _, text := range warnings {
+
+	for _, text := range faults {
 		a.errors.warn(c, text)
 	}
+	c.Set(unreadKey, faults)
+
+	if !hasFishjamChecks(c) {
+		refuseUnread(c)
+	}
 }
 
-// adviseOnFields is readFields for a request with a valid invitation. It converts and logs nothing, because
-// any visitor can send one. The call page sends its token to every route.
-func adviseOnFields(c *gin.Context) {
-	advise(c.Writer, malformedQueryAdvice(c.Request.URL.RawQuery))
+// unreadKey has the faults that readFields has found in a request.
+const unreadKey = "unread"
 
-	p, known := paramsOf(c.Request), described(c).Known
-	for _, text := range slices.Concat(known.Warnings(formParams(c.Request.URL.Query())), known.Warnings(p.unread, "token")) {
-		advise(c.Writer, text)
+// hasFishjamChecks reports whether Fishjam refuses some bodies of a route. Its handler makes those checks first, so
+// that they keep their texts, and must call refuseUnread before any effect.
+func hasFishjamChecks(c *gin.Context) bool {
+	switch c.Request.Method + " " + c.FullPath() {
+	case "POST /room", "POST /room/:room_id/peer", "POST /room/:room_id/component",
+		"POST /room/:room_id/component/:id/subscribe", "POST /sip/:room_id/:component_id/call":
+		return true
 	}
-	for _, name := range unauthenticatedNames() {
-		if _, unread := p.unread[name]; unread {
-			advise(c.Writer, "'"+name+"' is ignored, because it is not a string")
+	return false
+}
+
+// refuseUnread responds if readFields has found a fault, and reports whether it has.
+func refuseUnread(c *gin.Context) bool {
+	faults := c.GetStringSlice(unreadKey)
+	if len(faults) == 0 {
+		return false
+	}
+
+	c.Abort()
+	c.Writer.Header().Del("Warning") // the body has the same texts
+	writeError(c.Writer, http.StatusBadRequest, strings.Join(faults, "; "))
+	return true
+}
+
+// bodyFaults also warns of the fields that a request may have although they are not read.
+func (a *api) bodyFaults(c *gin.Context, known fields.Schema) []string {
+	p := paramsOf(c.Request)
+	if p.ignored { // JSON that is sent as a form would become a name, with all its values
+		return ignoredBody(c.Request, known)
+	}
+
+	unread, checked := map[string]any{}, map[string]any{}
+	for name, value := range p.body {
+		tolerated := len(known) == 0 || c.FullPath() == "/room" && isCloudRoomField(name)
+		if tolerated {
+			unread[name] = value
+		} else {
+			checked[name] = value
 		}
 	}
+
+	for _, text := range known.Faults(unread, "_format", "_method") {
+		a.errors.warn(c, text)
+	}
+	return append(known.Faults(checked, "_format", "_method"), shadowedOptions(checked, known)...)
 }
 
-func ignoredBody(known fields.Schema) string {
-	return "the body is ignored; send " + strings.Join(slices.Sorted(maps.Keys(known)), ", ") +
-		" in a JSON object, with Content-Type: application/json"
+// shadowedOptions names the fields that may be beside or within 'options', and have a different value in each place.
+func shadowedOptions(body map[string]any, known fields.Schema) (faults []string) {
+	options, _ := body["options"].(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(known["options"])) {
+		_, alsoBeside := known[name]
+		inBoth := alsoBeside && body[name] != nil && options[name] != nil
+		if inBoth && !reflect.DeepEqual(body[name], options[name]) {
+			faults = append(faults, "'options."+name+"' is ignored; send '"+name+"' once")
+		}
+	}
+	return faults
+}
+
+// ignoredBody finds no fault if the route takes no fields.
+func ignoredBody(r *http.Request, known fields.Schema) []string {
+	if len(known) == 0 {
+		return nil
+	}
+
+	place := "a JSON object, with Content-Type: application/json"
+	if r.Method == http.MethodGet {
+		place = "the query"
+	}
+	return []string{"the body is ignored; send " + strings.Join(slices.Sorted(maps.Keys(known)), ", ") + " in " + place}
+}
+
+// unreadError has the faults of a request with an invitation.
+type unreadError []string
+
+func (e unreadError) Error() string { return strings.Join(e, "; ") }
+
+// checkCallFields is readFields for a request with a valid invitation. It converts and logs nothing, because
+// any visitor can send one. The call page sends its token to every route.
+func checkCallFields(c *gin.Context) error {
+	request, unread := described(c), paramsOf(c.Request).unread
+	faults := append(queryFaults(c.Request.URL, request.Query), request.Known.Faults(unread, "token")...)
+
+	for _, name := range slices.Sorted(maps.Keys(unread)) {
+		_, isParameter := request.Query[name]
+		switch {
+		case isParameter:
+			faults = append(faults, "'"+name+"' is ignored in the body; send it in the query")
+		case slices.Contains(unauthenticatedNames(), name):
+			faults = append(faults, "'"+name+"' is ignored, because it is not a string")
+		}
+	}
+
+	if len(faults) == 0 {
+		return nil
+	}
+	return unreadError(faults)
 }
 
 // isIgnored reports whether a body has content from which no fields are read. That includes JSON
 // sent as a form, which is curl's default.
 func isIgnored(kind bodyKind, body []byte) bool {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte(byteOrderMark)))
-	switch {
-	case len(body) == 0, string(body) == "null", string(body) == "{}":
+	switch string(body) {
+	case "", "null", "{}", "[]", `""`: // how libraries write that there are no fields
 		return false
-	case kind == jsonBody:
+	}
+
+	switch kind {
+	case jsonBody:
 		return body[0] != '{'
-	case kind == formBody:
+	case formBody:
 		return bytes.ContainsAny(body[:1], `{["'`)
 	}
 	return kind == otherBody

@@ -1,9 +1,13 @@
 package httpapi_test
 
 import (
+	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -35,64 +39,164 @@ func componentsAPI(t *testing.T, log *logtest.Book) http.Handler {
 	})
 }
 
-func TestUnknownFieldsWarn(t *testing.T) {
+func TestUnreadFieldsAreRefused(t *testing.T) {
 	var log logtest.Book
 	api := componentsAPI(t, &log)
+	before, _ := warned(api, "GET /room", "", "")
+
 	const form, s3 = "application/x-www-form-urlencoded", `"accessKeyId":"a","secretAccessKey":"hunter2","region":"r","bucket":"b"`
 	for _, c := range []struct {
-		request, contentType, body string
-		status                     int
-		warning                    string
+		request, contentType, body, text string
 	}{
-		{"POST /room", jsonContent, `{"max_peers":2}`, 201, `299 - "unknown field 'max_peers'; did you mean 'maxPeers'?"`},
-		{"POST /room", form, `max_peers=2`, 201, "'maxPeers'?"},
-		{"POST /room?room_id=x", "", "", 201, "'roomId'?"},
-		{"POST /room", jsonContent, `[{"maxPeers":2}]`, 201, "the body is ignored"},
-		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","permission":{}}`, 201, "'permissions'?"},
-		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","options":{"enable_simulcast":false}}`, 201, "'options.enableSimulcast'?"},
-		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","publishAudio":false}`, 201, "permissions.publishAudio'?"},
-		{"POST /room/r/invitation", "", `{"validSeconds":60}`, 201, "send chat, host, permanent, validSeconds, viewer in a JSON object, with Content-Type: application/json"},
-		{"POST /room/r/invitation", form, `{"validSeconds":60,"x":"hunter2"}`, 201, "send chat, host, permanent, validSeconds, viewer in"},
-		{"POST /room/r/invitation", "text/plain", `{"validSeconds":60}`, 201, "send chat, host, permanent, validSeconds, viewer in"},
-		{"POST /room/r/message", jsonContent, `{"message":1,"to":"p"}`, 204, "unknown field 'to'; the known fields are message"},
-		{"PATCH /room/r/meeting", jsonContent, `{"joinMuted":true,"lock":true}`, 400, "'locked'?"},
-		{"POST /room/r/mute_all", jsonContent, `{"excepted":["p"]}`, 400, "'except'?"},
-		{"POST /room/r/unmute_all?excepted=p", "", "", 400, "'except'?"},
-		{"POST /room/r/mute_all", jsonContent, `{"except":["hunter2"]}`, 204, "except[0] is neither"},
-		{"GET /local-recording?room_id=mine", "", "", 200, "did you mean 'roomId'?"},
-		{"POST /room?maxPeers=2;roomId=x", "", "", 201, "a part of the query is ignored"},
-		{"POST /room", jsonContent, `{"roomId":4711}`, 400, "'roomId' must be a string"},
-		{"GET /room?roomId=mine", "", "", 200, "unknown field 'roomId'; this request has no fields"},
-		{"POST /call/join", jsonContent, `{"invite":"x"}`, 400, "'invitation'"},
-		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, 404, "'options.subscribeMode'?"},
-		{"POST /room/x/component", jsonContent, `{"type":"hls","options":{"s3":{` + s3 + `,"session_token":"hunter2"}}}`, 404, "'options.s3.sessionToken'?"},
-		{"POST /room/x/component", jsonContent, `{"type":"recording","options":{"credentials":{"endpointUrl":""}}}`, 404, "'options.credentials.endpoint'?"},
-		{"POST /room/x/component", jsonContent, `{"type":"sip","options":{"registrarCredentials":{"user":""}}}`, 404, "'options.registrarCredentials.username'?"},
+		{"POST /room", jsonContent, `{"max_peers":2}`, `{"errors":"unknown field 'max_peers'; did you mean 'maxPeers'?"}`},
+		{"POST /room", form, `max_peers=2`, "'maxPeers'?"},
+		{"POST /room?room_id=x", "", "", "'roomId'?"},
+		{"POST /room", jsonContent, `[{"maxPeers":2}]`, "the body is ignored"},
+		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","permission":{}}`, "'permissions'?"},
+		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","options":{"enable_simulcast":false}}`, "'options.enableSimulcast'?"},
+		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","publishAudio":false}`, "permissions.publishAudio'?"},
+		{"POST /room/r/invitation", "", `{"validSeconds":60}`, "send chat, host, permanent, validSeconds, viewer in a JSON object, with Content-Type: application/json"},
+		{"POST /room/r/invitation", form, `{"validSeconds":60,"x":"hunter2"}`, "send chat, host, permanent, validSeconds, viewer in"},
+		{"POST /room/r/invitation", "text/plain", `{"validSeconds":60}`, "send chat, host, permanent, validSeconds, viewer in"},
+		{"POST /room/r/message", jsonContent, `{"message":1,"to":"p"}`, "unknown field 'to'; the known fields are message"},
+		{"PATCH /room/r/meeting", jsonContent, `{"joinMuted":true,"lock":true}`, "'locked'?"},
+		{"POST /room/r/mute_all", jsonContent, `{"excepted":["p"]}`, "'except'?"},
+		{"POST /room/r/unmute_all?excepted=p", "", "", "'except'?"},
+		{"POST /room/r/mute_all", jsonContent, `{"except":["hunter2"]}`, "except[0] is neither"},
+		{"GET /local-recording?room_id=mine", "", "", "did you mean 'roomId'?"},
+		{"POST /room?maxPeers=2;roomId=x", "", "", "a part of the query is ignored"},
+		{"GET /room?roomId=mine", "", "", "unknown field 'roomId'; this request has no fields"},
+		{"POST /room/r/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, "'options.subscribeMode'?"},
+		{"POST /room/r/component", jsonContent, `{"type":"hls","options":{"s3":{` + s3 + `,"session_token":"hunter2"}}}`, "'options.s3.sessionToken'?"},
+		{"POST /room", jsonContent, `{"locked":true}`, "unknown field 'locked'"},
+		{"POST /room", jsonContent, `{"roomType":"conference","maxPeer":2}`, "'maxPeers'?"},
+		{"POST /room", "multipart/form-data; boundary=x", "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.json\"\r\n\r\n{}\r\n--x--\r\n", "unknown field 'file'"},
+		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","public":true}`, "unknown field 'public'"},
+		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","hidden":false,"options":{"hidden":true}}`, "'options.hidden' is ignored"},
+		{"POST /room/r/invitation", form, `{"validSeconds":60,"viewer":true}`, "the body is ignored"},
+		{"POST /room/r/invitation", form, `viewer=true&viewer=false`, "Expected viewer to be true or false"},
+		{"POST /room/r/invitation?viewer=true&viewer=false", "", "", "several values of 'viewer'"},
+		{"GET /local-recording", jsonContent, `{"roomId":"mine"}`, "send limit, offset, room, roomId in the query"},
+		{"DELETE /room/r?peer=p", "", "", "unknown field 'peer'"},
 	} {
 		w, warning := warned(api, c.request, c.contentType, c.body)
-		if w.Code != c.status || !strings.Contains(warning, c.warning) || strings.Contains(warning, "hunter2") {
-			t.Errorf("%s %s: %d %q, want %d %q", c.request, c.body, w.Code, warning, c.status, c.warning)
+		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), c.text) || strings.Contains(w.Body.String(), "hunter2") || warning != "" {
+			t.Errorf("%s %s: %d %s %q, want 400 %q", c.request, c.body, w.Code, w.Body, warning, c.text)
 		}
 	}
-	warned(api, "POST /room", jsonContent, `{"max_peers":2}`)
+
+	after, _ := warned(api, "GET /room", "", "")
+	if after.Body.String() != before.Body.String() {
+		t.Errorf("the refused requests have changed the rooms from %s to %s", before.Body, after.Body)
+	}
+
 	if lines := log.Containing("max_peers"); len(lines) != 1 || len(log.Containing("hunter2")) > 0 {
 		t.Errorf("want one line about max_peers, and no secret, in %q", log.All())
 	}
+}
 
-	correct := map[string]string{
-		`{"type":"hls","options":{"lowLatency":true,"persistent":false,"targetWindowDuration":null,"subscribeMode":"auto","s3":{` + s3 + `,"sessionToken":"t"}}}`: "/room/x/component",
-		`{"type":"webrtc","options":{"permissions":{"subscribe":false}}}`:                                                                                         "/room/r/peer",
-		`{"message":{"any":"thing"}}`: "/room/r/message",
-		`null`:                        "/room",
-	}
-	for _, sdk := range rest.SDKs() {
-		correct[sdk.RoomBody], correct[sdk.PeerBody] = "/room", "/room/r/peer"
-	}
-	for body, path := range correct {
-		if _, warning := warned(api, "POST "+path, jsonContent, body); warning != "" {
-			t.Errorf("%s: %s", body, warning)
+func TestFishjamsRefusalsKeepTheirTexts(t *testing.T) {
+	api := componentsAPI(t, &logtest.Book{})
+	const invalid = "Invalid request body structure"
+
+	for _, c := range []struct{ path, body, text, warning string }{
+		{"/room", `{"maxPeers":-1,"x":1}`, "Expected maxPeers to be a number, got: -1", "unknown field 'x'"},
+		{"/room", `{"roomId":4711}`, "Cannot add room with id", "'roomId' must be a string"},
+		{"/room/r/peer", `{"typ":"webrtc"}`, invalid, "did you mean 'type'?"},
+		{"/room/r/peer", `[{"type":"webrtc"}]`, invalid, "the body is ignored"},
+		{"/room/r/component", `{"type":"rtsp","options":{"source_uri":"rtsp://x"}}`, `Required field \"sourceUri\" missing`, "'options.sourceUri'?"},
+		{"/room/r/component", `{"type":"recording","options":{"credentials":{"endpointUrl":""}}}`, invalid, "'options.credentials.endpoint'?"},
+		{"/room/r/component", `{"type":"sip","options":{"registrarCredentials":{"user":""}}}`, "Required field", "'options.registrarCredentials.username'?"},
+		{"/room/r/component/c/subscribe", `{"origin":["p"]}`, invalid, "'origins'?"},
+		{"/sip/r/c/call", `{"phone_number":"1"}`, invalid, "'phoneNumber'?"},
+	} {
+		w, warning := warned(api, "POST "+c.path, jsonContent, c.body)
+		if w.Code != http.StatusBadRequest || !strings.HasPrefix(w.Body.String(), `{"errors":"`+c.text) || !strings.Contains(warning, c.warning) {
+			t.Errorf("%s %s: %d %s %q", c.path, c.body, w.Code, w.Body, warning)
 		}
 	}
+}
+
+func TestHarmlessExtrasAreAccepted(t *testing.T) {
+	l := newFieldLab(t)
+	for _, c := range []struct{ request, body, warning string }{
+		{"POST /room", `null`, ""},
+		{"POST /room", `[]`, ""},
+		{"POST /room", `""`, ""},
+		{"POST /room", `{"locked":null}`, ""},
+		{"POST /room/r/peer", `{"type":"webrtc","options":{"subscribe":null,"permissions":{"subscribe":false,"record":null}}}`, ""},
+		{"POST /room/r/peer", `{"type":"webrtc","hidden":true,"options":{"hidden":true}}`, ""},
+		{"POST /room/r/message", `{"message":{"any":"thing"}}`, ""},
+		{"POST /telephony/rule", `{"roomId":"r","pinCode":null}`, "FJ_SIP_DIAL_IN"},
+		{"POST /room/r/peer/{id}/refresh_token", `{"id":"p"}`, "this request has no fields"},
+		{"DELETE /room/r", `"text"`, ""},
+		{"GET /room", `{"a":1}`, ""},
+	} {
+		method, path, _ := strings.Cut(c.request, " ")
+		result, warning := l.send(method, path, json.RawMessage(c.body))
+		if !strings.HasPrefix(result, "20") || !strings.Contains(warning, c.warning) || c.warning == "" && warning != "" {
+			t.Errorf("%s %s: %s %q", c.request, c.body, result, warning)
+		}
+	}
+}
+
+// These are the bodies that the published SDKs of Jellyfish, Fishjam and Fishjam Cloud send with their defaults.
+func TestRequestsOfPublishedSDKsAreAccepted(t *testing.T) {
+	const s3 = `{"accessKeyId":"a","secretAccessKey":"s","region":"r","bucket":"b"}`
+	requests := map[string][]string{
+		"/room": {
+			`{}`,
+			`{"maxPeers":null,"videoCodec":null,"webhookUrl":null,"roomType":"full_feature"}`,                              // Python 0.15
+			`{"maxPeers":null,"webhookUrl":null,"roomType":"conference","public":false}`,                                   // Python 0.19
+			`{"batchWebhookNotifications":false,"maxPeers":null,"public":false,"roomType":"conference","webhookUrl":null}`, // Python 0.27 to 0.29
+		},
+		"/room/r/peer": {
+			`{"type":"webrtc","options":{}}`,
+			`{"type":"webrtc","options":{"enableSimulcast":true,"metadata":{}}}`,
+			`{"type":"webrtc","options":{"metadata":{"name":"Ana"},"subscribeMode":"auto"}}`,
+			`{"type":"agent","options":{"output":{"audioFormat":"pcm16","audioSampleRate":16000},"subscribeMode":"auto"}}`,
+		},
+		"/room/r/component": {
+			`{"type":"hls","options":{"lowLatency":false,"persistent":false,"targetWindowDuration":null,"subscribeMode":"auto","s3":null}}`,
+			`{"type":"hls","options":{"s3":` + s3 + `}}`,
+			`{"type":"rtsp","options":{"sourceUri":"rtsp://127.0.0.1/a","rtpPort":20000,"reconnectDelay":15000,"keepAliveInterval":15000,"pierceNat":true}}`,
+			`{"type":"file","options":{"filePath":"a.h264","framerate":null}}`,
+			`{"type":"recording","options":{"credentials":` + s3 + `,"pathPrefix":null,"subscribeMode":"auto"}}`,
+			`{"type":"sip","options":{"registrarCredentials":{"address":"127.0.0.1","username":"u","password":"p"}}}`,
+		},
+		"/room/r/component/c/subscribe":   {`{"origins":["p"]}`},
+		"/sip/r/c/call":                   {`{"phoneNumber":"123"}`},
+		"/room/r/peer/{id}/refresh_token": {`{}`},
+	}
+	for _, sdk := range rest.SDKs() {
+		requests["/room"] = append(requests["/room"], sdk.RoomBody)
+		requests["/room/r/peer"] = append(requests["/room/r/peer"], sdk.PeerBody)
+	}
+
+	l := newFieldLab(t)
+	for path, bodies := range requests {
+		for _, body := range bodies {
+			result, warning := l.send(http.MethodPost, path, json.RawMessage(body))
+			if !strings.HasPrefix(result, "201") || strings.Contains(body, "roomType") != (warning != "") {
+				t.Errorf("%s %s: %s %q", path, body, result, warning)
+			}
+		}
+	}
+}
+
+func TestMisspelledNodeDeletesNothing(t *testing.T) {
+	resources := t.TempDir()
+	playlist := filepath.Join(resources, "recordings", "show", "index.m3u8")
+	err := errors.Join(os.MkdirAll(filepath.Dir(playlist), 0o700), os.WriteFile(playlist, []byte("#EXTM3U"), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	api := newTestAPI(func(o *httpapi.Options) { o.Resources = resources })
+	for _, query := range []string{"?nodes=self", "?node=self;force=true", "?node=", "?node=a@b&node=self"} {
+		expectAnswer(t, api, http.MethodDelete, "/recording/show"+query, "", http.StatusBadRequest, "")
+	}
+	expectAnswer(t, api, http.MethodGet, "/recording", "", http.StatusOK, `["show"]`)
 }
 
 func TestWrongOptionIsNamed(t *testing.T) {

@@ -285,11 +285,9 @@ func TestInvitationEndsWithItsRoom(t *testing.T) {
 		}
 	}
 	newRoom(t, s, room.Config{RoomID: "standup"})
-	first, unbound := issue(api), issue(mixed)
+	first, unbound := issue(api), s.tokens.Invite(token.Invitation{Room: "standup", Until: time.Now().Add(time.Hour)})
 	expect("first room", first, http.StatusCreated)
-	if warning := drive(t, mixed, http.MethodPost, "/room/standup/invitation", "").Header.Get("Warning"); !strings.Contains(warning, "does not revoke") {
-		t.Errorf("warning %q", warning)
-	}
+	expectAnswer(t, mixed, http.MethodPost, "/room/standup/invitation", "", http.StatusNotImplemented, "too old")
 	if err := s.rooms.Delete(t.Context(), "standup"); err != nil {
 		t.Fatal(err)
 	}

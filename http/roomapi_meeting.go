@@ -24,32 +24,40 @@ func (a *roomAPI) meetingRoutes(auth gin.IRoutes) {
 
 func (a *roomAPI) backendTool(tool admit.Tool) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request), described(c).Known)
+		command, err := readCommand(tool, c.Param("id"), paramsOf(c.Request))
 		if err != nil {
 			writeError(c.Writer, http.StatusBadRequest, err.Error())
 			return
 		}
-		a.warnOfAbsent(c, command.Except)
-		a.apply(c, actionsOf(command)...)
+
+		if !a.refuseAbsent(c, command.Except) {
+			a.apply(c, actionsOf(command)...)
+		}
 	}
 }
 
-// warnOfAbsent reports the first entry of except that matches no peer. That is not an error, because
-// a presenter may just have left.
-func (a *roomAPI) warnOfAbsent(c *gin.Context, except []string) {
+// refuseAbsent responds if an entry of except matches no peer, and reports whether it has. With a misspelled
+// one, the command would mute the presenter, or unmute somebody who must stay muted.
+func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 	if len(except) == 0 {
-		return
+		return false
 	}
-	r, err := a.Rooms.Get(c.Request.Context(), room.ID(c.Param("room_id")))
+
+	id := room.ID(c.Param("room_id"))
+	r, err := a.Rooms.Get(c.Request.Context(), id)
 	if err != nil {
-		return // the command reports it
+		a.errors.roomFailed(c, id, err)
+		return true
 	}
+
 	for i, name := range except {
-		if !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) }) {
-			a.errors.warn(c, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
-			return
+		present := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) })
+		if !present {
+			writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
+			return true
 		}
 	}
+	return false
 }
 
 func (a *roomAPI) showMeeting(c *gin.Context) {

@@ -79,6 +79,10 @@ func (a *roomAPI) addPeer(c *gin.Context) {
 		refuseIdentity(c, err)
 		return
 	}
+	if refuseUnread(c) {
+		return
+	}
+
 	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Peers, id, cfg)
 	if err != nil {
 		a.peerFailed(c, id, "", err)

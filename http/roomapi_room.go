@@ -28,7 +28,7 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	if refuseTooLarge(c, cfg.CheckLimits()) {
+	if refuseUnread(c) || refuseTooLarge(c, cfg.CheckLimits()) {
 		return
 	}
 	created, err := a.Rooms.Create(c.Request.Context(), cfg)
@@ -40,7 +40,6 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
-	advise(c.Writer, keptCodecAdvice(cfg.VideoCodec, created.Room.Config.VideoCodec))
 	if cfg.Persistent && !a.hasStateFile {
 		a.errors.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
 	}

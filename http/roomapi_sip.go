@@ -26,6 +26,10 @@ func (a *roomAPI) dial(c *gin.Context) {
 		a.errors.refuseBody(c, "'phoneNumber' must be a string of digits")
 		return
 	}
+	if refuseUnread(c) {
+		return
+	}
+
 	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); err != nil {
 		texts := errorTexts{
 			{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},

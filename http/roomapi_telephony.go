@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,11 +34,12 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	}
 	putTrunk := withBody(func(ctx context.Context, c *gin.Context, t telephony.Trunk) (any, error) {
 		t.ID = c.Param("id")
-		for _, field := range t.Ignored() {
-			a.errors.warn(c, fmt.Sprintf("'%s' has no effect on this %s trunk", field, t.Direction))
+		err := cmp.Or(t.CheckEffects(), checkPatterns("numbers", t.Numbers), checkPatterns("allowedCallers", t.AllowedCallers))
+		if err != nil {
+			return nil, err
 		}
-		a.warnOfPatterns(c, map[string][]string{"numbers": t.Numbers, "allowedCallers": t.AllowedCallers})
-		t, err := s.PutTrunk(ctx, t)
+
+		t, err = s.PutTrunk(ctx, t)
 		if err == nil && t.Direction == telephony.Inbound {
 			a.warnOfDialIn(c)
 		}
@@ -49,12 +50,14 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	route("GET", "trunk", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Trunks(ctx), showTrunk), nil })
 	route("DELETE", "trunk/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return nil, s.DeleteTrunk(ctx, c.Param("id")) })
 	route("POST", "rule", http.StatusCreated, withBody(func(ctx context.Context, c *gin.Context, r telephony.Rule) (any, error) {
-		if err := s.CheckTrunks(ctx, r); err != nil { // LiveKit's service accepts such a rule
+		// LiveKit's service accepts such rules.
+		err := cmp.Or(checkPatterns("numbers", r.Numbers), checkPatterns("callers", r.Callers), s.CheckTrunks(ctx, r))
+		if err != nil {
 			return nil, err
 		}
-		a.warnOfPatterns(c, map[string][]string{"numbers": r.Numbers, "callers": r.Callers})
+
 		r.RoomConfig = nil
-		r, err := s.AddRule(ctx, r)
+		r, err = s.AddRule(ctx, r)
 		if err == nil {
 			a.warnOfDialIn(c)
 			a.warnOfRuleRoom(c, r)
@@ -86,13 +89,13 @@ func (a *roomAPI) warnOfDialIn(c *gin.Context) {
 	}
 }
 
-// warnOfPatterns reports a number that ends with an asterisk. It is accepted, because a SIP user may have one.
-func (a *roomAPI) warnOfPatterns(c *gin.Context, lists map[string][]string) {
-	for field, numbers := range lists {
-		if slices.ContainsFunc(numbers, func(n string) bool { return strings.HasSuffix(n, "*") }) {
-			a.errors.warn(c, "'"+field+"' takes no patterns, so * matches only itself; list each number, or leave the field out for all")
-		}
+// checkPatterns refuses a number that ends with an asterisk. It would match only itself, and the calls that it
+// is meant for would go to a trunk or a rule without numbers, which may lack its password or its PIN.
+func checkPatterns(field string, numbers []string) error {
+	if slices.ContainsFunc(numbers, func(n string) bool { return strings.HasSuffix(n, "*") }) {
+		return fmt.Errorf("%w: '%s' takes no patterns; list each number, or leave the field out for all", telephony.ErrInvalid, field)
 	}
+	return nil
 }
 
 // warnOfRuleRoom reports a rule that would refuse its callers, or send them to a room that the user has not meant.
@@ -121,12 +124,11 @@ func withBody[Body any](handle func(context.Context, *gin.Context, Body) (any, e
 	return func(ctx context.Context, c *gin.Context) (any, error) {
 		var body Body
 		if len(paramsOf(c.Request).query) > 0 {
-			advise(c.Writer, "the query is ignored; send the fields in the body")
+			return nil, fmt.Errorf("%w: the query is ignored; send the fields in the body", telephony.ErrInvalid)
 		}
+
 		text, _ := json.Marshal(paramsOf(c.Request).body) // it came as JSON
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.DisallowUnknownFields() // ignoring a mistyped password or PIN would let any caller in
-		err := decoder.Decode(&body)
+		err := json.Unmarshal(text, &body)
 		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			return nil, fmt.Errorf("%w: '%.64s' cannot be of the type %.20s", telephony.ErrInvalid, wrong.Field, wrong.Value)
 		} else if err != nil {

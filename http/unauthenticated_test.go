@@ -119,19 +119,19 @@ func TestStrangersHold(t *testing.T) {
 func TestComplexBodies(t *testing.T) {
 	api := newTestAPI(nil)
 	const plain, form = "application/json", "application/x-www-form-urlencoded"
-	part := "--b\r\nContent-Disposition: form-data; name=a\r\n\r\n\r\n"
+	part := "--b\r\nContent-Disposition: form-data; name=public\r\n\r\n\r\n"
 	for name, c := range map[string]struct {
 		contentType, body string
 		status            int
 	}{
-		"values":            {plain, `{"x":[` + strings.Repeat("0,", 9_997) + `0]}`, 201},
-		"too many values":   {plain, `{"x":[` + strings.Repeat("0,", 9_998) + `0]}`, 413},
-		"deep":              {plain, strings.Repeat("[", 100) + strings.Repeat("]", 100), 201},
-		"too deep":          {plain, strings.Repeat("[", 101) + strings.Repeat("]", 101), 413},
+		"values":            {plain, `{"public":[` + strings.Repeat("0,", 9_997) + `0]}`, 201},
+		"too many values":   {plain, `{"public":[` + strings.Repeat("0,", 9_998) + `0]}`, 413},
+		"deep":              {plain, `{"public":` + strings.Repeat("[", 99) + strings.Repeat("]", 99) + "}", 201},
+		"too deep":          {plain, `{"public":` + strings.Repeat("[", 100) + strings.Repeat("]", 100) + "}", 413},
 		"byte-order mark":   {plain, "\ufeff{\"maxPeers\":3}", 201},
 		"checked behind it": {plain, "\ufeff{\"maxPeers\":-3}", 400},
-		"fields":            {form, strings.Repeat("a&", 9_999), 201},
-		"too many fields":   {form, strings.Repeat("a&", 10_000), 413},
+		"fields":            {form, strings.Repeat("public&", 9_999), 201},
+		"too many fields":   {form, strings.Repeat("public&", 10_000), 413},
 		"parts":             {"multipart/form-data; boundary=b", strings.Repeat(part, 9_999) + "--b--", 201},
 		"too many parts":    {"multipart/form-data; boundary=b", strings.Repeat(part, 10_000) + "--b--", 413},
 	} {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
@@ -52,7 +51,7 @@ func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 // openRevocations comes before the sockets, which admit clients.
 func (s *server) openRevocations() (err error) {
 	s.admission = &httpapi.Admission{
-		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience, Strict: s.cfg.JoinStrict, Warnings: logx.NewRepeats(s.log.Slog("http"))},
+		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience},
 
 		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
 		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// maxWarnings bounds the warnings of one request.
-	maxWarnings = 8
+	// maxFaults bounds the faults of one request.
+	maxFaults = 8
 	// maxName is how many bytes of an unknown name are compared and shown.
 	maxName = 64
 )
@@ -27,20 +27,36 @@ func Of(names ...string) Schema {
 	return s
 }
 
-// Warnings describes the fields of an object that the Schema lacks, except for the top-level names
+// Faults describes the fields of an object that the Schema lacks, except for the top-level names
 // in ignore. It never shows a value, which may be a secret.
-func (s Schema) Warnings(object map[string]any, ignore ...string) []string {
+func (s Schema) Faults(object map[string]any, ignore ...string) []string {
 	found := s.unknown(object, "", nil)
 	found = slices.DeleteFunc(found, func(u unknown) bool { return u.parent == "" && slices.Contains(ignore, u.name) })
 	slices.SortFunc(found, func(a, b unknown) int { return strings.Compare(a.parent+a.name, b.parent+b.name) })
-	var warnings []string
-	for _, u := range found[:min(len(found), maxWarnings)] {
-		warnings = append(warnings, fmt.Sprintf("unknown field '%s%s'; %s", u.parent, u.name, s.advice(u)))
+	var faults []string
+	for _, u := range found[:min(len(found), maxFaults)] {
+		faults = append(faults, fmt.Sprintf("unknown field '%s%s'; %s", u.parent, u.name, s.advice(u)))
 	}
-	if more := len(found) - maxWarnings; more > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d more fields are unknown", more))
+	if more := len(found) - maxFaults; more > 0 {
+		faults = append(faults, fmt.Sprintf("%d more fields are unknown", more))
 	}
-	return warnings
+	return faults
+}
+
+// DropUnknownNulls deletes the fields that are null and that the Schema lacks, at any depth. Such a field asks for
+// nothing, and generated clients write one for each option that is not set.
+func (s Schema) DropUnknownNulls(object map[string]any) {
+	for name, value := range object {
+		inner, known := s[name]
+		nested, _ := value.(map[string]any)
+
+		switch {
+		case !known && value == nil:
+			delete(object, name)
+		case inner != nil:
+			inner.DropUnknownNulls(nested)
+		}
+	}
 }
 
 // unknown is a field that its object's Schema lacks.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestWarnings(t *testing.T) {
+func TestFaults(t *testing.T) {
 	s := Of("type", "maxPeers", "webhookUrl", "message")
 	s["options"] = Schema{"subscribeMode": nil, "s3": Of("bucket", "region")}
 	for body, want := range map[string]string{
@@ -27,18 +27,18 @@ func TestWarnings(t *testing.T) {
 		if err := json.Unmarshal([]byte(body), &object); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(s.Warnings(object, "_method"), "\n"); got != want {
+		if got := strings.Join(s.Faults(object, "_method"), "\n"); got != want {
 			t.Errorf("%s: %q, want %q", body, got, want)
 		}
 	}
 }
 
-func TestWarningsAreBounded(t *testing.T) {
+func TestFaultsAreBounded(t *testing.T) {
 	object := map[string]any{}
 	for i := range 1000 {
 		object[fmt.Sprint(i, strings.Repeat("x", 5000))] = nil
 	}
-	got := Of("type").Warnings(object)
+	got := Of("type").Faults(object)
 	if text := strings.Join(got, ""); len(text) > 2000 || got[len(got)-1] != "992 more fields are unknown" {
 		t.Errorf("%d bytes: %.300s", len(text), text)
 	}

@@ -26,7 +26,7 @@ func readRequest(t *testing.T) Request {
 
 func TestQueryParametersAreKnownFields(t *testing.T) {
 	r := readRequest(t)
-	if warnings := r.Known.Warnings(map[string]any{"limit": "1"}); len(warnings) > 0 || !reflect.DeepEqual(r.Query, Of("limit")) {
+	if warnings := r.Known.Faults(map[string]any{"limit": "1"}); len(warnings) > 0 || !reflect.DeepEqual(r.Query, Of("limit")) {
 		t.Errorf("%q, with the parameters %v", warnings, r.Query)
 	}
 }

@@ -130,7 +130,9 @@ func TestDrainingNodeTakesCallsOnlyIfItIsAlone(t *testing.T) {
 
 func TestHeadersBecomeAttributes(t *testing.T) {
 	simulate(t, 1, nil, func(l lab) {
-		l.create("trunk", `{"direction":"inbound","numbers":["100","200"],"includeHeaders":"all","headersToAttributes":{"X-Customer":"customer","X-Forged":"sip.phoneNumber"}}`)
+		const mapping = `{"direction":"inbound","numbers":["100","200"],"includeHeaders":"all","headersToAttributes":{%s}}`
+		l.has(l.do(http.MethodPost, "/telephony/trunk", fmt.Sprintf(mapping, `"X-Forged":"sip.phoneNumber"`), http.StatusBadRequest), "X-Forged' has no effect")
+		l.create("trunk", mapping, `"X-Customer":"customer"`)
 		l.create("rule", `{"roomId":"open","createRoom":true,"numbers":["100"]}`)
 		l.create("rule", `{"roomId":"hidden","createRoom":true,"numbers":["200"],"hidePhoneNumber":true}`)
 		for _, number := range []string{"100", "200"} {

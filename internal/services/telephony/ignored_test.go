@@ -11,7 +11,7 @@ func TestHeaderMappingsWithoutEffectAreNamed(t *testing.T) {
 	trunk := Trunk{Direction: Inbound}
 	trunk.HeadersToAttributes = map[string]string{"Proxy-Authorization": "a", "X-Number": "sip.phoneNumber", "X-Rule": "sip.ruleID", "X-Status": statusAttribute, "X-Customer": "customer"}
 	want := []string{"headersToAttributes.Proxy-Authorization", "headersToAttributes.X-Number", "headersToAttributes.X-Rule", "headersToAttributes.X-Status"}
-	if got := trunk.Ignored(); !slices.Equal(got, want) {
+	if got := trunk.withoutEffect(); !slices.Equal(got, want) {
 		t.Errorf("ignored: %v", got)
 	}
 	if got, _ := trunk.attributes(sip.Headers{"x-number": "1", "x-status": "active", "x-customer": "c"}, ""); len(got) != 1 || got["customer"] != "c" {

@@ -196,8 +196,16 @@ func (t Trunk) check() error {
 	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), t.HeaderMapping.check(), checkSize(t))
 }
 
-// Ignored names the fields that are set, but have no effect.
-func (t Trunk) Ignored() (fields []string) {
+// CheckEffects refuses a field that is set, but has no effect. LiveKit's service must accept such a trunk.
+func (t Trunk) CheckEffects() error {
+	fields := t.withoutEffect()
+	if len(fields) > 0 {
+		return invalid("'%.100s' has no effect on this %s trunk", fields[0], t.Direction)
+	}
+	return nil
+}
+
+func (t Trunk) withoutEffect() (fields []string) {
 	if t.Direction == Outbound && t.MaxCallSeconds != 0 {
 		fields = append(fields, "maxCallSeconds")
 	}

@@ -105,7 +105,8 @@ func layoutActions() []layoutAction {
 		}},
 		{"admit all", 3, waiting, func(s script) bool { return s.rest(post, "/admit_all", nil).ok() }},
 		{"mute all", 1, peers, func(s script) bool {
-			return s.rest(post, "/mute_all", claims{"except": []string{oneOf(s.dice, s.choosePeer(nil).ID, s.identity())}}).ok()
+			except := oneOf(s.dice, s.choosePeer(nil).ID, s.identity()) // an absent one is refused
+			return s.rest(post, "/mute_all", claims{"except": []string{except}}).ok() || s.rest(post, "/mute_all", nil).ok()
 		}},
 		{"unmute all", 1, peers, func(s script) bool { return s.rest(post, "/unmute_all", nil).ok() }},
 		{"lower a hand", 2, callers, func(s script) bool { return s.rest(post, s.peer(shownPeer.connected)+"/lower_hand", nil).ok() }},

@@ -115,6 +115,9 @@ func TestStreamsOfOneNode(t *testing.T) {
 			second.Kill(t)
 			respondsWith(t, first, http.MethodGet, "/recording?node="+second.Name, "", http.StatusServiceUnavailable, second.Name)
 			lists("?node=self", `[]`)
+			if routing != "off" {
+				respondsWith(t, first, http.MethodGet, "/recording", "", http.StatusServiceUnavailable, second.Name)
+			}
 		})
 	}
 }

@@ -45,7 +45,7 @@ func TestSeverityOfDifferentSettings(t *testing.T) {
 		}},
 		"another routing mode": {"off", overview.SeverityWarning, map[string]string{"FJ_ROOM_ROUTING": "transparent"}},
 		"one node is open": {"off", overview.SeverityError, map[string]string{
-			"FJ_REQUIRE_SIGNED_URLS": "true", "FJ_WEBHOOK_ALLOW": "public", "FJ_RTMP_ALLOW": "public", "FJ_JOIN_KEY": testkit.JoinKey, "FJ_JOIN_STRICT": "true", "FJ_JOIN_AUDIENCE": "a",
+			"FJ_REQUIRE_SIGNED_URLS": "true", "FJ_WEBHOOK_ALLOW": "public", "FJ_RTMP_ALLOW": "public", "FJ_JOIN_KEY": testkit.JoinKey, "FJ_JOIN_AUDIENCE": "a",
 		}},
 		"nodes verify each other's tokens": {"transparent", overview.SeverityError, map[string]string{"FJ_SECRET_KEY_BASE": otherKey}},
 	} {
