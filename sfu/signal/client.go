@@ -23,6 +23,8 @@ type Connect struct {
 	Messages *MessageCursor
 	// RosterPages lets the roster of a client with a pool follow its join, in pages.
 	RosterPages bool
+	// DelaysAudio says that the client follows PlayoutDelay.
+	DelaysAudio bool
 }
 
 // Disconnect ends the media session; the socket stays.

@@ -125,6 +125,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 		Rejoin     Rejoin          `json:"fjordRejoin"`
 		GCM        bool            `json:"fjordGcm"`
 		Messages   *MessageCursor  `json:"fjordMessages"`
+		Delays     bool            `json:"fjordDelaysAudio"`
 	}
 	err := fields(data, &f)
 	if !f.Extensions {
@@ -133,6 +134,7 @@ func decodeConnect(data json.RawMessage) (Event, error) {
 	return Connect{
 		Metadata: metadata(f.Metadata), Extensions: f.Extensions, AdaptiveUplink: f.Extensions && f.Adaptive, Resume: f.Extensions && f.Resume,
 		Pool: f.Pool.bounded(), RosterPages: f.Pages, Selection: f.Selection, Rejoin: f.Rejoin, GCM: f.GCM, Messages: f.Messages,
+		DelaysAudio: f.Extensions && f.Delays,
 	}, cmp.Or(err, f.Selection.check())
 }
 

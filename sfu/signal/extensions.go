@@ -161,6 +161,14 @@ type TrackSuspended struct {
 	Suspended  bool   `json:"suspended"`
 }
 
+// PlayoutDelay reports for how long the client is asked to delay a video, so that it can delay the audio of the
+// same source too. It is repeated every two seconds while the video flows with a delay.
+type PlayoutDelay struct {
+	EndpointID   string `json:"endpointId"`
+	TrackID      string `json:"trackId"`
+	Milliseconds int64  `json:"delayMs"` // 0: the delay has ended
+}
+
 // TrackUnsupported reports that the client's offer lacks the codec of a track, or that the track is
 // encrypted end to end, so the client does not get it.
 type TrackUnsupported struct {
@@ -218,6 +226,7 @@ func (Pong) name() (string, bool)            { return "pong", false }
 func (Permissions) name() (string, bool)     { return "permissions", false }
 func (TrackMuted) name() (string, bool)      { return "trackMuted", false }
 func (TrackSuspended) name() (string, bool)  { return "trackSuspended", false }
+func (PlayoutDelay) name() (string, bool)    { return "playoutDelay", false }
 func (LayersWanted) name() (string, bool)    { return "layersWanted", false }
 func (AudioRedundancy) name() (string, bool) { return "audioRedundancy", false }
 func (MessageReceived) name() (string, bool) { return "message", false }

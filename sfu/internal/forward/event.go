@@ -1,5 +1,7 @@
 package forward
 
+import "time"
+
 // Listener owns a Link. Any goroutine may call Post and Fail, which must not block.
 type Listener interface {
 	// Post runs a function on the peer's mailbox, unless the connection has ended by then.
@@ -41,6 +43,13 @@ type Suspended struct {
 	On    bool
 }
 
+// PlayoutDelay reports for how long the client is asked to delay a video; 0: no longer. It is repeated every
+// two seconds while the video flows with a delay, and has no end if the video stops. It needs Options.DelaysAudio.
+type PlayoutDelay struct {
+	Track *Track
+	Delay time.Duration
+}
+
 // Estimated reports the client's downlink bandwidth in bit/s, every few seconds.
 type Estimated struct{ Bitrate int }
 
@@ -60,6 +69,7 @@ func (LayerSwitched) mediaEvent()    {}
 func (Speech) mediaEvent()           {}
 func (OwnSpeech) mediaEvent()        {}
 func (Suspended) mediaEvent()        {}
+func (PlayoutDelay) mediaEvent()     {}
 func (Estimated) mediaEvent()        {}
 func (LayersWanted) mediaEvent()     {}
 func (RedundancyWanted) mediaEvent() {}

@@ -19,6 +19,8 @@ type Options struct {
 	CacheKeyFrames bool
 	// AnnouncesMuted sends a few packets for a muted track, to a client that reports a track only at its first packet.
 	AnnouncesMuted bool
+	// DelaysAudio says that the client follows PlayoutDelay with the audio of the same source. Any other is asked for less.
+	DelaysAudio bool
 }
 
 // Link is the media of one client, in both directions. RTP, RTCP and Tick run on the client's media

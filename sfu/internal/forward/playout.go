@@ -13,7 +13,10 @@ import (
 // Each subscription measures how late its packets leave, whichever link or node has lost them. So
 // nodes exchange nothing about it, except in a move.
 //
-// A video whose repairs take longer than the limit gets no delay. With a limit of 400 ms, the delay ends within about 12 s after the loss.
+// A video whose repairs take longer than the limit gets no delay. The delay ends within about 12 s after the loss.
+//
+// The extension delays only the video. A browser lets the audio follow slowly, and only within one stream. So
+// the whole limit is for a client that delays the audio itself, and that client is told each delay.
 
 // delayUnits is a time in the unit of the header extension.
 type delayUnits uint8
@@ -26,6 +29,9 @@ const (
 	maxPlayout = 1000
 	// longestLimit is the largest useful limit, because no packet is repaired later than this.
 	longestLimit = time.Second
+	// videoOnlyLimit is for a client without Options.DelaysAudio. Its audio has a jitter buffer too,
+	// so this much leaves the video less than 100 ms behind the voice.
+	videoOnlyLimit = 150 * time.Millisecond
 
 	// repairSlack is the time for assembling and decoding a repaired frame.
 	repairSlack = int64(60 * time.Millisecond)
@@ -37,6 +43,11 @@ const (
 	loweringStep = 10 * delayUnit
 	// announcingFrames is how many frames carry a value. The client keeps it afterwards.
 	announcingFrames = 10
+
+	// delayReportPeriod repeats PlayoutDelay, so that the client can drop a delay whose video has stopped or moved.
+	delayReportPeriod = int64(2 * time.Second)
+	// reportedFall is the least decrease that is reported early. Audio cannot follow a decrease closely anyway.
+	reportedFall delayUnits = 5
 )
 
 // playout is the delay of one video subscription. It is guarded by downTrack.mu.
@@ -54,6 +65,9 @@ type repairLog struct {
 	period    int64                     // the newest
 	changedAt int64                     // of the delay
 	second    delayUnits                // the result of target, which every frame needs; 0: out of date
+
+	reported   delayUnits // in the newest PlayoutDelay; 0: none yet
+	reportedAt int64
 }
 
 // advance forgets the periods that are too old, and returns the current one.
@@ -121,12 +135,40 @@ func (o *playout) next(p *rtp.Packet, timestamp uint32) delayUnits {
 	return o.stamp
 }
 
+// takeReport reports whether a PlayoutDelay is due, and counts it as sent.
+func (o *playout) takeReport(now int64) bool {
+	l := o.repairs
+	if l == nil {
+		return false
+	}
+
+	reported := max(l.reported, noDelay)
+	changed := o.delay > reported || o.delay+reportedFall <= reported
+	ended := o.delay == noDelay && reported > noDelay
+	stale := o.delay > noDelay && now-l.reportedAt >= delayReportPeriod
+	if !changed && !ended && !stale {
+		return false
+	}
+
+	l.reported, l.reportedAt = o.delay, now
+	return true
+}
+
+// nextPlayout is playout.next, and keeps a client that delays its audio informed. d.mu is held.
+func (d *downTrack) nextPlayout(p *rtp.Packet, timestamp uint32) delayUnits {
+	stamp := d.playout.next(p, timestamp)
+	if d.link.options.DelaysAudio && d.playout.takeReport(p.Arrival) {
+		d.link.emit(PlayoutDelay{Track: d.track, Delay: d.playout.duration()})
+	}
+	return stamp
+}
+
 // noteRepair takes a packet that leaves after newer ones. d.mu is held.
 func (d *downTrack) noteRepair(numbers rewritten, now int64) {
 	if d.codec.PlayoutID == 0 {
 		return
 	}
-	r, limit := &d.rewrite, d.link.node.playoutLimit()
+	r, limit := &d.rewrite, d.link.playoutLimit()
 	late := now - r.lastAt + ticksToTime(r.lastRTP-numbers.timestamp, r.clockRate)
 	if late >= limit { // a delay would not help, and this may follow an outage that has lost the last announcement
 		d.playout.pending = announcingFrames
@@ -149,8 +191,8 @@ func (d *downTrack) AllowPlayoutDelay(allowed bool) {
 	d.locked(func() { d.playout.barred = !allowed })
 }
 
-// saved is Sent.PlayoutDelay.
-func (o *playout) saved() time.Duration {
+// duration is 0 without a delay.
+func (o *playout) duration() time.Duration {
 	if o.delay <= noDelay {
 		return 0
 	}
@@ -162,4 +204,11 @@ func (u delayUnits) extension() [3]byte {
 	return [3]byte{byte(u >> 4), byte(u<<4) | maxPlayout>>8, maxPlayout & 0xff}
 }
 
-func (n *Node) playoutLimit() int64 { return int64(min(max(n.MaxPlayoutDelay, 0), longestLimit)) }
+// playoutLimit is the longest delay that the client may be asked for.
+func (l *Link) playoutLimit() int64 {
+	limit := videoOnlyLimit
+	if l.options.DelaysAudio {
+		limit = longestLimit
+	}
+	return int64(min(max(l.node.MaxPlayoutDelay, 0), limit))
+}

@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,11 +20,36 @@ type viewer struct {
 	*subscriber
 	frame int
 	asked int // ms, as Pion reads the header extension; 0: no packet had it
+	told  delayReports
 }
 
 func newViewer(s *subscriber) *viewer {
 	s.codec.PlayoutID, s.link.node.MaxPlayoutDelay = testPlayoutID, 400*time.Millisecond
-	return &viewer{subscriber: s}
+	v := &viewer{subscriber: s}
+	s.link.options.DelaysAudio, s.link.listener = true, &v.told
+	return v
+}
+
+// delayReports has the delay of each PlayoutDelay, in ms.
+type delayReports struct {
+	idleListener
+	delays []int64
+}
+
+func (*delayReports) Post(f func()) { f() }
+
+func (r *delayReports) Media(e Event) {
+	if report, ok := e.(PlayoutDelay); ok {
+		r.delays = append(r.delays, report.Delay.Milliseconds())
+	}
+}
+
+func (v *viewer) expectTold(delays ...int64) {
+	v.t.Helper()
+	if !slices.Equal(v.told.delays, delays) {
+		v.t.Fatalf("the client is told %v ms, want %v", v.told.delays, delays)
+	}
+	v.told.delays = nil
 }
 
 func (v *viewer) next() *rtp.Packet {
@@ -86,6 +112,61 @@ func TestPlayoutDelayFollowsRepairs(t *testing.T) {
 	}
 }
 
+func TestOnlyAClientThatDelaysAudioGetsTheWholeLimit(t *testing.T) {
+	videoOnly := int(videoOnlyLimit.Milliseconds())
+	for name, c := range map[string]struct {
+		delaysAudio bool
+		limit       time.Duration
+		lateFrames  int
+		want        int
+	}{
+		"audio follows":                         {true, 350 * time.Millisecond, 6, 350},
+		"audio stays":                           {false, 350 * time.Millisecond, 2, videoOnly},
+		"audio stays, and repairs are too slow": {false, 350 * time.Millisecond, 6, 10},
+		"audio stays, under a lower limit":      {false, 80 * time.Millisecond, 1, 80},
+		"audio follows, without a delay":        {true, 0, 1, 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := newViewer(newSubscriber(t, Video, "VP8"))
+			v.link.options.DelaysAudio, v.link.node.MaxPlayoutDelay = c.delaysAudio, c.limit
+
+			for range 2 {
+				v.play(6)
+				v.repairUplink(c.lateFrames)
+			}
+			v.expect(c.want)
+			if !c.delaysAudio {
+				v.expectTold()
+			}
+		})
+	}
+}
+
+func TestClientIsToldItsPlayoutDelay(t *testing.T) {
+	for name, subscribe := range map[string]func(*testing.T) *subscriber{
+		"with RTX":    func(t *testing.T) *subscriber { return newSubscriber(t, Video, "VP8") },
+		"without RTX": newSubscriberWithoutRTX,
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := newViewer(subscribe(t))
+			v.play(60)
+			v.repairUplink(6)
+			v.play(1)
+			v.expectTold()
+
+			v.repairUplink(6)
+			v.play(40)
+			v.expectTold(360)
+
+			v.play(1)
+			v.expectTold(360) // after two seconds
+
+			v.play(20 * 20)
+			v.expectTold(360, 360, 310, 260, 210, 160, 110, 60, 0)
+		})
+	}
+}
+
 func TestPlayoutDelayCoversDownlinkRepairs(t *testing.T) {
 	v := newViewer(newSubscriber(t, Video, "VP8"))
 	v.down.roundTrip.Store(100 * ms)
@@ -124,6 +205,9 @@ func TestBarredPlayoutDelayEndsAtOnce(t *testing.T) {
 	v.expect(10)
 	v.AllowPlayoutDelay(true)
 	v.expect(360)
+	v.AllowPlayoutDelay(false)
+	v.expect(10)
+	v.expectTold(360, 0)
 }
 
 func TestPlayoutDelayContinuesAfterAMove(t *testing.T) {
@@ -142,6 +226,11 @@ func TestPlayoutDelayContinuesAfterAMove(t *testing.T) {
 		next.play(100)
 		next.expect(want)
 	}
+
+	videoOnly := newViewer(newSubscriber(t, Video, "VP8"))
+	videoOnly.link.options.DelaysAudio = false
+	videoOnly.playout.inherit(sent.PlayoutDelay, videoOnly.link.playoutLimit(), videoOnly.now)
+	videoOnly.expect(int(videoOnlyLimit.Milliseconds()))
 }
 
 // Without RTX, a retransmission must have the first ciphertext although the delay has changed since.

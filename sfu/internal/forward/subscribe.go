@@ -73,7 +73,7 @@ func (l *Link) Subscribe(s Subscription) (stream Stream, running bool) {
 	if s.Switched {
 		d.switchSource(s.Since, now)
 	} else if s.Previous != nil {
-		d.playout.inherit(s.Previous.PlayoutDelay, l.node.playoutLimit(), now)
+		d.playout.inherit(s.Previous.PlayoutDelay, l.playoutLimit(), now)
 	}
 	if s.Target != (Target{}) {
 		d.SetTarget(s.Target)

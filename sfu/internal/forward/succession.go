@@ -44,7 +44,7 @@ func (d *downTrack) supersede(now int64) Sent {
 		Any: r.any, Seen: r.seen, Last: r.last, Given: r.given, LastRTP: r.lastRTP, Age: now - r.lastAt, Picture: r.picture,
 		Dropped: r.dropped, DroppedRTP: r.droppedRTP, Repair: d.repair.sequence, Packets: d.packets.Load(), Octets: d.octets.Load(),
 		Lost: d.line.lost.Load(), Suspended: d.choice.notified, Unconfirmed: d.unconfirmed(), Variant: none, Descriptors: r.descriptors.Position,
-		PlayoutDelay: d.playout.saved(),
+		PlayoutDelay: d.playout.duration(),
 	}
 	if s, ok := r.now(); ok && d.choice.current == s.variant && !d.stalled && !r.interrupted && s.live <= r.seen {
 		state.Variant, state.First, state.Out, state.Timestamp, state.Shift, state.Layer = s.variant, s.first, s.out, s.timestamp, s.shift, s.layer

@@ -140,7 +140,7 @@ func (n *network) addHost(t *testing.T, socket *transport.Socket, node *forward.
 	h.addr = netip.AddrPortFrom(netip.MustParseAddr("192.0.2.2"), uint16(len(n.hosts)))
 	h.up.Set(netem.Shape{}, 0, 0, time.Now())
 	h.down.Set(netem.Shape{}, 0, 0, time.Now())
-	h.link = node.NewLink(forward.Options{Adaptive: true}, &forward.Meter{}, h)
+	h.link = node.NewLink(forward.Options{Adaptive: true, DelaysAudio: true}, &forward.Meter{}, h)
 	h.Side = h.link.Side
 	session, err := socket.NewSession(h.addr.String(), h)
 	h.check(err)

@@ -7,7 +7,8 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
-const recommendedDelay = 400 * time.Millisecond
+// defaultDelay is that of FJ_MAX_PLAYOUT_DELAY.
+const defaultDelay = 320 * time.Millisecond
 
 // TestPlayoutDelay bounds the means with the limit that new installations get. TestScenarios has those without.
 func TestPlayoutDelay(t *testing.T) {
@@ -27,7 +28,7 @@ func TestPlayoutDelay(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var frozen, picture, asked sample
 			s := all[c.name]
-			s.playoutLimit = recommendedDelay
+			s.playoutLimit = defaultDelay
 			for _, seed := range seed.List(t, 2, 40) {
 				f := simulate(t, s, seed)
 				frozen, picture, asked = append(frozen, f.frozen), append(picture, f.picture), append(asked, f.mostAsked)
@@ -42,7 +43,7 @@ func TestPlayoutDelay(t *testing.T) {
 
 func TestPlayoutDelayEndsAfterTheLoss(t *testing.T) {
 	s := scenarios(t)["up-far-ends"]
-	s.playoutLimit, s.Seconds = recommendedDelay, int64(s.Steps[1].At)+14
+	s.playoutLimit, s.Seconds = defaultDelay, int64(s.Steps[1].At)+14
 	if f := simulate(t, s, 1); f.mostAsked < 300 || f.lastAsked != 10 {
 		t.Errorf("the delay was up to %v ms, and is %v ms 14 s after the loss", f.mostAsked, f.lastAsked)
 	}
