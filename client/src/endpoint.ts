@@ -2,6 +2,7 @@ import { Emitter } from "./emitter.js";
 import { FjordError } from "./errors.js";
 import type { WebRTCEndpointEvents } from "./events.js";
 import { ENCODINGS } from "./layers.js";
+import { canDelayAudio, LipSync } from "./lipsync.js";
 import { LocalTrack, type PublishOptions } from "./localtrack.js";
 import { MessageCursor, messageError, Outbox } from "./messages.js";
 import { Negotiation } from "./negotiation.js";
@@ -82,6 +83,10 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private needsTurn = false; // until the end of the call
   private wantsStats = false;
   private meter?: PlaybackMeter;
+  private readonly lipSync = new LipSync(
+    (endpointId) => this.roster.others.get(endpointId)?.tracks,
+    () => this.negotiation?.connection.getTransceivers().map(({ receiver }) => receiver) ?? [],
+  );
   private estimation = 0n;
   private changePending = false;
   private returnTimer?: number;
@@ -139,6 +144,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
       fjordPool: this.poolSize,
       fjordRosterPages: this.rosterPages,
       fjordGcm: hasUsedGcm() || undefined,
+      fjordDelaysAudio: canDelayAudio() || undefined,
     };
   }
 
@@ -151,10 +157,16 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
 
   receive(event: ServerEvent): void {
     if (event.type === "pong" || !(this.joined || this.connecting)) return;
+    if (event.type === "playoutDelay") {
+      this.lipSync.setDelay(event.data, event.data.delayMs); // it changes nothing that an application shows
+      return;
+    }
+
     this.handle(event);
     this.selection.apply(event);
     this.roster.apply(event);
     this.pool?.receive(event);
+    this.lipSync.update(); // an event may have given a slot to another speaker
     if (event.type === "connected" && this.joined && this.roster.awaited.size) this.awaitReturns();
     this.markChanged();
   }
@@ -286,6 +298,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   private trackReady(track: Track<P, T>): void {
     const target = this.targets.get(track.trackId); // of before an outage, ours or its publisher's
     if (target) this.send("setTargetTrackVariant", { trackId: track.trackId, ...target });
+    this.lipSync.update();
     this.emit("trackReady", track);
   }
 
@@ -478,6 +491,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.joined = this.connecting = false;
     clearTimeout(this.returnTimer);
     if (this.negotiation?.direct === false) this.needsTurn = true;
+    this.lipSync.reset();
     this.negotiation?.connection.close();
     this.negotiation = this.meter = this.pool = this.unsupported = undefined;
     this.outbox.failAll();

@@ -68,6 +68,7 @@ interface ServerEvents {
   trackUpdated: { endpointId: string; trackId: string; metadata: unknown };
   trackMuted: { endpointId: string; trackId: string; mutedBy?: MutedBy };
   trackSuspended: { endpointId: string; trackId: string; suspended: boolean };
+  playoutDelay: TrackRef & { delayMs: number };
   trackUnsupported: { endpointId: string; trackId: string; kind: string; codec: string; encrypted?: boolean };
   layersWanted: { trackId: string; highest: TrackEncoding };
   audioRedundancy: { enabled: boolean };
