@@ -71,7 +71,7 @@ func TestDefaults(t *testing.T) {
 		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, SIP: SIP{FirstPort: 21000, LastPort: 21101}, ResourcesBasePath: "/srv/fishjam_resources", MetricsIP: loopback, MetricsPort: 9568, LogLevel: "info", GitCommit: "dev",
 		MetricsRoomLabels: true, RoomRouting: "off", RoomPlacement: "reserved", ReportMemory: 64,
 		EventRetention: 48 * time.Hour, EventLogSize: 256, WebhookRetryTime: 24 * time.Hour,
-		WebRTC: WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999},
+		WebRTC: WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999, MaxPlayoutDelay: 320 * time.Millisecond},
 		Dist: Dist{
 			Strategies: []string{"NODES_LIST"}, Cookie: "fishjam_cookie", PollingInterval: 5 * time.Second,
 			EPMD: "auto", EPMDPort: 4369, NetTickTime: time.Minute, ConnectTimeout: 7 * time.Second, GracePeriod: 10 * time.Second, RPCTimeout: 500 * time.Millisecond,

@@ -14,7 +14,7 @@ import (
 
 func defaultWebRTC() WebRTC {
 	loopback := netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	return WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999}
+	return WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999, MaxPlayoutDelay: 320 * time.Millisecond}
 }
 
 func webrtcVariables() []Variable {
@@ -111,8 +111,8 @@ func webrtcVariables() []Variable {
 			},
 		},
 		{
-			Name: "FJ_MAX_PLAYOUT_DELAY", Ancestor: noAncestor, Type: "milliseconds, or a time such as 0.4s", Default: "0",
-			Doc:  "Under packet loss, viewers [delay a video](quality.md#playout-delay) by at most this, so that it freezes less. We recommend `350`. With 0, they are not asked to.",
+			Name: "FJ_MAX_PLAYOUT_DELAY", Ancestor: noAncestor, Type: "milliseconds, or a time such as 0.4s", Default: "320",
+			Doc:  "Under packet loss, viewers [delay a video](quality.md#playout-delay) by at most this, so that it freezes less. Clients that do not delay the audio too are asked for less. With 0, none is asked.",
 			read: whenUsed(duration(playout, func(c *Config) *time.Duration { return &c.WebRTC.MaxPlayoutDelay })),
 			show: func(c Config) string { return playout.show(c.WebRTC.MaxPlayoutDelay) },
 		},
