@@ -17,8 +17,10 @@ const cpuTicks = () => readFileSync("/proc/stat", "utf8").split("\n")[0].split(/
 async function call(hosts, name, server, seed) {
   const scenario = scenarios[name], { on = "subscriber", rtt = 80, seconds, steps = [], tile, adaptive, talks, codec, svc, screen, others, first } = scenario;
   const room = `${name}-${seed}`, camera = { ...CAMERA, ...scenario.camera, ...(screen && { height: 720 }) };
-  const meeting = others !== undefined, pool = meeting ? CALL_PAGE_POOL : POOL && { audio: 1, video: 1 };
-  const roles = ["publisher", "subscriber", ...(screen || meeting ? ["strong"] : [])];
+  const meeting = others !== undefined, { pools } = servers[server];
+  const pool = pools && (meeting ? CALL_PAGE_POOL : POOL && { audio: 1, video: 1 });
+  const crowded = meeting && pools; // the others only compete for the slots of a pool
+  const roles = ["publisher", "subscriber", ...(screen || crowded ? ["strong"] : [])];
   if (roles.includes("strong")) hosts.strong ??= await startHost(3); // a second viewer or the other participants, whose link stays wide
   const shape = (role, { down, up }) => {
     const full = (changes) => changes && { delay: role === on ? rtt / 2 : 10, kbps: 20_000, queue: 200, ...changes };
@@ -38,14 +40,14 @@ async function call(hosts, name, server, seed) {
   const attend = async () => hosts.strong.call("attend", await Promise.all(Array.from({ length: others }, (_, i) => servers[server].ticket(room, `other${i}`))));
 
   // In a meeting, the publisher's audio and video get a synchronized pair of slots only if it comes before the others.
-  const order = !meeting ? [publish] : first ? [subscribe, publish, attend] : [attend, subscribe, publish];
+  const order = !crowded ? [publish] : first ? [subscribe, publish, attend] : [attend, subscribe, publish];
   for (const [i, join] of order.entries()) {
     if (i === 2) await sleep(2000);
     await join();
   }
   await hosts.publisher.call("reach", camera.height - 4, scenario.camera ? 5000 : 20_000);
   if (screen) await hosts.strong.call("join", tickets.strong, { tileHeight: camera.height });
-  if (!meeting) await subscribe();
+  if (!crowded) await subscribe();
   await hosts.subscriber.call("reach", (tile ?? camera.height) - 4, scenario.camera ? 3000 : 10_000);
   await sleep(1000 * (scenario.wait ?? 2));
   await Promise.all(roles.map((role) => hosts[role].call("sample")));
@@ -87,7 +89,7 @@ for (const next of queue) {
     console.error(`${next.join(" ")}: ${error.message}`);
   }
 }
-const subject = ["fjord-livekit", "fjord-delay"].find((name) => names.includes(name)) ?? "fjord";
+const subject = names.find((name) => name.startsWith("fjord")) ?? "fjord";
 const peer = names.find((name) => !name.startsWith("fjord")), behind = report(results, scenarios, subject, peer);
 if (failed) console.log(`${failed} calls failed`);
 else if (peer) console.log(behind.length ? `Fjord is behind (${subject}/${peer}): ${behind.join(", ")}` : `Fjord is nowhere behind ${peer}`);

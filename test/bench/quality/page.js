@@ -66,6 +66,8 @@ function tile(kind, height) {
   return element;
 }
 
+const play = (kind, srcObject, height) => Object.assign(tile(kind, height), { srcObject, autoplay: true });
+
 const clients = {
   async fjord({ url, token }, { stream, tileHeight, svc, screen, pool }) {
     const call = new sdk.Call({ pool });
@@ -99,10 +101,31 @@ const clients = {
     const ladder = ownLadder ? {} : { videoEncoding: layer(1, 1_500_000).encoding, videoSimulcastLayers: [layer(4, 150_000), layer(2, 500_000)] };
     await Promise.all([room.localParticipant.publishTrack(camera, { source: "camera", videoCodec: codec ?? svc ?? "vp8", backupCodec: false, ...ladder }), microphone()]);
   },
+  // These two only receive.
+  fishjam({ url, token }, { tileHeight }) {
+    const client = new sdk.FishjamClient();
+    hangUp = () => client.disconnect();
+    client.on("trackReady", ({ trackId, track, stream }) => {
+      if (track.kind === "video") client.setTargetTrackEncoding(trackId, "h");
+      play(track.kind, stream, tileHeight);
+    });
+    client.connect({ token, peerMetadata: {}, signaling: { protocol: "ws", host: url } });
+  },
+  async whep({ url, token }, { tileHeight }) {
+    const connection = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
+    hangUp = () => connection.close();
+    const tracks = ["audio", "video"].map((kind) => connection.addTransceiver(kind, { direction: "recvonly" }).receiver.track);
+    await connection.setLocalDescription();
+
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/sdp" };
+    const response = await fetch(url, { method: "POST", headers, body: connection.localDescription.sdp });
+    await connection.setRemoteDescription({ type: "answer", sdp: await response.text() });
+    play("video", new MediaStream(tracks), tileHeight);
+  },
 };
 
 export async function load(ticket) {
-  sdk = await import(ticket.module);
+  sdk = ticket.module && (await import(ticket.module));
 }
 
 /** Publishes the camera or a screen with a microphone; one who talks publishes a microphone only. */

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mediaFiles } from "./media.mjs";
 
-const { CACHE, FJORD, LIVEKIT, CHROMIUM = "chromium", DELAY = "400" } = process.env;
+const { CACHE, FJORD, LIVEKIT, CHROMIUM = "chromium" } = process.env;
 const IP = "10.77.0.1";
 const SECRET = "devsecretdevsecretdevsecretdevsecret";
 const SITE = `http://${IP}:8000`;
@@ -21,7 +21,7 @@ export function startSite() {
   sh(`set -e; mkdir -p /run/netns; mount -t tmpfs none /run/netns; mkdir ${SCRATCH}; ${NO_IPV6}; ip link set lo up
       ip link add v0 type veth peer name v1; ip addr add ${IP}/24 dev v0; ip link set v0 up; ip link set v1 up`);
   const scripts = { "/page.js": new URL("page.js", import.meta.url), "/screen.js": new URL("screen.js", import.meta.url), "/content.js": new URL("content.js", import.meta.url),
-    "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs` };
+    "/livekit.js": `${CACHE}/node_modules/livekit-client/dist/livekit-client.esm.mjs`, "/fishjam.js": `${CACHE}/fishjam.js` };
   const chunk = Buffer.alloc(1 << 16);
   createServer((request, response) => {
     const { url } = request;
@@ -59,6 +59,7 @@ function fjord(port, binary, env) {
   const post = (path, body) =>
     fetch(`http://${IP}:${port}${path}`, { method: "POST", headers: { authorization: "Bearer development", "content-type": "application/json" }, body: JSON.stringify(body) });
   return {
+    pools: true,
     start: (log) =>
       spawn(binary, { cwd: SCRATCH, stdio: ["ignore", log, log], env: {
         ...process.env, ...env, FJ_SERVER_API_TOKEN: "development", FJ_IP: IP, FJ_PORT: port, FJ_HOST: `${IP}:${port}`, FJ_METRICS_PORT: port + 1, FJ_CHECK_ORIGIN: "false",
@@ -73,10 +74,23 @@ function fjord(port, binary, env) {
   };
 }
 
+/** Fjord with another client as the subscriber, which has no pool. `change` makes its ticket from that of Fjord's client. */
+function viewedWith(port, change) {
+  const server = fjord(port, FJORD);
+  async function ticket(room, identity, videoCodec) {
+    const own = await server.ticket(room, identity, videoCodec);
+    return identity === "subscriber" ? { ...own, ...change(`${IP}:${port}`, room) } : own;
+  }
+  return { ...server, pools: false, ticket };
+}
+
 export const servers = {
   fjord: fjord(5002, FJORD),
-  "fjord-livekit": { ...fjord(5022, FJORD, { FJ_LIVEKIT_KEYS: `devkey: ${SECRET}` }), ticket: livekit(5022).ticket },
-  "fjord-delay": fjord(5032, FJORD, { FJ_MAX_PLAYOUT_DELAY: DELAY }),
+  "fjord-livekit": { ...fjord(5022, FJORD, { FJ_LIVEKIT_KEYS: `devkey: ${SECRET}` }), pools: false, ticket: livekit(5022).ticket },
+  "fjord-nodelay": fjord(5032, FJORD, { FJ_MAX_PLAYOUT_DELAY: "0" }),
+  "fjord-nopool": { ...fjord(5042, FJORD), pools: false },
+  "fjord-fishjam": viewedWith(5052, (host) => ({ client: "fishjam", module: "/fishjam.js", url: host })),
+  "fjord-whep": viewedWith(5062, (host, room) => ({ client: "whep", module: undefined, url: `http://${host}/whep/${room}` })),
   other: fjord(5012, process.env.OTHER),
   livekit: livekit(7880, ""),
   "livekit-twcc": livekit(7890, ", congestion_control: {use_send_side_bwe: true, allow_pause: true}"),

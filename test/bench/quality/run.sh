@@ -8,7 +8,13 @@ export CACHE=$cache/bench-quality FJORD=${FJORD:-$root/bin/fjord} LIVEKIT=${LIVE
 [ "$(id -u)" = 0 ] || { echo "This benchmark creates network namespaces: run it as root." >&2; exit 2; }
 mkdir -p "$CACHE"
 if ! cmp -s "$here/package.json" "$CACHE/installed"; then
-  cp -f "$here/package.json" "$CACHE/" && (cd "$CACHE" && npm install --silent --ignore-scripts && cp -f package.json installed)
+  cp -f "$here/package.json" "$CACHE/"
+  (
+    cd "$CACHE"
+    npm install --silent --ignore-scripts
+    node_modules/.bin/esbuild @fishjam-dev/ts-client --bundle --format=esm --log-level=warning --outfile=fishjam.js
+    cp -f package.json installed
+  )
 fi
 if [[ " ${SERVERS:-livekit}" = *" livekit"* ]]; then
   "$root/scripts/install-livekit.sh" "$LIVEKIT"
