@@ -10,6 +10,8 @@ const HANG_MS = 500; // an attempt that is replaced earlier says nothing about i
 // Chromium connects one websocket to an address at a time, so a kept attempt blocks later ones. Behind a
 // load balancer those can reach another node, so an attempt is kept only after this many timeouts.
 const KEEP_AFTER_TIMEOUTS = 2;
+// After this long without a websocket, an announced address may have a new tenant, who would receive the token.
+const HOSTS_LIFE_MS = 120_000;
 
 /** The peer websocket of a server: takes `peer_websocket_url`, a host, or an http(s) or ws(s) address. */
 export function socketUrl(address: string): string {
@@ -91,8 +93,8 @@ export class Dialer {
   private deferred: string[] = []; // hosts that seem silent, and therefore wait for one attempt at `urls`
   private nextHost?: string; // undefined: one of `urls` is next
   private dialedHost?: string; // of the attempt under way
-  /** The announced host of the socket that was handed over last, unless that had one of `urls`. */
-  hostInUse?: string;
+  private hostInUse?: string; // of the socket that was handed over last, unless that had one of `urls`
+  private heardAt = Date.now(); // by the wall clock, which also runs while the device sleeps
 
   constructor(
     public urls: string[],
@@ -104,9 +106,31 @@ export class Dialer {
     return this.timer !== undefined;
   }
 
+  /** The announced host of the socket that was handed over last, while the hosts last. */
+  get announcedHost(): string | undefined {
+    this.dropStaleHosts();
+    return this.hostInUse;
+  }
+
   get nextUrl(): string {
+    this.dropStaleHosts();
     const url = this.urls[this.failures % this.urls.length] ?? "";
     return this.nextHost ? `wss://${this.nextHost}${SOCKET_PATH}${new URL(url).search}` : url;
+  }
+
+  /** A websocket has delivered a message, so its node's list is current. */
+  heard(): void {
+    this.heardAt = Date.now();
+  }
+
+  private dropStaleHosts(): void {
+    if (Math.abs(Date.now() - this.heardAt) > HOSTS_LIFE_MS) this.dropHosts();
+  }
+
+  private dropHosts(): void {
+    this.hosts = [];
+    this.deferred = [];
+    this.nextHost = this.hostInUse = undefined;
   }
 
   /** Replaces the announced hosts. */
@@ -118,11 +142,7 @@ export class Dialer {
 
   /** Replaces the application's addresses. A new one may be that of another cluster, to which the hosts do not belong. */
   setUrls(urls: string[]): void {
-    if (urls.some((url) => !this.urls.includes(url))) {
-      this.hosts = [];
-      this.nextHost = this.hostInUse = undefined;
-    }
-
+    if (urls.some((url) => !this.urls.includes(url))) this.dropHosts();
     this.urls = urls;
   }
 
@@ -262,6 +282,7 @@ export class Dialer {
   }
 
   private open(): void {
+    this.dropStaleHosts();
     const host = this.nextHost;
     this.dialedHost = host;
 

@@ -149,7 +149,7 @@ export class Session<P, T> {
   }
 
   get announcedHost(): string | undefined {
-    return this.ended ? undefined : this.dialer.hostInUse;
+    return this.ended ? undefined : this.dialer.announcedHost;
   }
 
   private get ended(): boolean {
@@ -219,6 +219,8 @@ export class Session<P, T> {
 
   private receive(frame: ArrayBuffer): void {
     const { authenticated, mediaEvent, hosts } = readFrame(frame);
+    this.dialer.heard();
+
     // The list belongs to a websocket, and a node without one sends none. It says nothing about the media node.
     if (authenticated) this.dialer.setHosts([]);
     if (hosts) {

@@ -67,6 +67,34 @@ for (const [hosts, outcomes, expected] of [
   });
 }
 
+test("the client drops the hosts after two minutes without a websocket", async (t) => {
+  const { clock, server, dialed } = await inCall(t, { [NAME]: "fails", "a.test.": "fails", [B]: "fails", [C]: "fails" });
+  await clock.advance(300_000);
+
+  server.socket.drop();
+  await clock.advance(100_000);
+  assert.ok(dialed().includes(B));
+
+  await clock.advance(21_000);
+  dialed();
+  await clock.advance(60_000);
+  assert.deepEqual([...new Set(dialed())], [NAME]);
+});
+
+test("a device that has slept tries no host, not even the one in use", async (t) => {
+  const { world, clock, server, client, dialed, connectedTo } = await inCall(t, { [B]: "opens", [C]: "opens", [NAME]: "opens" });
+  server.socket.drop();
+  await clock.advance(2000);
+  connectedTo(B);
+  dialed();
+
+  world.sleptMs = 48 * 3_600_000;
+  assert.equal(client.announcedHost, undefined);
+  server.socket.drop();
+  await clock.advance(2000);
+  assert.deepEqual(dialed(), [NAME]);
+});
+
 test("a host gets TLS and the query of the application's address", async (t) => {
   const { clock, server } = await inCall(t, { [B]: "opens" }, { url: "ws://a.test/prefix?tenant=1" });
   server.socket.drop();

@@ -246,6 +246,7 @@ export function simulate(t, userAgent = "Chrome/1") {
     clock,
     server: new Server(),
     address: 1,
+    sleptMs: 0, // only the wall clock counts it
     dial: () => "opens",
     dials: [],
     sockets: [],
@@ -256,6 +257,7 @@ export function simulate(t, userAgent = "Chrome/1") {
   t.mock.method(globalThis, "setTimeout", (run, delay) => clock.set(run, delay));
   t.mock.method(globalThis, "setInterval", (run, period) => clock.set(run, period, period));
   for (const name of ["clearTimeout", "clearInterval"]) t.mock.method(globalThis, name, (id) => clock.timers.delete(id));
+  t.mock.method(Date, "now", () => clock.now + world.sleptMs);
   t.mock.method(Math, "random", () => 1);
   t.mock.method(console, "warn", (line) => world.warnings.push(line));
   const globals = {
