@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/phones"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
+	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/room"
@@ -68,7 +69,7 @@ func (a *api) liveKitAPI() http.Handler {
 	if a.LiveKit == nil {
 		return nil
 	}
-	mux := twirp.New(a.LiveKit.Keys.FromRequest, a.Logger)
+	mux := twirp.New(a.liveKitRights, a.Logger)
 	egresses := a.liveKitEgress()
 	all := egresses.Rooms
 	all.Egress = egresses
@@ -81,6 +82,17 @@ func (a *api) liveKitAPI() http.Handler {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}
 	return mux
+}
+
+// liveKitRights authenticates a request of the server API.
+func (a *api) liveKitRights(r *http.Request) (auth.Claims, error) {
+	claims, err := a.LiveKit.Keys.FromRequest(r)
+	if err != nil {
+		return claims, err
+	}
+
+	admission := rtc.Admission{Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed}
+	return admission.LimitRights(claims)
 }
 
 func (a *api) liveKitEgress() egress.API {
