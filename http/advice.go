@@ -121,7 +121,7 @@ func routeAdvice(routes gin.RoutesInfo, path string, hasLiveKit bool) string {
 	case !hasLiveKit && slices.Contains([]string{"twirp", "rtc", "agent"}, first):
 		return "LiveKit's routes need FJ_LIVEKIT_KEYS"
 	case first == "whip", first == "whep":
-		return fmt.Sprintf("the URL is /%s/{room_id}; fjord stream-key ROOM prints one with its key", first)
+		return fmt.Sprintf("the URL is /%s/{room_id}; fjord stream-key ROOM prints one with its key, with --play for WHEP", first)
 	case first == "hls":
 		return streamAdvice
 	case first == "metrics":

@@ -199,6 +199,31 @@ func TestStreamKeyNamesThePublicAddresses(t *testing.T) {
 	}
 }
 
+func TestStreamKeyKeepsItsPurpose(t *testing.T) {
+	l, _ := userOf(t, nil)
+	encoder := printed[encoderSettings](t, l, "stream-key", "--json", "--identity=Studio", "stage")
+	player := printed[encoderSettings](t, l, "stream-key", "--json", "--identity=Lobby", "--play", "stage")
+	again := printed[encoderSettings](t, l, "stream-key", "--json", "--identity=Lobby", "--play", "stage")
+	if encoder.WHEPURL != "" || !strings.HasSuffix(player.WHEPURL, "/whep/stage") || player.WHIPURL != "" || again != player {
+		t.Errorf("%+v, %+v, and then %+v", encoder, player, again)
+	}
+
+	// The peer of a stored key may have all permissions.
+	printed[any](t, l, "api", "POST", "/room/stage/peer", `{"type":"webrtc","identity":"Stored"}`)
+	_, before, _ := l.fjord("api", "GET", "/room/stage")
+	for _, flags := range []string{"--identity=Studio --play", "--identity=Lobby", "--identity=Stored", "--identity=Stored --play"} {
+		status, stdout, stderr := l.fjord(strings.Fields("stream-key " + flags + " stage")...)
+		if status != exitFailure || stdout != "" || !strings.Contains(stderr, "fjord api PATCH /room/stage/peer/") {
+			t.Errorf("%s: status %d\n%s%s", flags, status, stdout, stderr)
+		}
+	}
+
+	_, after, _ := l.fjord("api", "GET", "/room/stage")
+	if after != before {
+		t.Errorf("the peers have changed from %s to %s", before, after)
+	}
+}
+
 func TestLifetimeOfLinksNeedsAUnit(t *testing.T) {
 	const refused = 0
 	for text, want := range map[string]time.Duration{
@@ -236,7 +261,7 @@ func TestLinksAndKeysSayWhatLimitsThem(t *testing.T) {
 		{"invite a", "Valid until", "warning"},
 		{"stream-key a", "set FJ_RTMP_PORT", "warning"},
 		{"api GET /room/a", `"attributes":{"name":"Encoder"}`, "warning"},
-		{"stream-key --identity=Ana a", "may not publish", "FJ_HOST"},
+		{"stream-key --identity=Ana a", "other permissions", "FJ_HOST"},
 		{"invite --server-api-token=wrong a", "refuses the token", "Authorization"},
 	} {
 		_, stdout, stderr := l.fjord(strings.Fields(c.args)...)

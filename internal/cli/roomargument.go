@@ -43,7 +43,8 @@ type openedRoom struct {
 		VideoCodec           string
 		PeerlessPurgeTimeout int
 	}
-	node string // the other node that has it, if the server does not route requests
+	Peers []keyedPeer
+	node  string // the other node that has it, if the server does not route requests
 }
 
 func (r openedRoom) path() string { return "/room/" + url.PathEscape(string(r.ID)) }

@@ -49,6 +49,11 @@ func TestDocsFromAPhone(t *testing.T) {
 	if status != 204 {
 		t.Errorf("the dashboard's URL and key get %d", status)
 	}
+	board.do("evaluate", map[string]any{"code": `fetch(document.querySelector("#whip-url").value.replace("/whip/", "/whep/"), { method: "POST", body: "v=0",
+		headers: { Authorization: "Bearer " + document.querySelector("#stream-key").value, "Content-Type": "application/sdp" } }).then((r) => r.status)`}, &status)
+	if status != 403 {
+		t.Errorf("the dashboard's key gets %d from WHEP", status)
+	}
 	board.do("evaluate", map[string]any{"code": `void (Clipboard.prototype.writeText = () => Promise.reject(), document.execCommand = () => false)`}, nil)
 	board.click("Copy the key")
 	board.says("#key-copied", "Select the key and copy it")

@@ -92,9 +92,11 @@ export function publicURL(address, api) {
 }
 
 // makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
+// So it must not subscribe: RTMP sends the key in clear text, and WHEP would play a locked room with it.
 export const makeStreamKey = (path, room) => guarded(async () => {
   const { ports } = await request("GET", "/cluster/ports");
-  const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, { type: "webrtc", exempt: true, attributes: { name: "Encoder" } });
+  const encoder = { type: "webrtc", exempt: true, permissions: { subscribe: false }, attributes: { name: "Encoder" } };
+  const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, encoder);
   const { streamKey } = await request("POST", `${path}/peer/${peer.id}/stream_key`).catch(async (e) => {
     await request("DELETE", `${path}/peer/${peer.id}`);
     throw e;

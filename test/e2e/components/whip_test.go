@@ -246,6 +246,35 @@ func TestDocsWHIP(t *testing.T) {
 	n.playWHEP("stage").shows(anyBrightness)
 }
 
+func TestDocsStreamKeysEitherPublishOrWatch(t *testing.T) {
+	terminal := testkit.Terminal{}
+	terminal.Serve(t, "fjord", "127.0.0.1:5002")
+	n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002")}
+	keyOf := func(commands []string) string {
+		return regexp.MustCompile(`Stream key: +(\S+)`).FindStringSubmatch(terminal.Run(t, commands[0]))[1]
+	}
+
+	encoder := keyOf(testkit.Doc(t, "docs/guides/whip.md", "Publish with OBS", 1))
+	player := keyOf(testkit.Doc(t, "docs/guides/whip.md", "Play with MediaMTX", 1))
+	n.do(http.MethodPatch, "/room/stage/meeting", `{"locked":true}`, http.StatusNoContent)
+
+	n.publishWHIP("stage", encoder, "white", "-g 25")
+	watching := n.play(&whepPlayer{token: player}, "stage")
+	watching.shows(white)
+
+	offer := watching.LocalDescription().SDP
+	for _, c := range []struct{ path, key, offer string }{
+		{"/whep/stage", encoder, offer},
+		{"/whip/stage", player, strings.ReplaceAll(offer, "a=recvonly", "a=sendonly")},
+	} {
+		response, text := n.send(http.MethodPost, n.API+c.path, c.key, "application/sdp", c.offer)
+		if response.StatusCode != http.StatusForbidden || !strings.Contains(text, "fjord stream-key") {
+			t.Errorf("%s with the other key: %d %s", c.path, response.StatusCode, text)
+		}
+	}
+	watching.shows(white)
+}
+
 func TestDocsGStreamer(t *testing.T) {
 	testkit.Terminal{}.Serve(t, "fjord", "127.0.0.1:5002")
 	n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002")}
