@@ -234,7 +234,7 @@ func TestValuesAsBackendsWriteThem(t *testing.T) {
 		{"/sip/r/c/call", `{"phoneNumber":1.5}`, `^400`, "phoneNumber"},
 		{"/sip/r/c/call", `{"phoneNumber":1.2025550100123456789e19}`, `^400`, "phoneNumber"},
 		{"/telephony/rule", `{"roomId":7,"pin":4711,"attributes":[],"createRoom":"true"}`, `^201 .*"pin":"4711"`, ""},
-		{"/telephony/trunk", `{"direction":"inbound","numbers":[15550100],"maxCallSeconds":60.0}`, `^201 .*\["15550100"\].*"maxCallSeconds":60`, ""},
+		{"/telephony/trunk", `{"direction":"inbound","numbers":[15550100],"allowedAddresses":["0.0.0.0/0"],"maxCallSeconds":60.0}`, `^201 .*\["15550100"\].*"maxCallSeconds":60`, ""},
 		{"/telephony/trunk", `{"direction":"inbound","numbers":["+1555*"]}`, `^400`, "'numbers' takes no patterns"},
 		{"/telephony/rule", `{"roomId":"r","callers":["+1555*"]}`, `^400`, "'callers' takes no patterns"},
 		{"/telephony/trunk", `{"direction":"outbound","address":"127.0.0.1","numbers":["1"],"maxCallSeconds":60}`, `^400`, "'maxCallSeconds' has no effect"},

@@ -238,7 +238,7 @@ var described = []struct {
 	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound","numbers":["1"],"username":"a","password":"b"}`, 201},
 	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound"}`, 400},
 	{"list_trunks", "GET", "/telephony/trunk", "", 200},
-	{"replace_trunk", "PUT", "/telephony/trunk/a", `{"direction":"inbound","numbers":["1"]}`, 404},
+	{"replace_trunk", "PUT", "/telephony/trunk/a", `{"direction":"inbound","numbers":["1"],"allowedAddresses":["0.0.0.0/0"]}`, 404},
 	{"delete_trunk", "DELETE", "/telephony/trunk/a", "", 404},
 	{"create_dial_in_rule", "POST", "/telephony/rule", `{"roomId":"r","pin":"1"}`, 201},
 	{"list_dial_in_rules", "GET", "/telephony/rule", "", 200},

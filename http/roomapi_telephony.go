@@ -34,7 +34,7 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	}
 	putTrunk := withBody(func(ctx context.Context, c *gin.Context, t telephony.Trunk) (any, error) {
 		t.ID = c.Param("id")
-		err := cmp.Or(t.CheckEffects(), checkPatterns("numbers", t.Numbers), checkPatterns("allowedCallers", t.AllowedCallers))
+		err := cmp.Or(t.CheckEffects(), checkPatterns("numbers", t.Numbers), checkPatterns("allowedCallers", t.AllowedCallers), t.CheckSource())
 		if err != nil {
 			return nil, err
 		}

@@ -56,7 +56,7 @@ func newOldServer(t *testing.T, members, recordings, trunks int) *oldServer {
 	s.start(nil)
 	s.request(http.MethodPost, "/room", `{"roomId":"`+oldRoom+`","persistent":true}`, http.StatusCreated)
 	for i := range trunks {
-		s.request(http.MethodPost, "/telephony/trunk", fmt.Sprintf(`{"direction":"inbound","numbers":["+1 (202) 555-%04d"]}`, i), http.StatusCreated)
+		s.request(http.MethodPost, "/telephony/trunk", fmt.Sprintf(`{"direction":"inbound","numbers":["+1 (202) 555-%04d"],"allowedAddresses":["0.0.0.0/0"]}`, i), http.StatusCreated)
 		s.request(http.MethodPost, "/telephony/rule", fmt.Sprintf(`{"roomId":%q,"numbers":["+1202555%04d"]}`, oldRoom, i), http.StatusCreated)
 	}
 	s.Stop(t)

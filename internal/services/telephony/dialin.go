@@ -241,10 +241,7 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	if rule.HidePhoneNumber {
 		label = fmt.Sprintf("%.8x", sha256.Sum256([]byte(rule.Salt+label)))
 	}
-	identity := "sip_" + label
-	if c.invite.Withheld { // the room remembers identities for its lock, its waiting room, mutes and removals
-		identity += "_" + strings.TrimPrefix(c.status.ID, "SCL_")
-	}
+
 	called := c.invite.To[0]
 	if c.trunk.Register && sameNumber(called, c.trunk.Username) {
 		called = cmp.Or(c.invite.To[1], called)
@@ -254,12 +251,26 @@ func (c *caller) prepare(rule Rule) (o participant.Options, err error) {
 	if rule.RoomPrefix != nil {
 		name = strings.Join([]string{*rule.RoomPrefix, label, rand.Text()[:12]}, "_")
 	}
-	o = participant.Options{Room: rooms.ID(name), Identity: identity, Profile: c.describe(rule.Attributes, c.invite.Headers(), "ringing", called)}
+
+	o = participant.Options{Room: rooms.ID(name), Identity: c.identity(rooms.ID(name), label), Profile: c.describe(rule.Attributes, c.invite.Headers(), "ringing", called)}
 	o.Profile.Metadata, o.Profile.Attributes["sip.ruleID"] = rule.Metadata, rule.ID
 	if rule.CreateRoom || rule.RoomPrefix != nil {
 		err = rooms.Ensure(c.life, name, rule.RoomConfig)
 	}
 	return o, err
+}
+
+// identity has a suffix for this call if the caller must not count as returning. The room remembers identities
+// for its lock, its waiting room, permissions, mutes and removals.
+//
+// The number of a call through an open trunk proves nothing. It has no suffix only where that gains the caller
+// nothing, because LiveKit's applications expect sip_ and the number.
+func (c *caller) identity(id room.ID, label string) string {
+	identity := "sip_" + label
+	if c.invite.Withheld || c.trunk.isOpen() && c.service.options.Rooms.MayRecognize(c.life, id, identity) {
+		return identity + "_" + strings.TrimPrefix(c.status.ID, "SCL_")
+	}
+	return identity
 }
 
 // askPIN answers, and reads keys up to # or a pause. An empty PIN chooses a rule without one, and * starts over.

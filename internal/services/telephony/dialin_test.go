@@ -18,7 +18,7 @@ import (
 func (l lab) meetingWithPIN() {
 	l.Helper()
 	l.create("rule", `{"roomId":"meeting","createRoom":true,"pin":"4711","numbers":["200"]}`)
-	l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+	l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"]}`)
 }
 
 func TestPINWithoutItsHash(t *testing.T) {
@@ -53,7 +53,7 @@ func TestSecondPINAfterAPause(t *testing.T) {
 func TestPINThatBeginsAnotherNeedsItsHash(t *testing.T) {
 	for keys, want := range map[string]string{"4711 22": "long", "4711 #": "short", "47 11 22": "long", "9 4711 *471122": "long", "11": "end"} {
 		simulate(t, 1, nil, func(l lab) {
-			l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+			l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"]}`)
 			for room, pin := range map[string]string{"short": "4711", "long": "471122", "end": "11"} {
 				l.create("rule", `{"roomId":%q,"createRoom":true,"pin":%q}`, room, pin)
 			}
@@ -111,7 +111,7 @@ func TestDrainingNodeTakesCallsOnlyIfItIsAlone(t *testing.T) {
 	for nodes, want := range map[int]int{1: 200, 2: 503} {
 		simulate(t, nodes, nil, func(l lab) {
 			l.office()
-			l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+			l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"]}`)
 			l.create("rule", `{"roomPrefix":"line","numbers":["200"]}`)
 			trunk := l.create("trunk", `{"direction":"outbound","numbers":["1"],"address":%q}`, l.server(l.Clients, "udp").Address())
 			first := l.dial("1", "100", 200)
@@ -130,7 +130,7 @@ func TestDrainingNodeTakesCallsOnlyIfItIsAlone(t *testing.T) {
 
 func TestHeadersBecomeAttributes(t *testing.T) {
 	simulate(t, 1, nil, func(l lab) {
-		const mapping = `{"direction":"inbound","numbers":["100","200"],"includeHeaders":"all","headersToAttributes":{%s}}`
+		const mapping = `{"direction":"inbound","numbers":["100","200"],"allowedAddresses":["0.0.0.0/0"],"includeHeaders":"all","headersToAttributes":{%s}}`
 		l.has(l.do(http.MethodPost, "/telephony/trunk", fmt.Sprintf(mapping, `"X-Forged":"sip.phoneNumber"`), http.StatusBadRequest), "X-Forged' has no effect")
 		l.create("trunk", mapping, `"X-Customer":"customer"`)
 		l.create("rule", `{"roomId":"open","createRoom":true,"numbers":["100"]}`)
@@ -193,7 +193,7 @@ func TestSIPAddressIsTheMediaAddressByDefault(t *testing.T) {
 func TestPhoneRingsWhileAJobIsPending(t *testing.T) {
 	secret := strings.Repeat("s", 32)
 	simulate(t, 1, map[string]string{"FJ_LIVEKIT_KEYS": "key: " + secret}, func(l lab) {
-		l.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`)
 		l.create("rule", `{"roomPrefix":"line"}`)
 		rings := func() time.Duration {
 			began := time.Now()

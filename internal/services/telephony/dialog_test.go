@@ -18,7 +18,7 @@ func TestRequestsOfAnIncomingCallFollowPermittedRoutes(t *testing.T) {
 		host := l.AddClients(20)
 		l.create("rule", `{"roomId":"office","createRoom":true}`)
 		l.create("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":[%q,%q]}`, l.Clients.Addr(), host.Addr())
-		l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"]}`)
 		l.create("trunk", `{"direction":"inbound","numbers":["300"],"allowedAddresses":["0.0.0.0/0"]}`)
 		for _, transport := range []string{"udp", "tcp"} {
 			other := l.server(host, transport)

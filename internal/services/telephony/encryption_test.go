@@ -23,8 +23,8 @@ func TestEncryptedTrunks(t *testing.T) {
 	env := map[string]string{"FJ_SIP_TLS_PORT": "5061", "FJ_SIP_TLS_CERT_PATH": cert, "FJ_SIP_TLS_KEY_PATH": private, "FJ_LOG_LEVEL": "debug"}
 	simulate(t, 1, env, func(l lab) {
 		l.office()
-		l.create("trunk", `{"direction":"inbound","numbers":["200"],"mediaEncryption":"allow"}`)
-		l.create("trunk", `{"direction":"inbound","numbers":["300"],"mediaEncryption":"require"}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"],"mediaEncryption":"allow"}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["300"],"allowedAddresses":["0.0.0.0/0"],"mediaEncryption":"require"}`)
 		caller := func(transport, number string) *telephone.Caller {
 			if transport == "udp" {
 				return l.caller(0, "7", number)
@@ -66,8 +66,8 @@ func TestEncryptedTrunks(t *testing.T) {
 
 func TestPlainTrunkReachesNoRuleOfAnEncryptedNumber(t *testing.T) {
 	simulate(t, 1, nil, func(l lab) {
-		l.create("trunk", `{"direction":"inbound","numbers":["300"],"mediaEncryption":"require"}`)
-		l.create("trunk", `{"direction":"inbound","numbers":["200"]}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["300"],"allowedAddresses":["0.0.0.0/0"],"mediaEncryption":"require"}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["200"],"allowedAddresses":["0.0.0.0/0"]}`)
 		l.create("rule", `{"roomId":"board","createRoom":true,"numbers":["300"]}`)
 		c := l.caller(0, "7", "300")
 		c.Target = "sip:200@10.77.0.1"

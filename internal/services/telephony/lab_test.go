@@ -156,6 +156,6 @@ func (l lab) logs(pattern string) {
 func (l lab) office() {
 	l.Helper()
 	l.do(http.MethodPost, "/room", `{"roomId":"office"}`, http.StatusCreated)
-	l.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+	l.create("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":[%q]}`, l.Clients.Addr())
 	l.create("rule", `{"roomId":"office"}`)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/telephone"
 )
@@ -16,7 +17,7 @@ func TestOnlyANumberPassesTheLock(t *testing.T) {
 	for _, hide := range []bool{false, true} {
 		simulate(t, 1, nil, func(l lab) {
 			l.do(http.MethodPost, "/room", `{"roomId":"office"}`, http.StatusCreated)
-			l.create("trunk", `{"direction":"inbound","numbers":["100"]}`)
+			l.create("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":[%q]}`, l.Clients.Addr())
 			l.create("rule", `{"roomId":"office","hidePhoneNumber":%t}`, hide)
 			returning := map[string]int{"anonymous": 486, "Restricted": 486, "sip:carrier.example": 486, "+15550111": 200, "tel:+15550122": 200}
 			for from := range returning {
@@ -27,6 +28,43 @@ func TestOnlyANumberPassesTheLock(t *testing.T) {
 				l.dial(from, "100", want)
 			}
 			l.dial("tel:+15550133", "100", 486)
+		})
+	}
+}
+
+func TestCallerOfAnOpenTrunkNeverReturns(t *testing.T) {
+	const secret = "0123456789abcdef0123456789abcdef"
+	trunks := map[string]func(lab){
+		"REST": func(l lab) {
+			refusal := l.do(http.MethodPost, "/telephony/trunk", `{"direction":"inbound","numbers":["100"]}`, http.StatusBadRequest)
+			l.has(refusal, "allowedAddresses")
+			l.create("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`)
+		},
+		"LiveKit": func(l lab) {
+			admin := l.Nodes[0].As(testkit.SignJWT(secret, `{"alg":"HS256"}`, `{"iss":"key","exp":4e9,"sip":{"admin":true}}`))
+			status, text, err := admin.Do(http.MethodPost, "/twirp/livekit.SIP/CreateSIPInboundTrunk", `{"trunk":{"numbers":["100"]}}`)
+			if status != http.StatusOK {
+				l.Fatal(status, text, err)
+			}
+		},
+	}
+
+	for name, addTrunk := range trunks {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, map[string]string{"FJ_LIVEKIT_KEYS": "key: " + secret}, func(l lab) {
+				l.do(http.MethodPost, "/room", `{"roomId":"office"}`, http.StatusCreated)
+				addTrunk(l)
+				l.create("rule", `{"roomId":"office"}`)
+
+				first := l.hangUp(l.dial("+15550111", "100", 200))
+				second := l.hangUp(l.dial("+15550111", "100", 200))
+				if first.Identity != "sip_+15550111" || second.Peer == first.Peer {
+					l.Errorf("%+v, and then %+v", first, second)
+				}
+
+				l.do(http.MethodPatch, "/room/office/meeting", `{"locked":true}`, http.StatusNoContent)
+				l.dial("+15550111", "100", 486)
+			})
 		})
 	}
 }
@@ -57,10 +95,10 @@ func TestForwardedCallFollowsItsRequestURI(t *testing.T) {
 		for round := range 8 {
 			a, b := fmt.Sprint(round, "01"), fmt.Sprint(round, "02")
 			if round%2 == 0 {
-				l.create("rule", `{"roomId":"a","createRoom":true,"trunkIds":[%q]}`, l.create("trunk", `{"direction":"inbound","numbers":[%q]}`, a))
-				l.create("rule", `{"roomId":"b","createRoom":true,"trunkIds":[%q]}`, l.create("trunk", `{"direction":"inbound","numbers":[%q]}`, b))
+				l.create("rule", `{"roomId":"a","createRoom":true,"trunkIds":[%q]}`, l.create("trunk", `{"direction":"inbound","numbers":[%q],"allowedAddresses":["0.0.0.0/0"]}`, a))
+				l.create("rule", `{"roomId":"b","createRoom":true,"trunkIds":[%q]}`, l.create("trunk", `{"direction":"inbound","numbers":[%q],"allowedAddresses":["0.0.0.0/0"]}`, b))
 			} else {
-				l.create("trunk", `{"direction":"inbound","numbers":[%q,%q]}`, a, b)
+				l.create("trunk", `{"direction":"inbound","numbers":[%q,%q],"allowedAddresses":["0.0.0.0/0"]}`, a, b)
 				l.create("rule", `{"roomId":"a","createRoom":true,"numbers":[%q]}`, a)
 				l.create("rule", `{"roomId":"b","createRoom":true,"numbers":[%q]}`, b)
 			}

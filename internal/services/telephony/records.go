@@ -196,6 +196,24 @@ func (t Trunk) check() error {
 	return cmp.Or(checkNumbers(t.Numbers, t.AllowedCallers), t.HeaderMapping.check(), checkSize(t))
 }
 
+// CheckSource refuses an inbound trunk that any host can call through, unless its addresses say so.
+// LiveKit's service must accept such a trunk.
+func (t Trunk) CheckSource() error {
+	if t.Direction == Inbound && len(t.AllowedAddresses) == 0 && t.isOpen() {
+		return invalid(`an inbound trunk needs allowedAddresses, a password or register; "allowedAddresses":["0.0.0.0/0"] lets any host call`)
+	}
+	return nil
+}
+
+// isOpen reports whether any host can call through an inbound trunk, and so claim any caller's number.
+func (t Trunk) isOpen() bool {
+	allowsAll := slices.ContainsFunc(t.networks(), func(p netip.Prefix) bool { return p.Bits() == 0 })
+	if t.Register { // its allowed addresses need no password
+		return allowsAll
+	}
+	return t.Password == "" && (allowsAll || len(t.AllowedAddresses) == 0)
+}
+
 // CheckEffects refuses a field that is set, but has no effect. LiveKit's service must accept such a trunk.
 func (t Trunk) CheckEffects() error {
 	fields := t.withoutEffect()

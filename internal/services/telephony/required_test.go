@@ -19,7 +19,7 @@ func withEncryptedCall(t *testing.T, test func(lab, *telephone.Caller, telephone
 	t.Helper()
 	cert, key := selfSigned(t)
 	simulate(t, 1, map[string]string{"FJ_SIP_TLS_PORT": "5061", "FJ_SIP_TLS_CERT_PATH": cert, "FJ_SIP_TLS_KEY_PATH": key}, func(l lab) {
-		l.create("trunk", `{"direction":"inbound","numbers":["300"],"mediaEncryption":"require"}`)
+		l.create("trunk", `{"direction":"inbound","numbers":["300"],"allowedAddresses":["0.0.0.0/0"],"mediaEncryption":"require"}`)
 		l.create("rule", `{"roomId":"board","createRoom":true}`)
 		conn := tls.Client(l.connect("tcp", "10.77.0.1:5061"), &tls.Config{InsecureSkipVerify: true}) // the certificate is from the real clock's time
 		caller := telephone.NewCallerOn(l, conn, "sip:7@carrier.example", "300")

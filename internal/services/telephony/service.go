@@ -44,6 +44,8 @@ type Rooms interface {
 	// Ensure creates a room unless it exists. config is LiveKit's RoomConfiguration as JSON, or nil.
 	Ensure(ctx context.Context, name string, config json.RawMessage) error
 	Check(name string, config json.RawMessage) error
+	// MayRecognize reports whether a room may treat an identity better than a new one. It does if that is unknown.
+	MayRecognize(ctx context.Context, id room.ID, identity string) bool
 }
 
 // Options configure a Service.

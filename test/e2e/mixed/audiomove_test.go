@@ -70,7 +70,7 @@ func (l *scaleListeners) addAgent(t *testing.T, n *spanlab.Node, room string) {
 
 // addPhone calls the room. The phone sends a packet every two seconds, which keeps its call alive.
 func (l *scaleListeners) addPhone(t *testing.T, c *spanlab.Cluster, n *spanlab.Node, room string) {
-	n.Request(http.MethodPost, "/telephony/trunk", `{"direction":"inbound","numbers":["100"]}`, nil)
+	n.Request(http.MethodPost, "/telephony/trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`, nil)
 	n.Request(http.MethodPost, "/telephony/rule", fmt.Sprintf(`{"roomId":%q}`, room), nil)
 	media, err := c.Clients.Simulated.NewProcess().ListenUDP(netip.MustParseAddrPort(c.Clients.Addr() + ":4000"))
 	if err != nil {

@@ -110,8 +110,8 @@ func TestCallsMustMatchATrunkAndARule(t *testing.T) {
 		trunk := func(fields string) string { return l.addPhoneRecord("trunk", `{"direction":"inbound",`+fields+`}`) }
 		open := trunk(`"numbers":["100","500","600"],"allowedAddresses":["` + l.Clients.Addr() + `"]`)
 		trunk(`"numbers":["200"],"allowedAddresses":["` + l.Nodes[0].Host.Addr() + `"]`)
-		trunk(`"numbers":["300"],"allowedCallers":["7"]`)
-		trunk(`"numbers":["700"]`)
+		trunk(`"numbers":["300"],"allowedCallers":["7"],"allowedAddresses":["0.0.0.0/0"]`)
+		trunk(`"numbers":["700"],"allowedAddresses":["0.0.0.0/0"]`)
 		l.addPhoneRecord("trunk", `{"direction":"outbound","numbers":["400"],"address":"`+l.Clients.Addr()+`"}`)
 		rule := l.addPhoneRecord("rule", `{"roomPrefix":"line","numbers":["100","101","200","300","400"]}`)
 		l.addPhoneRecord("rule", `{"roomPrefix":"line","numbers":["500"],"callers":["7"]}`)
@@ -143,7 +143,7 @@ func TestCallsMustMatchATrunkAndARule(t *testing.T) {
 func TestRuleChecksItsPIN(t *testing.T) {
 	withDialIn(t, func(t *testing.T, l *serviceLab) {
 		n, office := l.Nodes[0], apiRequest{http.MethodGet, "/room/office", ""}
-		l.addPhoneRecord("trunk", `{"direction":"inbound","numbers":["100"]}`)
+		l.addPhoneRecord("trunk", `{"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`)
 		l.addPhoneRecord("rule", `{"roomId":"office","createRoom":true,"pin":"42"}`)
 		wrong := l.invite("a wrong PIN", l.newCaller("7", "100"), 200)
 		wrong.Press("4#421##")
@@ -159,19 +159,20 @@ func TestRuleChecksItsPIN(t *testing.T) {
 
 func TestInvalidTrunksAndRulesAreRefused(t *testing.T) {
 	withDialIn(t, func(t *testing.T, l *serviceLab) {
-		const in = `"direction":"inbound",`
+		const in = `"direction":"inbound","allowedAddresses":["0.0.0.0/0"],`
 		out, large := `"direction":"outbound","address":"`+l.Clients.Addr()+`",`, strings.Repeat("x", 64<<10)
 		l.addPhoneRecord("trunk", `{`+in+`"numbers":["100"]}`)
 		l.addPhoneRecord("rule", `{"roomId":"a","pin":"42"}`)
 		outbound := l.addPhoneRecord("trunk", `{`+out+`"numbers":["1"]}`)
 		for _, c := range []struct{ kind, fields, want string }{
 			{"trunk", `"numbers":["2"]`, "the direction must be"},
-			{"trunk", `"direction":"inbound"`, "needs numbers, allowed addresses or a password"},
+			{"trunk", `"direction":"inbound"`, "needs allowedAddresses, a password or register"},
+			{"trunk", `"direction":"inbound","numbers":["2"],"allowedCallers":["7"]`, "needs allowedAddresses, a password or register"},
 			{"trunk", in + `"numbers":["3"],"username":"a"`, "both a username and a password"},
 			{"trunk", in + `"numbers":["4"],"authPassword":"b"`, "authPassword"},
 			{"trunk", in + `"numbers":1`, "cannot be of the type"},
 			{"trunk", in + `"numbers":["5"],"address":"` + l.Clients.Addr() + `"`, "instead of an address"},
-			{"trunk", in + `"numbers":["6"],"allowedAddresses":["a"]`, "CIDR"},
+			{"trunk", `"direction":"inbound","numbers":["6"],"allowedAddresses":["a"]`, "CIDR"},
 			{"trunk", in + `"numbers":["1@a"]`, "not a phone number"},
 			{"trunk", in + `"numbers":["7"],"metadata":"` + large + `"`, "a record may have"},
 			{"trunk", in + `"numbers":["+100"]`, "takes the same calls"},

@@ -148,7 +148,7 @@ func TestRefusalsOfComponentsNameARemedy(t *testing.T) {
 			{component + `{"type":"file","options":{"filePath":"talk.mp4"}}`, "Prefer: advice", 404, "File not found", "file_component_sources"},
 
 			{`POST /telephony/call {"trunkId":"main","phoneNumber":"1","roomId":"a"}`, "", 404, "", "GET /telephony/trunk"},
-			{`POST /telephony/trunk {"direction":"inbound","numbers":["100"]}`, "", 201, "", "FJ_SIP_DIAL_IN=true"},
+			{`POST /telephony/trunk {"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`, "", 201, "", "FJ_SIP_DIAL_IN=true"},
 			{`POST /telephony/rule {"roomId":"a","pin":"1"}`, "", 201, "", "FJ_SIP_DIAL_IN=true"},
 			{`POST /telephony/rule {"roomId":" office ","pin":"2"}`, "", 201, "", "'roomId' has a space"},
 			{`POST /telephony/rule {"roomId":"office","pin":"3"}`, "", 201, "", `"createRoom":true`},
@@ -163,7 +163,7 @@ func TestRefusalsOfComponentsNameARemedy(t *testing.T) {
 func TestDialInDrawsNoWarningWhenItIsOn(t *testing.T) {
 	simlab.Simulate(t, func(t *testing.T) {
 		sendFirstRequests(t, map[string]string{"FJ_COMPONENTS_USED": "sip", "FJ_SIP_IP": "192.0.2.1", "FJ_SIP_DIAL_IN": "true"}, []firstRequest{
-			{`POST /telephony/trunk {"direction":"inbound","numbers":["100"]}`, "", 201, "", ""},
+			{`POST /telephony/trunk {"direction":"inbound","numbers":["100"],"allowedAddresses":["0.0.0.0/0"]}`, "", 201, "", ""},
 			{`POST /telephony/rule {"roomId":"office","createRoom":true}`, "", 201, "", ""},
 		})
 	})

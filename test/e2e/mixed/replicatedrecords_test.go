@@ -45,7 +45,7 @@ func replicatedKinds() map[string]replicatedKind {
 		"removed peer": {write: removePeer},
 		"signing key":  {write: signWithGeneratedKey, restarts: true},
 		"trunk": {records: &recordAPI{
-			idField: "id", create: apiRequest{"POST", "/telephony/trunk", `{"direction":"inbound","numbers":["+1555$n"]}`},
+			idField: "id", create: apiRequest{"POST", "/telephony/trunk", `{"direction":"inbound","numbers":["+1555$n"],"allowedAddresses":["0.0.0.0/0"]}`},
 			list: apiRequest{"GET", "/telephony/trunk", ""}, remove: apiRequest{"DELETE", "/telephony/trunk/$id", ""},
 		}},
 		"rule": {records: &recordAPI{

@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 
@@ -12,6 +14,9 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/room"
 )
+
+// lookupLimit bounds how long a phone rings for a lookup of its room.
+const lookupLimit = 5 * time.Second
 
 // Rooms implements telephony.Rooms. Like a client's, a call's room is not stored.
 type Rooms func() rooms.Rooms
@@ -46,6 +51,18 @@ func (r Rooms) Ensure(ctx context.Context, name string, config json.RawMessage) 
 		})
 	}
 	return err
+}
+
+// MayRecognize implements telephony.Rooms.
+func (r Rooms) MayRecognize(ctx context.Context, id room.ID, identity string) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
+	defer cancel()
+
+	found, err := r().Service.Get(ctx, id)
+	if err != nil {
+		return !errors.Is(err, room.ErrNotFound)
+	}
+	return found.Meeting.Restricted() || slices.ContainsFunc(found.Peers, func(p room.Peer) bool { return p.Identity.Subject == identity })
 }
 
 func configOf(text json.RawMessage) (c *lkpb.RoomConfiguration, err error) {
