@@ -29,7 +29,7 @@ func (a Rule) Allows(host string, addr netip.Addr) bool {
 	if !a.Public && len(a.Prefixes) == 0 && len(a.Hosts) == 0 {
 		return true
 	}
-	if a.Public && isPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+	if a.Public && IsPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return p.Contains(addr) }) {
 		return true
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
@@ -59,9 +59,9 @@ func (a Rule) Refuses(ctx context.Context, host string) bool {
 	return err == nil && !slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return a.Allows(host, addr) })
 }
 
-// isPublic excludes the special ranges of RFC 6890 and its updates that a
+// IsPublic excludes the special ranges of RFC 6890 and its updates that a
 // server must not be made to reach.
-func isPublic(addr netip.Addr) bool {
+func IsPublic(addr netip.Addr) bool {
 	if !addr.IsGlobalUnicast() || addr.IsPrivate() {
 		return false
 	}
