@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
@@ -50,6 +51,7 @@ type DNS struct {
 	opts    DNSOptions
 	base    string // alive name with @
 	trouble *logx.Repeats
+	empty   atomic.Pointer[[]string] // see EmptyQueries
 }
 
 // NewDNS makes the strategy.
@@ -166,7 +168,26 @@ func (d *DNS) ask(ctx context.Context) finding {
 	for _, query := range d.opts.Queries {
 		questions = append(questions, func() finding { return d.query(ctx, query) })
 	}
-	return join(atOnce(questions))
+	findings := atOnce(questions)
+
+	var empty []string
+	for i, f := range findings {
+		isAnswered := f.err == nil || errors.Is(f.err, ErrNoSuchName)
+		if isAnswered && f.empty() {
+			empty = append(empty, d.opts.Queries[i])
+		}
+	}
+	d.empty.Store(&empty)
+
+	return join(findings)
+}
+
+// EmptyQueries are those for which the name server had no record of the configured types at the last poll.
+func (d *DNS) EmptyQueries() []string {
+	if empty := d.empty.Load(); empty != nil {
+		return *empty
+	}
+	return nil
 }
 
 // query looks one name up, for addresses, SRV records or both.
