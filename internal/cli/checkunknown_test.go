@@ -11,17 +11,17 @@ import (
 )
 
 // The names are the server's, which the check's own environment need not have.
-func TestUnknownVariablesChangeNoStatus(t *testing.T) {
+func TestUnknownVariablesFailOnlyTheStrictCheck(t *testing.T) {
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprint(w, `{"data":{"members":1,"unknownVariables":["FJ_REQUIRE_SIGNED_URL"]}}`)
 	}))
 	defer api.Close()
 	sys := config.Env(map[string]string{"FJ_PORT": api.URL[strings.LastIndex(api.URL, ":")+1:]})
 
-	for _, flags := range []string{"", "--strict", "--peers --strict", "--json --strict"} {
+	for flags, want := range map[string]int{"": exitOK, "--peers": exitOK, "--json": exitOK, "--strict": exitFailure, "--json --strict": exitFailure} {
 		var out, warnings strings.Builder
 		status := dispatch(strings.Fields("fjord check "+flags), call{stdout: &out, stderr: &warnings, sys: sys})
-		if status != exitOK || !strings.Contains(warnings.String(), "warning: FJ_REQUIRE_SIGNED_URL is not a variable") {
+		if status != want || !strings.Contains(warnings.String(), "warning: FJ_REQUIRE_SIGNED_URL is not a variable") {
 			t.Errorf("fjord check %s: status %d: %s%s", flags, status, &out, &warnings)
 		}
 	}
