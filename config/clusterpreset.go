@@ -192,7 +192,10 @@ func finishPreset(r *reader) {
 		derive(clusterServersName, "FJ_ROOM_ROUTING", func() { c.RoomRouting = RoutingSpanning })
 	}
 	if c.Domain != "" && !r.set("FJ_CHECK_ORIGIN") {
-		c.derived = append(c.derived, "FJ_CHECK_ORIGIN") // its default is the host, which all nodes share
+		c.derived["FJ_CHECK_ORIGIN"] = "FJ_DOMAIN" // its default is the host, which all nodes share
+	}
+	if _, isIP := parseIP(c.Domain); c.ACME.Used() && c.WebRTC.Used && !isIP {
+		derive(clusterServersName, "FJ_ACME_ADDRESSES", func() { c.ACME.Addresses = true })
 	}
 	if c.Domain != "" && c.RoomRouting == RoutingSpanning {
 		derive("FJ_DOMAIN", "FJ_PEER_HOST", func() { c.PeerHost = c.Host })

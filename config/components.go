@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,13 +26,13 @@ func componentVariables() []Variable {
 	}
 	return inGroup(GroupComponents, []Variable{
 		{
-			Name: "FJ_COMPONENTS_USED", Type: "names separated by spaces or commas", Default: "none", clusterWide: true,
-			Doc:  "Components allowed on this node: `hls`, `rtsp`, `file`, `sip`, `recording`, `rtmp`.",
+			Name: "FJ_COMPONENTS_USED", Type: "names separated by spaces or commas", Default: "all but `sip`", clusterWide: true,
+			Doc:  "Components allowed on this node: `hls`, `rtsp`, `file`, `sip`, `recording`, `rtmp`. An empty value allows none.",
 			read: readComponents,
 			show: func(c Config) string { return strings.Join(c.ComponentsUsed, " ") },
 		},
 		{
-			Name: "FJ_REQUIRE_SIGNED_URLS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
+			Name: "FJ_REQUIRE_SIGNED_URLS", Ancestor: noAncestor, Type: "boolean", Default: "true; in a trial false", Boolean: true, clusterWide: true,
 			Doc:  "Serve live and stored HLS streams only for a signed URL or the API token, not to every client that knows the room's id.",
 			read: boolean("FJ_REQUIRE_SIGNED_URLS", func(c *Config) *bool { return &c.RequireSignedURLs }),
 			show: func(c Config) string { return strconv.FormatBool(c.RequireSignedURLs) },
@@ -58,7 +57,7 @@ func componentVariables() []Variable {
 		},
 		{
 			Name: "FJ_SIP_IP", Type: "IP address", Default: "the media address",
-			Doc:  "Address for SIP and SDP. The component `sip` requires it unless `FJ_WEBRTC_TURN_IP` or `FJ_DOMAIN` gives the node a media address.",
+			Doc:  "Address for SIP and SDP. The component `sip` requires it if the media address is loopback.",
 			read: func(*reader, value) {}, // checked by finishComponents
 			show: func(c Config) string { return c.SIPIP },
 		},
@@ -186,31 +185,26 @@ func readComponents(r *reader, v value) {
 	}
 }
 
-// jellyfishComponents allows what Jellyfish 0.5 did: all components but phones, with a
-// variable for phones and one against recordings. Its configuration is told by its names.
-func jellyfishComponents(r *reader) {
+// defaultComponents allows all components but phones, which need an address. Jellyfish 0.5 has a
+// variable for phones, and one against recordings.
+func defaultComponents(r *reader) {
 	if r.set("FJ_COMPONENTS_USED") {
 		return
 	}
-	used := []string{"hls", "rtsp", "file"}
-	theirs := r.usesJellyfishNames()
+
+	r.c.ComponentsUsed = []string{"hls", "rtsp", "file", "rtmp"}
 	for _, v := range []struct {
 		name, component string
 		is              bool // when it is not set
 	}{{"JF_RECORDING_USED", "recording", true}, {"JF_SIP_USED", "sip", false}} {
 		if text, ok := r.sys.LookupEnv(v.name); ok {
-			theirs = true
 			if v.is, ok = parseBool(text); !ok {
 				r.problem(v.name, "Expected true or false, got: "+text, "set %s to true or false", v.name)
 			}
 		}
 		if v.is {
-			used = append(used, v.component)
+			r.c.ComponentsUsed = append(r.c.ComponentsUsed, v.component)
 		}
-	}
-	if theirs {
-		r.c.ComponentsUsed = used
-		r.note(slog.LevelWarn, "FJ_COMPONENTS_USED", "FJ_COMPONENTS_USED is not set, but variables of Jellyfish are: as there, these components are allowed: "+strings.Join(used, " "))
 	}
 }
 
@@ -235,7 +229,7 @@ func finishSIPTLS(r *reader) {
 
 // finishComponents checks what the allowed components need.
 func finishComponents(r *reader) {
-	jellyfishComponents(r)
+	defaultComponents(r)
 	finishRTMP(r)
 	finishSIPTLS(r)
 	if !slices.Contains(r.c.ComponentsUsed, "sip") {

@@ -9,6 +9,7 @@ package config
 
 import (
 	"net/netip"
+	"strings"
 	"time"
 )
 
@@ -54,8 +55,8 @@ type Config struct {
 	MaxRooms           int           // rooms on this node; 0: no limit
 	MaxForwardedTracks int           // forwarded tracks on this node from which it takes no rooms; 0: no limit
 	DrainTimeout       time.Duration // how long SIGTERM lets rooms end by themselves; 0: not at all
-	RestartInPlace     bool          // after SIGTERM, this server returns with its ResourcesBasePath
-	RestartKeepsRooms  bool          // SIGTERM stores all rooms of a single server, which then stops at once
+	RestartInPlace     bool          // this server returns with its ResourcesBasePath, so a single one stores its rooms at SIGTERM
+	RestartNeverWaits  bool          // it then stops at once, whatever DrainTimeout is
 	WebhookAllow       WebhookAllow
 	RTMPAllow          WebhookAllow
 	JoinKey            Secret   // verifies join tokens; empty: none is accepted
@@ -63,19 +64,17 @@ type Config struct {
 	JoinAudience       string   // their claim aud must name it; empty: not required
 	WebhookSecret      Secret   // key that signs webhooks, as bytes; empty: they are not signed
 	OldWebhookSecret   Secret   // signs them as well; empty: none
-	WebhookTopics      []string // opt-in notifications that webhooks get; no repetitions
+	WebhookTopics      []string // Fjord's own notifications that all webhooks get, without repetitions; nil: by the format
 	WebhookURL         Secret   // of rooms without their own; it may contain credentials
 	OldWebhookURL      Secret   // an earlier WebhookURL, which it replaces in rooms and events
-	WebhookJSON        bool     // webhooks are JSON, not protobuf
-	DisconnectReasons  bool     // protobuf notifications have the field reason
-	PeerTypes          bool     // notifications name the type of WebRTC peers too
+	WebhookFormat      string   // of all webhooks, WebhookJSON or WebhookProtobuf; empty: by the kind of URL
 	ReportMemory       int      // MiB for the call reports of ended connections
 
 	EventRetention   time.Duration // of the event log
 	EventLogSize     int           // MiB
 	WebhookRetryTime time.Duration
 
-	ComponentsUsed []string // of hls, rtsp, file, sip, recording; no repetitions
+	ComponentsUsed []string // of hls, rtsp, file, sip, recording, rtmp; no repetitions
 	SIPIP          string   // external address of SIP components; empty unless sip is used, or if it is the media address
 	SIPPort        int      // UDP
 	SIP            SIP
@@ -105,8 +104,10 @@ type Config struct {
 	RoomPlacement         string // PlacementReserved or PlacementPlain
 
 	sources map[string]string // variable → the name it was read by, absent: default
-	derived []string          // variables whose value follows from FJ_DOMAIN
+	derived map[string]string // variable → the one from which its value follows
 	unknown []string          // FJ_ names of the environment that are not variables
+
+	refusals Problems
 }
 
 // UnknownVariables returns the sorted FJ_ names that are set but ignored. Most are misspelt.
@@ -115,18 +116,28 @@ func (c Config) UnknownVariables() []string { return c.unknown }
 // TLS reports whether the HTTP listener speaks HTTPS.
 func (c Config) TLS() bool { return c.SSLCertPath != "" || c.ACME.Used() }
 
-// RESTChecksOrigin reports whether FJ_CHECK_ORIGIN goes for REST as well as for websockets:
-// the API token is the one that everybody can read in the manual, and keeps no web page
-// out. Fishjam's answers to such pages stay what they are unless the variable is set.
-func (c Config) RESTChecksOrigin() bool {
-	known := c.ServerAPIToken == developmentToken || c.OldAPIToken == developmentToken
-	return c.Development || known && c.IsSet("FJ_CHECK_ORIGIN")
+// Trial reports whether the API token is the manual's, set or not. Anyone knows a trial's secrets, so
+// it serves only its own network. Every other server refuses such secrets.
+func (c Config) Trial() bool { return c.ServerAPIToken == developmentToken }
+
+// RESTChecksOrigin reports whether FJ_CHECK_ORIGIN goes for REST as well as for websockets,
+// because a token that the server accepts is public, and keeps no web page out.
+func (c Config) RESTChecksOrigin() bool { return c.Trial() || c.OldAPIToken == developmentToken }
+
+// RestartWaits reports whether a single server that has stored its rooms waits for the calls that cannot reconnect.
+func (c Config) RestartWaits() bool {
+	return !c.RestartNeverWaits && c.DrainTimeout > 0 && c.IsChosen("FJ_DRAIN_TIMEOUT")
 }
 
 // IsSet reports whether a variable of the table, its flag or its file was given.
 func (c Config) IsSet(variable string) bool {
 	_, ok := c.sources[variable]
 	return ok
+}
+
+// IsChosen is IsSet, but false for the default of an image, a unit or a chart.
+func (c Config) IsChosen(variable string) bool {
+	return c.IsSet(variable) && !strings.HasPrefix(c.sources[variable], imagePrefix)
 }
 
 // S3 holds the node-wide storage credentials for recordings. Either all of
@@ -156,6 +167,7 @@ type WebRTC struct {
 	Used         bool
 	TurnIP       netip.Addr // address announced to clients; of TurnHosts, the first IP address, if any
 	TurnHosts    string     // all addresses and host names, separated by commas; empty: only TurnIP
+	TurnName     string     // the name in FJ_DOMAIN or FJ_HOST whose addresses are announced; TurnIP is then invalid
 	TurnListenIP netip.Addr // address the media sockets bind to
 	TurnPortMin  int        // 0–65535
 	TurnPortMax  int        // TurnPortMin–65535
@@ -169,9 +181,7 @@ type WebRTC struct {
 	TurnTLSCertPath  string // PEM certificate chain; set when TurnTLSPort is, unless ACME provides it
 	TurnTLSKeyPath   string // PEM private key; set when TurnTLSPort is
 
-	TurnTCPOnHTTPS    bool // the HTTPS port is to serve TURN over plain TCP too
-	TurnSharedTCPPort int  // that port, if it does; 0: it does not
-	HidePrivateIP     bool // from clients on the Internet
+	TurnSharedTCPPort int // the HTTPS port, if it serves TURN over plain TCP too; 0: it does not
 
 	// With neither of these, the kernel's release decides about UDP segmentation.
 	SegmentationOn, SegmentationOff bool

@@ -72,9 +72,9 @@ func gossipVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.Dist.Gossip.Broadcast) },
 		},
 		{
-			Name: "FJ_DIST_GOSSIP_SECRET", Ancestor: noAncestor, Type: "string", Default: "none: plain packets", Secret: true, HasFile: true,
-			Doc:  "Encrypts the packets (libcluster's `secret`); the same on all nodes.",
-			read: whenDist(secret(func(c *Config) *Secret { return &c.Dist.Gossip.Secret })),
+			Name: "FJ_DIST_GOSSIP_SECRET", Ancestor: noAncestor, Type: "string", Default: "none; required without verified TLS, except in a trial", Secret: true, HasFile: true,
+			Doc:  "Encrypts the packets (libcluster's `secret`); the same on all nodes. An empty value asks for plain packets.",
+			read: whenDist(readGossipSecret),
 			show: func(c Config) string { return string(c.Dist.Gossip.Secret) },
 		},
 		{

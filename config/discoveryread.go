@@ -65,6 +65,13 @@ func readDNSNames(r *reader, v value) {
 	r.c.Dist.SRVHosts = v.text == "host"
 }
 
+// readGossipSecret takes an empty variable, but no empty file, which is more likely a secret that has failed to arrive.
+func readGossipSecret(r *reader, v value) {
+	if v.text != "" || r.set(v.variable+"_FILE") {
+		secret(func(c *Config) *Secret { return &c.Dist.Gossip.Secret })(r, v)
+	}
+}
+
 func isMulticast(addr netip.Addr) bool { return addr.IsMulticast() }
 
 // gossipAddress is a variable with an IPv4 address, which valid, unless nil,

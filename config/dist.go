@@ -105,6 +105,9 @@ type DistTLS struct {
 // Used reports whether links are encrypted.
 func (t DistTLS) Used() bool { return t.CertPath != "" || t.Derived }
 
+// Verified reports whether a node needs a certificate to connect.
+func (t DistTLS) Verified() bool { return t.Used() && t.Verify != VerifyNone }
+
 // Gossip is libcluster's UDP multicast.
 type Gossip struct {
 	Port      int    // 1–65535

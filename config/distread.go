@@ -215,7 +215,7 @@ func readEPMDAddress(r *reader, v value) {
 // finishDist checks what the variables of distribution ask of each other.
 func finishDist(r *reader) {
 	if !r.distMatters {
-		r.noteLoneNode()
+		r.refuseLoneNode()
 		finishToolPort(r)
 		return
 	}
@@ -233,15 +233,15 @@ func finishDist(r *reader) {
 	finishDistTLS(r)
 }
 
-// noteLoneNode says that other nodes were configured, and distribution was not. Who sets
+// refuseLoneNode stops a server for which other nodes were configured, and distribution was not. Who sets
 // FJ_DIST_ENABLED to false wants that.
-func (r *reader) noteLoneNode() {
+func (r *reader) refuseLoneNode() {
 	if r.set("FJ_DIST_ENABLED") {
 		return
 	}
 	for _, name := range []string{"FJ_DIST_NODES", "FJ_DIST_QUERY", "FJ_DIST_KUBERNETES_SERVICE", "FJ_DIST_STRATEGY_NAME"} {
 		if v := r.seen[name]; strings.TrimSpace(v.text) != "" {
-			r.note(slog.LevelWarn, v.name, v.name+" is set, but FJ_DIST_ENABLED is not: this node runs alone. Set FJ_DIST_ENABLED=true to have it join the others")
+			r.refuse("FJ_DIST_ENABLED", v.name+" is set, but FJ_DIST_ENABLED is not, so this node would run alone.", "set FJ_DIST_ENABLED to true to join the others, or to false to run alone")
 			return
 		}
 	}

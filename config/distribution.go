@@ -66,7 +66,7 @@ func discoveryVariables() []Variable {
 			show: func(c Config) string { return c.Dist.NodeName },
 		},
 		{
-			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie", Secret: true, HasFile: true, clusterWide: true,
+			Name: "FJ_DIST_COOKIE", Type: "string", Default: "fishjam_cookie, only in a trial or on loopback", Secret: true, HasFile: true, clusterWide: true,
 			Doc:  "Erlang cookie. If it is unset, `FJ_CLUSTER_SECRET` determines it; that cookie stays accepted when you set another. It authenticates nodes but encrypts nothing: keep the cluster in a private network, or use TLS.",
 			read: readCookie(func(d *Dist, cookie Secret) { d.Cookie, d.CookieSet = cookie, true }),
 			show: func(c Config) string { return string(c.Dist.Cookie) },

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -40,18 +39,14 @@ type ACME struct {
 func (a ACME) Used() bool { return a.Directory != "" }
 
 // MediaFollowsDomain reports whether the media address is the one that Domain resolves to.
-// Load then leaves WebRTC.TurnIP invalid, so that no command depends on a name server.
-func (c Config) MediaFollowsDomain() bool {
-	_, isIP := parseIP(c.Domain)
-	return !isIP && slices.Contains(c.derived, "FJ_WEBRTC_TURN_IP")
-}
+func (c Config) MediaFollowsDomain() bool { return c.Domain != "" && c.WebRTC.TurnName != "" }
 
 func domainVariables() []Variable {
 	return []Variable{
 		httpsVariable(),
 		{
 			Name: "FJ_DOMAIN", Ancestor: noAncestor, Type: "domain name", Default: "unset",
-			Doc: "Public name of this node, which turns on [automatic HTTPS](../operate/https.md), and changes the defaults of addresses, ports and the resources folder. " +
+			Doc: "Public name of this node, which turns on [automatic HTTPS](../operate/https.md), and changes the defaults of addresses and ports. " +
 				"Unless `FJ_HTTPS` or `FJ_SSL_CERT_PATH` says otherwise, Fjord obtains a certificate, and accepts the CA's terms for you.",
 			read: readDomain,
 			show: func(c Config) string { return c.Domain },
@@ -81,7 +76,7 @@ func domainVariables() []Variable {
 			show: func(c Config) string { return c.ACME.StoragePath },
 		},
 		{
-			Name: "FJ_ACME_ADDRESSES", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
+			Name: "FJ_ACME_ADDRESSES", Ancestor: noAncestor, Type: "boolean", Default: "false; true with `FJ_CLUSTER_SERVERS`", Boolean: true,
 			Doc: "Each node also obtains a [certificate for its public address](../operate/https.md#a-certificate-for-each-nodes-address), at which clients can reach it without DNS. " +
 				"A client that sends no SNI then gets that certificate instead of the one for `FJ_DOMAIN`.",
 			read: boolean("FJ_ACME_ADDRESSES", func(c *Config) *bool { return &c.ACME.Addresses }),
@@ -122,7 +117,7 @@ func readDomain(r *reader, v value) {
 	case strings.TrimSpace(v.text) == "":
 		r.problem(v.name, "The value is empty.", example+", or unset it", v.name)
 	case isIP && r.c.HTTPS == "":
-		refuse("is an IP address, not a domain name", example+"; without a name, add FJ_HTTPS=self-signed, or FJ_HTTPS=acme for a public address, or set FJ_HOST and FJ_WEBRTC_TURN_IP instead", v.name)
+		refuse("is an IP address, not a domain name", example+"; without a name, add FJ_HTTPS=self-signed, or FJ_HTTPS=acme for a public address, or set FJ_HOST instead", v.name)
 	case isIP && (!addr.IsGlobalUnicast() || addr.Zone() != ""):
 		refuse("is not an address at which clients reach this server", "set %s to its address on the network", v.name)
 	case isIP && r.c.HTTPS == HTTPSACME && !ipscope.IsPublic(addr.Unmap()):
@@ -207,13 +202,12 @@ func finishDomain(r *reader) {
 	derive := func(variable string, set func()) {
 		if !r.set(variable) {
 			set()
-			c.derived = append(c.derived, variable)
+			c.derived[variable] = "FJ_DOMAIN"
 		}
 	}
 	publicPort := httpsPort
 	if c.HTTPS != HTTPSProxy {
 		derive("FJ_IP", func() { c.IP = netip.IPv4Unspecified() }) // a wildcard listener accepts IPv6 too
-		derive("FJ_PORT", func() { c.Port = httpsPort })
 		publicPort = c.Port
 		noteOtherHost(r)
 		if c.Port != httpPort {
@@ -222,7 +216,7 @@ func finishDomain(r *reader) {
 	}
 	derive("FJ_HOST", func() { c.Host = strings.TrimSuffix(net.JoinHostPort(c.Domain, strconv.Itoa(publicPort)), ":443") })
 	if w := &c.WebRTC; w.Used {
-		derive("FJ_WEBRTC_TURN_IP", func() { w.TurnIP, _ = parseIP(c.Domain) }) // a name leaves it invalid
+		derive("FJ_WEBRTC_TURN_IP", func() { w.follow(c.Domain) })
 		derive("FJ_WEBRTC_TURN_LISTEN_IP", func() { w.TurnListenIP = netip.IPv4Unspecified() })
 		derive("FJ_WEBRTC_TURN_PORT_RANGE", func() { w.TurnPortMax = w.TurnPortMin })
 	}

@@ -51,7 +51,7 @@ func TestDomainAsUsersTypeIt(t *testing.T) {
 func TestDomainDerivesWhatIsNotSet(t *testing.T) {
 	derived := env{
 		"FJ_HOST": "call.example.com", "FJ_IP": "0.0.0.0", "FJ_PORT": "443", "FJ_REDIRECT_PORT": "80",
-		"FJ_WEBRTC_TURN_IP": "", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_PORT_RANGE": "50000-50000",
+		"FJ_WEBRTC_TURN_IP": "call.example.com", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_PORT_RANGE": "50000-50000",
 	}
 	for variable, value := range (env{
 		"FJ_LOG_LEVEL": "info", "FJ_HOST": "lb.example.com", "FJ_IP": "192.0.2.1", "FJ_PORT": "8443", "FJ_REDIRECT_PORT": "8080",

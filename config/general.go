@@ -15,7 +15,7 @@ func generalVariables() []Variable {
 		{
 			Name: "FJ_SERVER_API_TOKEN", Type: "string", Default: "none; without one: development mode", Secret: true, HasFile: true, clusterWide: true,
 			Doc: "Secret that your backend sends with REST requests (`Authorization: Bearer …`) and on the server websocket. Without one Fjord starts in development " +
-				"mode: token `development`, port 5002, loopback addresses only.",
+				"mode: token `development`, port 5002, loopback addresses only. With that token, set or not, the server is a [trial](../operate/security.md#trials).",
 			read: readAPIToken(func(c *Config) *Secret { return &c.ServerAPIToken }),
 			show: func(c Config) string { return string(c.ServerAPIToken) },
 		},
@@ -67,8 +67,8 @@ func generalVariables() []Variable {
 		{
 			Name: "FJ_CHECK_ORIGIN", Type: "true, false, :conn or origins", Default: "true",
 			Doc: "Which web pages may open websockets: those on `FJ_HOST`'s host (`true`), all (`false`), those on the host that was asked " +
-				"(`:conn`, which heeds `Forwarded` and `X-Forwarded-Proto` and `-Host` of proxies), or those on a list besides, separated by spaces or commas (`host`, `//host:port`, `//*.host`, `scheme://host`). In development mode this goes " +
-				"for REST too, and pages on loopback and 10.0.2.2 are let in besides; likewise with the token `development` once this is set. " +
+				"(`:conn`, which heeds `Forwarded` and `X-Forwarded-Proto` and `-Host` of proxies), or those on a list besides, separated by spaces or commas (`host`, `//host:port`, `//*.host`, `scheme://host`). With the token `development` this goes " +
+				"for REST too, and pages on loopback and 10.0.2.2 are let in besides. " +
 				"A server that advertises `0.0.0.0` also accepts its own pages on loopback.",
 			read: readCheckOrigin,
 			show: func(c Config) string { return c.CheckOrigin.String() },
@@ -87,14 +87,14 @@ func generalVariables() []Variable {
 			show: showProxyProtocolFrom,
 		},
 		{
-			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "`./fishjam_resources`; with `FJ_DOMAIN` a [fixed folder](../operate/https.md#where-state-is-kept)",
-			Doc:  "Folder for the state file, which holds persistent rooms and a generated signing key, and for certificates, recordings, HLS and file sources. Keep it across restarts.",
+			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "a [fixed folder](../operate/https.md#where-state-is-kept); in a trial `./fishjam_resources`",
+			Doc:  "Folder for the state file, which holds persistent rooms and a generated signing key, and for certificates, recordings, HLS and file sources. Keep it across restarts. If you set it, the server starts only if it can write there.",
 			read: func(r *reader, v value) { r.c.ResourcesBasePath = r.expandPath(v.text) },
 			show: func(c Config) string { return c.ResourcesBasePath },
 		},
 		{
 			Name: "FJ_METRICS_IP", Type: "IP address", Default: "127.0.0.1 (image: 0.0.0.0)",
-			Doc:  "Address of the Prometheus listener.",
+			Doc:  "Address of the Prometheus listener. Unless you set it, the listener refuses public addresses.",
 			read: ip("FJ_METRICS_IP", func(c *Config) *netip.Addr { return &c.MetricsIP }),
 			show: func(c Config) string { return c.MetricsIP.String() },
 		},

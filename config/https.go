@@ -60,6 +60,7 @@ func finishHTTPS(r *reader) {
 		c.PublicHTTPS = true
 	case c.HTTPS == HTTPSSelfSigned:
 		c.SSLCertPath = filepath.Join(c.ResourcesBasePath, "certificates", HTTPSSelfSigned, c.Domain+".pem")
-		c.SSLKeyPath, c.derived = c.SSLCertPath, append(c.derived, "FJ_SSL_CERT_PATH", "FJ_SSL_KEY_PATH")
+		c.SSLKeyPath = c.SSLCertPath
+		c.derived["FJ_SSL_CERT_PATH"], c.derived["FJ_SSL_KEY_PATH"] = "FJ_DOMAIN", "FJ_DOMAIN"
 	}
 }

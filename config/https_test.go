@@ -26,12 +26,12 @@ func TestWhoProvidesHTTPS(t *testing.T) {
 		"DOMAIN=192.0.2.1 HTTPS=self_signed":                        "192.0.2.1 at 0.0.0.0:443, redirect 80, CA false, TLS true, public false, media 192.0.2.1",
 		"DOMAIN=https://[2001:DB8::1]/ HTTPS=self-signed PORT=8443": "[2001:db8::1]:8443 at 0.0.0.0:8443, redirect 80, CA false, TLS true, public false, media 2001:db8::1",
 		"DOMAIN=2001:db8::1 HTTPS=proxy":                            "[2001:db8::1] at 127.0.0.1:8080, redirect 0, CA false, TLS false, public true, media 2001:db8::1",
-		"HOST=HTTPS://a.example:8443":                               "a.example:8443 at 127.0.0.1:8080, redirect 0, CA false, TLS false, public true, media 127.0.0.1",
-		"HOST=a.example":                                            "a.example at 127.0.0.1:8080, redirect 0, CA false, TLS false, public false, media 127.0.0.1",
+		"HOST=HTTPS://a.example:8443":                               "a.example:8443 at 127.0.0.1:8080, redirect 0, CA false, TLS false, public true, media invalid IP",
+		"HOST=a.example":                                            "a.example at 127.0.0.1:8080, redirect 0, CA false, TLS false, public false, media invalid IP",
 	} {
 		c, err := loadWords(words)
 		got := fmt.Sprintf("%s at %s:%d, redirect %d, CA %t, TLS %t, public %t, media %s", c.Host, c.IP, c.Port, c.RedirectPort, c.ACME.Used(), c.TLS(), c.PublicHTTPS, c.WebRTC.TurnIP)
-		if err != nil || got != want || c.MediaFollowsDomain() == c.WebRTC.TurnIP.IsValid() {
+		if err != nil || got != want || (c.WebRTC.TurnName == "a.example") == c.WebRTC.TurnIP.IsValid() {
 			t.Errorf("%s: %v\n got %s\nwant %s", words, err, got, want)
 		}
 	}

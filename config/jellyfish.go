@@ -21,17 +21,25 @@ func (r *reader) usesJellyfishNames() bool {
 	return false
 }
 
-// finishJellyfish covers settings that rely on Jellyfish's defaults. Fjord's own defaults stay in
-// effect, because running Fjord nodes with the same settings depend on them.
+// finishJellyfish lets nodes of Jellyfish connect that have its default cookie.
 func finishJellyfish(r *reader) {
-	if !r.usesJellyfishNames() {
-		return
-	}
-	if !r.c.Dist.CookieSet {
+	if r.usesJellyfishNames() && !r.c.Dist.CookieSet {
 		r.c.Dist.FallbackCookie = jellyfishCookie
 	}
+}
+
+// useJellyfishFolder takes the folder of the Jellyfish that this server replaces, unless it has state in its own.
+func (r *reader) useJellyfishFolder() {
 	const name = "FJ_RESOURCES_BASE_PATH"
-	if theirs := r.expandPath(jellyfishResources); r.seen[name].rank <= rankImage && theirs != r.c.ResourcesBasePath && r.sys.IsDir(theirs) {
-		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s, and not Jellyfish's %s. To use the files there, set %s=%[2]s", r.c.ResourcesBasePath, theirs, name))
+	own, theirs := r.c.ResourcesBasePath, r.expandPath(jellyfishResources)
+	if !r.usesJellyfishNames() || theirs == own || !r.sys.IsDir(theirs) {
+		return
 	}
+
+	if r.hasState(own, "*.db") {
+		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s, which has a state file, and not Jellyfish's %s. Move the files that you need from there", own, theirs))
+		return
+	}
+	r.c.ResourcesBasePath = theirs
+	delete(r.seen, name) // the image's default has yielded
 }

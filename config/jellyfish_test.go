@@ -29,7 +29,7 @@ func TestUserOverridesTheImage(t *testing.T) {
 		user env
 		want string
 	}{
-		{nil, "FJ_IP=0.0.0.0 FJ_METRICS_IP=0.0.0.0 FJ_DIST_MIN_PORT=9000 FJ_DIST_MAX_PORT=9000 FJ_COMPONENTS_USED="},
+		{nil, "FJ_IP=0.0.0.0 FJ_METRICS_IP=0.0.0.0 FJ_DIST_MIN_PORT=9000 FJ_DIST_MAX_PORT=9000"},
 		{env{"JF_IP": "10.0.0.1", "JF_METRICS_IP": "10.0.0.2"}, "FJ_IP=10.0.0.1 FJ_METRICS_IP=10.0.0.2"},
 		{env{"JF_RESOURCES_BASE_PATH": "/data", "JF_GIT_COMMIT": "abc"}, "FJ_RESOURCES_BASE_PATH=/data FJ_GIT_COMMIT=abc"},
 		{env{"JF_DIST_MIN_PORT": "9100", "JF_DIST_MAX_PORT": "9110"}, "FJ_DIST_MIN_PORT=9100 FJ_DIST_MAX_PORT=9110"},
@@ -50,13 +50,11 @@ func TestUserOverridesTheImage(t *testing.T) {
 
 func TestJellyfishNotes(t *testing.T) {
 	for want, user := range map[string]env{
-		"it still works, but set FJ_IP":                {"JF_IP": "10.0.0.1"},
-		"it is ignored, because FJ_IP overrides":       {"JF_IP": "10.0.0.1", "FJ_IP": "0.0.0.0"},
-		"it is ignored, because FJ_DIST_COOKIE_FILE":   {"JF_DIST_COOKIE": "x", "FJ_DIST_COOKIE_FILE": "/text/cook"},
-		"/jellyfish_resources. To use the files there": {"JF_PORT": "4001"},
+		"it still works, but set FJ_IP":              {"JF_IP": "10.0.0.1"},
+		"it is ignored, because FJ_IP overrides":     {"JF_IP": "10.0.0.1", "FJ_IP": "0.0.0.0"},
+		"it is ignored, because FJ_DIST_COOKIE_FILE": {"JF_DIST_COOKIE": "x", "FJ_DIST_COOKIE_FILE": "/text/cook"},
 	} {
 		sys := testSystem(inImage(t, user))
-		sys.IsDir = func(string) bool { return true }
 		if _, notes, err := Load(sys, nil); err != nil || !strings.Contains(fmt.Sprint(notes), want) {
 			t.Errorf("%v: error %v, no %q in %v", user, err, want, notes)
 		}

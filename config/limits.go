@@ -53,16 +53,15 @@ func limitVariables() []Variable {
 		},
 		{
 			Name: "FJ_DRAIN_TIMEOUT", Ancestor: noAncestor, Type: "seconds, or a time such as 10m", Default: "0",
-			Doc: "How long calls may continue after SIGTERM (graceful shutdown). Rooms that are left then are ended; with 0, at once. " +
+			Doc: "How long calls may continue after SIGTERM (graceful shutdown). A single server waits only for calls that cannot reconnect. " +
 				"Your supervisor [must wait longer](../operate/restarts.md#draining-and-graceful-shutdown) before it kills the process.",
 			read: duration(drain, func(c *Config) *time.Duration { return &c.DrainTimeout }),
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},
 		{
-			Name: "FJ_RESTART_IN_PLACE", Ancestor: noAncestor, Type: "`true`, `false` or `all`", Default: "false", Boolean: true,
-			Doc: "Says that this server returns with its resources folder after SIGTERM. A server without other media servers then " +
-				"[does not wait](../operate/restarts.md#upgrade-a-single-server) for the calls that reconnect after the restart. " +
-				"With `all`, it stores its other rooms too, and [stops at once](../operate/restarts.md#restart-without-waiting).",
+			Name: "FJ_RESTART_IN_PLACE", Ancestor: noAncestor, Type: "`true`, `false` or `all`", Default: "true", Boolean: true,
+			Doc: "Says that this server returns with its resources folder after SIGTERM, so that a single server [stores its rooms](../operate/restarts.md#restart-without-waiting). " +
+				"Set `false` if its disk does not return. With `all`, it stops at once even if you have set `FJ_DRAIN_TIMEOUT`.",
 			read: readRestartInPlace,
 			show: showRestartInPlace,
 		},
@@ -165,7 +164,7 @@ func list(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
 }
 
-// restartAll is the value of FJ_RESTART_IN_PLACE that keeps all rooms.
+// restartAll is the value of FJ_RESTART_IN_PLACE with which a single server never waits.
 const restartAll = "all"
 
 func readRestartInPlace(r *reader, v value) {
@@ -176,11 +175,11 @@ func readRestartInPlace(r *reader, v value) {
 			"set %s to true, false or all", v.name)
 		return
 	}
-	r.c.RestartInPlace, r.c.RestartKeepsRooms = is || all, all
+	r.c.RestartInPlace, r.c.RestartNeverWaits = is || all, all
 }
 
 func showRestartInPlace(c Config) string {
-	if c.RestartKeepsRooms {
+	if c.RestartNeverWaits {
 		return restartAll
 	}
 	return strconv.FormatBool(c.RestartInPlace)

@@ -41,8 +41,9 @@ func Load(sys System, args []string) (Config, []Note, error) {
 	r.applyPreset(table)
 	r.readAll(slices.DeleteFunc(slices.Clone(table), isClusterVariable))
 	for _, finish := range []func(*reader){
-		finishResources, finishHTTPS, finishDomain, finishListen, finishRedirect, finishSecrets, finishTLS,
+		finishPort, finishResources, finishHTTPS, finishDomain, finishListen, finishMedia, finishRedirect, finishSecrets, finishTLS,
 		finishComponents, finishS3, finishWebRTC, finishPreset, finishDist, finishRouting, finishOldSecrets, finishJellyfish, noteUnknown,
+		refuseExampleSecrets, refuseOpenGossip, refusePublicDevelopment,
 	} {
 		finish(r)
 	}
@@ -69,6 +70,8 @@ func (r *reader) defaults() Config {
 		EventLogSize:      256,
 		WebhookRetryTime:  24 * time.Hour,
 		ReportMemory:      64,
+		RestartInPlace:    true,
+		derived:           map[string]string{},
 		RoomRouting:       RoutingOff,
 		RoomPlacement:     PlacementReserved,
 		WebRTC:            defaultWebRTC(),
@@ -76,9 +79,24 @@ func (r *reader) defaults() Config {
 	}
 }
 
+// developing reports whether the server is in development mode.
+func (r *reader) developing() bool { return !r.set("FJ_SERVER_API_TOKEN") && !r.set("FJ_DOMAIN") }
+
+func finishPort(r *reader) {
+	switch {
+	case r.set("FJ_PORT"):
+	case r.developing():
+		r.c.Port = developmentPort
+	case r.set("FJ_DOMAIN") && r.c.HTTPS != HTTPSProxy:
+		r.c.Port, r.c.derived["FJ_PORT"] = httpsPort, "FJ_DOMAIN"
+	default:
+		r.c.Port = productionPort
+	}
+}
+
 // finishListen decides about development mode, and what follows from it.
 func finishListen(r *reader) {
-	if !r.set("FJ_SERVER_API_TOKEN") && !r.set("FJ_DOMAIN") {
+	if r.developing() {
 		r.c.Development = true
 		r.c.ServerAPIToken = developmentToken
 		if !r.c.IP.IsLoopback() {
@@ -87,11 +105,8 @@ func finishListen(r *reader) {
 				"set FJ_SERVER_API_TOKEN (or FJ_SERVER_API_TOKEN_FILE) to a secret of your own; without one Fjord listens on loopback addresses only, and FJ_IP is %s", r.c.IP)
 		}
 	}
-	if r.c.Port == 0 {
-		r.c.Port = productionPort
-		if r.c.Development {
-			r.c.Port = developmentPort
-		}
+	if !r.set("FJ_REQUIRE_SIGNED_URLS") {
+		r.c.RequireSignedURLs = !r.c.Trial() // where anyone can have a URL signed
 	}
 	if r.c.Host == "" {
 		r.c.Host = net.JoinHostPort(r.c.IP.String(), strconv.Itoa(r.c.Port))
@@ -121,7 +136,7 @@ func noteUnknown(r *reader) {
 	for _, entry := range r.sys.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		if plain, marked := strings.CutPrefix(name, byteOrderMark); marked && known[plain] {
-			r.note(slog.LevelWarn, plain, "The name of a variable begins with a byte-order mark, so that "+plain+" is not read: save the file it comes from as UTF-8 without one")
+			r.refuse(plain, "Its name begins with a byte-order mark, so it is not read.", "save the file that it comes from as UTF-8 without one")
 		}
 		if strings.HasPrefix(name, "FJ_") && !known[name] {
 			unknown = append(unknown, name)

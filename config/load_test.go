@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +70,7 @@ func TestDefaults(t *testing.T) {
 		MaxTranscoders: 4, MinFreeDisk: 1024, SIPPort: 5060, SIP: SIP{FirstPort: 21000, LastPort: 21101}, ResourcesBasePath: "/srv/fishjam_resources", MetricsIP: loopback, MetricsPort: 9568, LogLevel: "info", GitCommit: "dev",
 		MetricsRoomLabels: true, RoomRouting: "off", RoomPlacement: "reserved", ReportMemory: 64,
 		EventRetention: 48 * time.Hour, EventLogSize: 256, WebhookRetryTime: 24 * time.Hour,
+		RestartInPlace: true, ComponentsUsed: []string{"hls", "rtsp", "file", "rtmp", "recording"},
 		WebRTC: WebRTC{Used: true, TurnIP: loopback, TurnListenIP: loopback, TurnPortMin: 50000, TurnPortMax: 59999, MaxPlayoutDelay: 320 * time.Millisecond},
 		Dist: Dist{
 			Strategies: []string{"NODES_LIST"}, Cookie: "fishjam_cookie", PollingInterval: 5 * time.Second,
@@ -192,20 +192,17 @@ func TestComponentsOfJellyfish(t *testing.T) {
 		env  env
 		want string
 	}{
-		{env{"FJ_PORT": "1"}, ""},
-		{env{"JF_PORT": "1"}, "hls rtsp file recording"},
+		{env{"FJ_PORT": "1"}, "hls rtsp file rtmp recording"},
+		{env{"FJ_COMPONENTS_USED": ""}, ""},
+		{env{"JF_PORT": "1"}, "hls rtsp file rtmp recording"},
 		{env{"JF_PORT": "1", "JF_COMPONENTS_USED": "rtsp"}, "rtsp"},
 		{env{"JF_SIP_USED": "true", "FJ_COMPONENTS_USED": "rtsp"}, "rtsp"},
-		{env{"JF_SIP_USED": "true", "JF_SIP_IP": "10.0.0.1", "JF_RECORDING_USED": "false"}, "hls rtsp file sip"},
-		{env{"FJ_PORT": "1", "JF_RECORDING_USED": "True"}, "hls rtsp file recording"},
+		{env{"JF_SIP_USED": "true", "JF_SIP_IP": "10.0.0.1", "JF_RECORDING_USED": "false"}, "hls rtsp file rtmp sip"},
+		{env{"FJ_PORT": "1", "JF_RECORDING_USED": "True"}, "hls rtsp file rtmp recording"},
 	} {
-		c, notes, err := Load(testSystem(test.env), nil)
+		c, _, err := Load(testSystem(test.env), nil)
 		if got := strings.Join(c.ComponentsUsed, " "); err != nil || got != test.want {
 			t.Errorf("%v: %q, %v", test.env, got, err)
-		}
-		told := slices.ContainsFunc(notes, func(n Note) bool { return n.Variable == "FJ_COMPONENTS_USED" })
-		if told != strings.HasPrefix(test.want, "hls") {
-			t.Errorf("%v: %v", test.env, notes)
 		}
 	}
 	if _, _, err := Load(testSystem(env{"JF_SIP_USED": "yes"}), nil); err == nil || !strings.Contains(err.Error(), "JF_SIP_USED: Expected true or false, got: yes") {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"log/slog"
 	"strconv"
 	"strings"
 	"time"
@@ -70,7 +69,7 @@ func longDuration(s span, field func(c *Config) *time.Duration) func(*reader, va
 	return func(r *reader, v value) {
 		duration(s, field)(r, v)
 		if d, ok := s.parse(v.text); ok && digits(v.text) && d < time.Hour {
-			r.note(slog.LevelWarn, v.name, fmt.Sprintf("%[1]s=%[2]s means %[2]s seconds. Write %[2]sh for hours, or %[2]ss to confirm", v.name, v.text))
+			r.refuse(v.name, v.text+" would mean seconds, after which events are lost.", "write %[1]sh for hours, or %[1]ss for seconds", v.text)
 		}
 	}
 }

@@ -12,8 +12,8 @@ func TestValuesAsTyped(t *testing.T) {
 		"FJ_EVENT_RETENTION=1d12h":       "129600 from FJ_EVENT_RETENTION []",
 		"FJ_EVENT_RETENTION=48s":         "48 from FJ_EVENT_RETENTION []",
 		"FJ_EVENT_RETENTION=86400":       "86400 from FJ_EVENT_RETENTION []",
-		"FJ_EVENT_RETENTION=48":          "means 48 seconds. Write 48h for hours",
-		"FJ_WEBHOOK_RETRY_TIME=24":       "means 24 seconds",
+		"FJ_EVENT_RETENTION=48":          "write 48h for hours, or 48s for seconds",
+		"FJ_WEBHOOK_RETRY_TIME=24":       "24 would mean seconds",
 		"FJ_EVENT_RETENTION=91d":         "a time from 30s to 90d",
 		"FJ_EVENT_RETENTION=1d12":        "Expected a time",
 		"FJ_EVENT_RETENTION=18446744134": "Expected a time", // 60 s after an overflow
@@ -30,7 +30,7 @@ func TestValuesAsTyped(t *testing.T) {
 		c, notes, err := Load(testSystem(preset(env{name: text})), nil)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("%s %v", shown(c, name), notes)
+			got = fmt.Sprintf("%s %v %v", shown(c, name), notes, c.Refusals())
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", typed, got, want)

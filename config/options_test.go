@@ -1,7 +1,6 @@
 package config
 
 import (
-	"log/slog"
 	"maps"
 	"net/netip"
 	"os"
@@ -100,15 +99,12 @@ func TestLoneNodeWithOthersConfigured(t *testing.T) {
 		{env{"FJ_DIST_NODES": " "}, ""},
 		{env{"FJ_DIST_COOKIE": "c"}, ""}, // the tools need it, too
 	} {
-		_, notes, err := Load(testSystem(tt.env), nil)
-		got := ""
-		for _, n := range notes {
-			if strings.Contains(n.Message, "this node runs alone") && n.Level == slog.LevelWarn {
-				got += n.Variable
-			}
+		refusals, got := mustLoad(t, tt.env).Refusals(), ""
+		for _, p := range refusals {
+			got += strings.Fields(p.Message)[0]
 		}
-		if err != nil || got != tt.name {
-			t.Errorf("%v: %v, %v", tt.env, notes, err)
+		if got != tt.name {
+			t.Errorf("%v: %v", tt.env, refusals)
 		}
 	}
 }

@@ -1,10 +1,10 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,7 +13,7 @@ import (
 type Setting struct {
 	Variable Variable
 	Value    string // "(hidden)" for a secret that is set, empty for what is unset
-	Source   string // the name it was set by (FJ_PORT, JF_PORT, --port), FJ_DOMAIN if derived from it, or "default"
+	Source   string // the name it was set by (FJ_PORT, JF_PORT, --port), the variable from which it follows, or "default"
 }
 
 // Settings lists the configuration in effect in the order of Variables, without
@@ -24,12 +24,7 @@ func (c Config) Settings() []Setting {
 		if v.read == nil {
 			continue
 		}
-		s := Setting{Variable: v, Value: v.show(c), Source: c.sources[v.Name]}
-		if slices.Contains(c.derived, v.Name) {
-			s.Source = "FJ_DOMAIN"
-		} else if s.Source == "" {
-			s.Source = "default"
-		}
+		s := Setting{Variable: v, Value: v.show(c), Source: cmp.Or(c.derived[v.Name], c.sources[v.Name], "default")}
 		if v.Secret && s.Value != "" {
 			s.Value = hidden
 		}

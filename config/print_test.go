@@ -24,19 +24,19 @@ func TestStartLines(t *testing.T) {
 		{nil, []string{
 			"Distribution config: [enabled: false, mode: nil, strategy: nil, node_name: nil, strategy_config: nil]",
 			"WebRTC config: [webrtc_used?: true, turn_ip: {127, 0, 0, 1}, turn_listen_ip: {127, 0, 0, 1}, turn_port_range: {50000, 59999}, turn_tcp_port: nil]",
-			"Allowed components: []",
+			"Allowed components: [Fishjam.Component.HLS, Fishjam.Component.RTSP, Fishjam.Component.File, Fishjam.Component.RTMP, Fishjam.Component.Recording]",
 		}},
 		{env{
 			"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "a@h", "FJ_DIST_NODES": "f1@localhost  f2@my-host", "FJ_DIST_COOKIE": "sesame",
 			"FJ_WEBRTC_TURN_IP": "fd00::1", "FJ_WEBRTC_TURN_TCP_PORT": "49999", "FJ_COMPONENTS_USED": "hls  recording file rtsp sip hls", "FJ_SIP_IP": "10.0.0.1",
 		}, []string{
 			`Distribution config: [enabled: true, mode: :shortnames, strategy: Cluster.Strategy.Epmd, node_name: :a@h, strategy_config: [hosts: [:f1@localhost, :"f2@my-host"]]]`,
-			"WebRTC config: [webrtc_used?: true, turn_ip: {64768, 0, 0, 0, 0, 0, 0, 1}, turn_listen_ip: {127, 0, 0, 1}, turn_port_range: {50000, 59999}, turn_tcp_port: 49999]",
+			"WebRTC config: [webrtc_used?: true, turn_ip: {64768, 0, 0, 0, 0, 0, 0, 1}, turn_listen_ip: {0, 0, 0, 0}, turn_port_range: {50000, 59999}, turn_tcp_port: 49999]",
 			"Allowed components: [Fishjam.Component.HLS, Fishjam.Component.Recording, Fishjam.Component.File, Fishjam.Component.RTSP, Fishjam.Component.SIP]",
 		}},
 		{env{
 			"FJ_DIST_ENABLED": "true", "FJ_DIST_STRATEGY_NAME": "DNS", "FJ_DIST_MODE": "name", "FJ_DIST_QUERY": "app.dns-network", "FJ_DIST_NODE_NAME": "fishjam@10.0.0.1",
-			"FJ_WEBRTC_USED": "false",
+			"FJ_WEBRTC_USED": "false", "FJ_COMPONENTS_USED": "",
 		}, []string{
 			`Distribution config: [enabled: true, mode: :longnames, strategy: Cluster.Strategy.DNSPoll, node_name: :"fishjam@10.0.0.1", strategy_config: [polling_interval: 5000, query: "app.dns-network", node_basename: "fishjam"]]`,
 			"WebRTC config: [webrtc_used?: false, turn_ip: nil, turn_listen_ip: nil, turn_port_range: nil, turn_tcp_port: nil]",
@@ -107,7 +107,7 @@ func TestInspectAgainstElixir(t *testing.T) {
 func TestSecretsAreNeverShown(t *testing.T) {
 	e := env{
 		"FJ_SERVER_API_TOKEN": "xyzzy1", "FJ_SECRET_KEY_BASE": "xyzzy2", "FJ_DIST_COOKIE": "xyzzy3", "FJ_DIST_ENABLED": "true", "FJ_DIST_NODES": "a@b",
-		"FJ_S3_BUCKET": "b", "FJ_S3_REGION": "r", "FJ_S3_ACCESS_KEY_ID": "xyzzy4", "FJ_S3_SECRET_ACCESS_KEY": "xyzzy5",
+		"FJ_S3_BUCKET": "media", "FJ_S3_REGION": "eu-west-1", "FJ_S3_ACCESS_KEY_ID": "xyzzy4", "FJ_S3_SECRET_ACCESS_KEY": "xyzzy5",
 	}
 	c := mustLoad(t, e)
 	var out strings.Builder

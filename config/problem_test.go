@@ -58,7 +58,7 @@ func TestProblems(t *testing.T) {
 		{env{"FJ_COMPONENTS_USED": "hls HLS"}, "FJ_COMPONENTS_USED: Invalid value in FJ_COMPONENTS_USED. Expected a lowercase component name, got: HLS"},
 		{env{"FJ_COMPONENTS_USED": "sip"}, "FJ_SIP_IP: " + noSIP},
 		{env{"FJ_COMPONENTS_USED": "sip", "JF_SIP_IP": "abc"}, "JF_SIP_IP: " + noSIP},
-		{env{"FJ_S3_BUCKET": "b", "FJ_S3_REGION": ""}, "FJ_S3_REGION: " + badS3 + `["FJ_S3_REGION", "FJ_S3_ACCESS_KEY_ID", "FJ_S3_SECRET_ACCESS_KEY"].`},
+		{env{"FJ_S3_BUCKET": "media", "FJ_S3_REGION": ""}, "FJ_S3_REGION: " + badS3 + `["FJ_S3_REGION", "FJ_S3_ACCESS_KEY_ID", "FJ_S3_SECRET_ACCESS_KEY"].`},
 		{env{"FJ_WEBRTC_TURN_IP": "x"}, "FJ_WEBRTC_TURN_IP: Bad FJ_WEBRTC_TURN_IP environment variable value. Expected valid ip address, got: x\""},
 		{env{"FJ_WEBRTC_TURN_LISTEN_IP": "nowhere"}, "FJ_WEBRTC_TURN_LISTEN_IP: Couldn't resolve nowhere, reason: nxdomain."},
 		{env{"FJ_WEBRTC_TURN_PORT_RANGE": "50000-65536"}, "FJ_WEBRTC_TURN_PORT_RANGE: " + badRange + "50000-65536"},

@@ -2,8 +2,10 @@ package config
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -13,23 +15,48 @@ const (
 	serviceHome = "/var/lib/fjord"
 )
 
-// finishResources gives a server with FJ_DOMAIN the same folder from any working directory,
-// because a new folder means a new certificate. A folder that is in use stays in use.
+// finishResources gives a server the same folder from any working directory, because a new folder means
+// the loss of its rooms, links and certificate. A folder that is in use stays in use.
 func finishResources(r *reader) {
 	const name = "FJ_RESOURCES_BASE_PATH"
-	home := r.stateHome()
-	if !r.set("FJ_DOMAIN") || r.set(name) || home == "" {
+	if r.seen[name].rank > rankImage {
 		return
 	}
-	local := r.c.ResourcesBasePath
-	fixed := filepath.Join(home, resourcesName)
+
+	isTrial := r.developing() || r.c.Trial()
+	if !r.set(name) && (!isTrial || r.set("FJ_DOMAIN")) {
+		r.useFixedFolder()
+	}
+	r.useJellyfishFolder()
+}
+
+func (r *reader) useFixedFolder() {
+	const name = "FJ_RESOURCES_BASE_PATH"
+	home := r.stateHome()
+	if home == "" {
+		return
+	}
+
+	local, fixed := r.c.ResourcesBasePath, filepath.Join(home, resourcesName)
+	ownFile := fmt.Sprintf("*_%d.db", r.c.Port)
+	// A trial leaves a folder wherever it has run, which must not hide this server's state.
+	isLeftOver := r.hasState(fixed, ownFile) && !r.hasState(local, ownFile)
+
 	switch {
-	case local == fixed, !r.sys.IsDir(local):
+	case local == fixed, !r.sys.IsDir(local), isLeftOver:
 		r.c.ResourcesBasePath = fixed
-		r.c.derived = append(r.c.derived, name)
 	case r.sys.IsDir(fixed):
 		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s of the working directory, and not %s, which exists too. Set %s to the one with this server's state", local, fixed, name))
 	}
+}
+
+// hasState reports whether a resources folder has a state file whose name matches a pattern.
+func (r *reader) hasState(folder, pattern string) bool {
+	entries, _ := r.sys.ReadDir(filepath.Join(folder, "state")) // a folder that cannot be read is of no use
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		matches, _ := filepath.Match(pattern, e.Name()) // the patterns are valid
+		return matches
+	})
 }
 
 // stateHome is the folder in which this user's Fjord keeps state; "" if there is none.

@@ -181,8 +181,8 @@ func TestListsTakeCommasSpacesAndLines(t *testing.T) {
 func TestMarkBeforeAVariablesName(t *testing.T) {
 	sys := testSystem(nil)
 	sys.Environ = func() []string { return []string{"\ufeffFJ_SERVER_API_TOKEN=secret"} }
-	_, notes, err := Load(sys, nil)
-	if err != nil || len(notes) != 1 || notes[0].Variable != "FJ_SERVER_API_TOKEN" || !strings.Contains(notes[0].Message, "byte-order mark") {
-		t.Error(notes, err)
+	c, _, err := Load(sys, nil)
+	if err != nil || refused(c.Refusals()) != "FJ_SERVER_API_TOKEN" || !strings.Contains(c.Refusals().Error(), "byte-order mark") {
+		t.Error(c.Refusals(), err)
 	}
 }

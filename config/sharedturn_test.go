@@ -33,7 +33,7 @@ func TestSharedTURN(t *testing.T) {
 		{env{"FJ_HOST": "proxy.example.com", advertise: "true"}, ":0 0", "cannot be advertised: the certificate"},
 		{env{port: "5349"}, ":0 5349", ""},
 		{env{port: "8443"}, "call.example.com:443 0", ""},
-		{env{port: "8443", "FJ_IP": "127.0.0.2"}, ":0 8443", ""},
+		{env{port: "8443", "FJ_IP": "127.0.0.2", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1"}, ":0 8443", ""},
 	} {
 		e := env{"FJ_SSL_CERT_PATH": cert, "FJ_SSL_KEY_PATH": key, "FJ_HOST": "call.example.com", "FJ_PORT": "8443"}
 		maps.Copy(e, c.env)
@@ -43,14 +43,13 @@ func TestSharedTURN(t *testing.T) {
 		cfg, notes, err := Load(sys, nil)
 		w, said := cfg.WebRTC, fmt.Sprint(notes, err)
 		got := fmt.Sprintf("%s:%d %d", w.TurnSharedHost, w.TurnSharedPort, w.TurnTLSPort)
-		if got != c.want || !strings.Contains(said, c.says) || c.says == "" && (err != nil || strings.Contains(said, "TURN")) {
+		if got != c.want || !strings.Contains(said, c.says) || c.says == "" && (err != nil || strings.Contains(said, "TURN on")) {
 			t.Errorf("%v: got %q and %s, want %q and %q", c.env, got, said, c.want, c.says)
 		}
 	}
 }
 
 func TestPlainTURNOnTheHTTPSPort(t *testing.T) {
-	const variable = "FJ_WEBRTC_TURN_TCP_ON_HTTPS"
 	for _, c := range []struct {
 		env  env
 		port int
@@ -59,13 +58,12 @@ func TestPlainTURNOnTheHTTPSPort(t *testing.T) {
 		{env{}, 443, ""},
 		{env{"FJ_PORT": "8443"}, 8443, ""},
 		{env{"FJ_IP": "192.0.2.1"}, 443, ""},
-		{env{variable: "false"}, 0, ""},
 		{env{"FJ_WEBRTC_TURN_TCP_PORT": "3478"}, 0, ""},
-		{env{"FJ_HTTPS": "proxy"}, 0, "does not serve HTTPS itself"},
+		{env{"FJ_HTTPS": "proxy"}, 0, ""},
 		{env{"FJ_IP": "127.0.0.1"}, 0, "FJ_IP is not the address of media"},
 		{env{"FJ_PORT": "8443", "FJ_HOST": "call.example.com"}, 0, "FJ_HOST has another port"},
 	} {
-		e := env{"FJ_DOMAIN": "call.example.com", "FJ_SERVER_API_TOKEN": "token", variable: "true"}
+		e := env{"FJ_DOMAIN": "call.example.com", "FJ_SERVER_API_TOKEN": "token"}
 		maps.Copy(e, c.env)
 		cfg, notes, err := Load(testSystem(e), nil)
 		if err != nil || cfg.WebRTC.TurnSharedTCPPort != c.port || !strings.Contains(fmt.Sprint(notes), c.says) {

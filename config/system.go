@@ -18,6 +18,7 @@ type System struct {
 	LookupEnv  func(name string) (string, bool)
 	Environ    func() []string // NAME=value, to find misspelt names
 	ReadFile   func(path string) ([]byte, error)
+	ReadDir    func(path string) ([]os.DirEntry, error)
 	Getwd      func() (string, error)
 	Hostname   func() (string, error)
 	LookupIPv4 func(host string) ([]netip.Addr, error)
@@ -32,6 +33,7 @@ func OS() System {
 		LookupEnv:  os.LookupEnv,
 		Environ:    os.Environ,
 		ReadFile:   os.ReadFile,
+		ReadDir:    os.ReadDir,
 		Getwd:      os.Getwd,
 		Hostname:   os.Hostname,
 		LookupIPv4: lookupIPv4,
@@ -70,6 +72,9 @@ func (s System) withDefaults() System {
 	}
 	if s.ReadFile == nil {
 		s.ReadFile = func(string) ([]byte, error) { return nil, os.ErrNotExist }
+	}
+	if s.ReadDir == nil {
+		s.ReadDir = func(string) ([]os.DirEntry, error) { return nil, os.ErrNotExist }
 	}
 	if s.Getwd == nil {
 		s.Getwd = func() (string, error) { return "/", nil }

@@ -2,14 +2,20 @@ package config
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // webhookTopics are those of room.Topics, which this package must not import.
 var webhookTopics = []string{"recording", "sip", "report"}
 
+// The values of FJ_WEBHOOK_FORMAT.
+const (
+	WebhookJSON     = "json"
+	WebhookProtobuf = "protobuf"
+)
+
 func readWebhookTopics(r *reader, v value) {
+	r.c.WebhookTopics = []string{} // an empty value turns the default off
 	for _, name := range list(strings.ToLower(v.text)) {
 		switch {
 		case !slices.Contains(webhookTopics, name):
@@ -21,10 +27,9 @@ func readWebhookTopics(r *reader, v value) {
 }
 
 func readWebhookFormat(r *reader, v value) {
-	switch strings.ToLower(v.text) {
-	case "json":
-		r.c.WebhookJSON = true
-	case "", "protobuf":
+	switch format := strings.ToLower(v.text); format {
+	case "", WebhookJSON, WebhookProtobuf:
+		r.c.WebhookFormat = format
 	default:
 		r.problem(v.name, "Unknown webhook format: "+v.text, "set %s to protobuf or json", v.name)
 	}
@@ -42,24 +47,20 @@ func webhookTopicVariables() []Variable {
 		read: readOldWebhookURL,
 		show: func(c Config) string { return string(c.OldWebhookURL) },
 	}, {
-		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "none", clusterWide: true,
-		Doc:  "[Opt-in notifications](../guides/webhooks.md#opt-in-notifications) that webhooks get in addition to Fishjam's: `recording`, `sip`, `report`.",
+		Name: "FJ_WEBHOOK_TOPICS", Ancestor: noAncestor, Type: "names separated by spaces or commas", Default: "`recording` in JSON, none in protobuf", clusterWide: true,
+		Doc:  "[Fjord's own notifications](../guides/webhooks.md#opt-in-notifications) that all webhooks get in addition to Fishjam's: `recording`, `sip`, `report`. An empty value sends none.",
 		read: readWebhookTopics,
 		show: func(c Config) string { return strings.Join(c.WebhookTopics, " ") },
+		compare: func(c Config) string {
+			if c.WebhookTopics != nil && len(c.WebhookTopics) == 0 {
+				return "none"
+			}
+			return strings.Join(c.WebhookTopics, " ")
+		},
 	}, {
-		Name: "FJ_WEBHOOK_FORMAT", Ancestor: noAncestor, Type: "protobuf or json", Default: "protobuf", clusterWide: true,
-		Doc:  "The body of webhooks. [JSON](../guides/webhooks.md#json) adds an id, a time and the reason for a disconnect.",
+		Name: "FJ_WEBHOOK_FORMAT", Ancestor: noAncestor, Type: "protobuf or json", Default: "json for `FJ_WEBHOOK_URL`, protobuf for a room's `webhookUrl`", clusterWide: true,
+		Doc:  "The body of all webhooks: [JSON](../guides/webhooks.md#json), or the protobuf that Fishjam's SDKs decode.",
 		read: readWebhookFormat,
-		show: func(c Config) string { return map[bool]string{false: "protobuf", true: "json"}[c.WebhookJSON] },
-	}, {
-		Name: "FJ_DISCONNECT_REASONS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
-		Doc:  "Add the [reason for a disconnect](../guides/webhooks.md#disconnect-reasons) to protobuf notifications, in webhooks and on server websockets.",
-		read: boolean("FJ_DISCONNECT_REASONS", func(c *Config) *bool { return &c.DisconnectReasons }),
-		show: func(c Config) string { return strconv.FormatBool(c.DisconnectReasons) },
-	}, {
-		Name: "FJ_PEER_TYPES", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true, clusterWide: true,
-		Doc:  "Set `peerType` in notifications about WebRTC peers, as [Fishjam Cloud's SDKs](rest.md#fishjam-clouds-sdks) expect. Agents always have it.",
-		read: boolean("FJ_PEER_TYPES", func(c *Config) *bool { return &c.PeerTypes }),
-		show: func(c Config) string { return strconv.FormatBool(c.PeerTypes) },
+		show: func(c Config) string { return c.WebhookFormat },
 	}}
 }

@@ -35,19 +35,13 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.Used) },
 		},
 		{
-			Name: "FJ_WEBRTC_TURN_IP", HasFile: true, Type: "IP addresses or host names", Default: "127.0.0.1",
+			Name: "FJ_WEBRTC_TURN_IP", HasFile: true, Type: "IP addresses or host names", Default: "those of `FJ_DOMAIN`, else of `FJ_HOST`",
 			Doc:  "Addresses that clients send media to, separated by commas or spaces, the public one first. Fjord follows the DNS records of a host name.",
 			read: whenUsed(readTurnHosts),
-			show: func(c Config) string { return cmp.Or(c.WebRTC.TurnHosts, showAddr(c.WebRTC.TurnIP)) },
+			show: func(c Config) string { return cmp.Or(c.WebRTC.TurnHosts, c.WebRTC.TurnName, showAddr(c.WebRTC.TurnIP)) },
 		},
 		{
-			Name: "FJ_WEBRTC_HIDE_PRIVATE_IP", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc:  "Behind NAT, give clients on the Internet [only the public address](ports.md#media-addresses-and-nat). We recommend `true`.",
-			read: whenUsed(boolean("FJ_WEBRTC_HIDE_PRIVATE_IP", func(c *Config) *bool { return &c.WebRTC.HidePrivateIP })),
-			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.HidePrivateIP) },
-		},
-		{
-			Name: "FJ_WEBRTC_TURN_LISTEN_IP", Type: "IP address or host name", Default: "127.0.0.1",
+			Name: "FJ_WEBRTC_TURN_LISTEN_IP", Type: "IP address or host name", Default: "0.0.0.0; 127.0.0.1 if `FJ_IP` and the media address are loopback",
 			Doc:  "Address to listen on for media; `0.0.0.0` is all. A host name is resolved once, at start, to an IPv4 address.",
 			read: whenUsed(readTurnListen),
 			show: func(c Config) string { return showAddr(c.WebRTC.TurnListenIP) },
@@ -59,16 +53,10 @@ func webrtcVariables() []Variable {
 			show: func(c Config) string { return fmt.Sprintf("%d-%d", c.WebRTC.TurnPortMin, c.WebRTC.TurnPortMax) },
 		},
 		{
-			Name: "FJ_WEBRTC_TURN_TCP_PORT", Type: "port", Default: "unset: no TCP",
-			Doc:  "TCP port for media.",
+			Name: "FJ_WEBRTC_TURN_TCP_PORT", Type: "port", Default: "unset: the HTTPS port, if any",
+			Doc:  "Separate TCP port for [media over plain TCP](ports.md#turn-over-tcp-and-tls).",
 			read: whenUsed(port("FJ_WEBRTC_TURN_TCP_PORT", func(c *Config) *int { return &c.WebRTC.TurnTCPPort })),
 			show: func(c Config) string { return showNumber(c.WebRTC.TurnTCPPort) },
-		},
-		{
-			Name: "FJ_WEBRTC_TURN_TCP_ON_HTTPS", Ancestor: noAncestor, Type: "boolean", Default: "false", Boolean: true,
-			Doc:  "Without `FJ_WEBRTC_TURN_TCP_PORT`, the HTTPS port also carries [media over plain TCP](ports.md#turn-over-tcp-and-tls). We recommend `true`.",
-			read: whenUsed(boolean("FJ_WEBRTC_TURN_TCP_ON_HTTPS", func(c *Config) *bool { return &c.WebRTC.TurnTCPOnHTTPS })),
-			show: func(c Config) string { return strconv.FormatBool(c.WebRTC.TurnTCPOnHTTPS) },
 		},
 		{
 			Name: "FJ_WEBRTC_TURN_TLS_PORT", Ancestor: noAncestor, Type: "port", Default: "unset: the HTTPS port, if any",

@@ -23,19 +23,5 @@ env:
   FJ_CHECK_ORIGIN: https://app.example.com
   # Your backend signs join tokens with this secret.
   FJ_JOIN_KEY: {valueFrom: {secretKeyRef: {name: fjord, key: join-key}}}
-  # Calls can be recorded and streamed. The other components are rtsp, file, sip and rtmp.
-  FJ_COMPONENTS_USED: recording,hls
-  # A room's id alone does not open its HLS stream.
-  FJ_REQUIRE_SIGNED_URLS: true
-  # Webhooks are JSON. Remove this setting and the next if your backend uses one of Fishjam's SDKs.
-  FJ_WEBHOOK_FORMAT: json
-  # Webhooks also report finished recordings.
-  FJ_WEBHOOK_TOPICS: recording
   # Your backend verifies webhooks with this secret.
   FJ_WEBHOOK_SECRET: {valueFrom: {secretKeyRef: {name: fjord, key: webhook-secret}}}
-  # A single pod restarts at once, and its calls continue.
-  FJ_RESTART_IN_PLACE: all
-  # Under packet loss, video waits up to 350 ms for retransmissions instead of freezing.
-  FJ_MAX_PLAYOUT_DELAY: 350
-  # Behind NAT, clients on the Internet get only the public address.
-  FJ_WEBRTC_HIDE_PRIVATE_IP: true

@@ -4,9 +4,10 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/gin-gonic/gin"
+
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/internal/rules/devmode"
-	"github.com/gin-gonic/gin"
 )
 
 // apiToken checks the bearer token of the backend.
@@ -42,7 +43,7 @@ func (a apiToken) tokenFault(r *http.Request) string {
 
 func abortUnauthorized(c *gin.Context, text string) {
 	c.Abort()
-	if text == devmode.TokenRefusal(c.Request.Context()) {
+	if text == devmode.LocalRefusal {
 		advise(c.Writer, defaultPortAdvice)
 	} else {
 		advise(c.Writer, apiTokenAdvice)

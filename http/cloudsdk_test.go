@@ -33,18 +33,15 @@ func TestPeerTypesInNotifications(t *testing.T) {
 	agentReport := room.PeerReport{Connection: room.Connection{Participant: room.Participant{PeerType: room.PeerAgent}}}
 	for _, c := range []struct {
 		event room.Event
-		optIn bool
 		want  string
 	}{
-		{room.PeerConnected{}, false, ""},
-		{room.PeerConnected{}, true, "webrtc"},
-		{room.PeerReport{}, true, "webrtc"},
-		{room.RoomDeleted{}, true, ""},
-		{agentReport, false, "agent"},
-		{agentReport, true, "agent"},
+		{room.PeerConnected{}, "webrtc"},
+		{room.PeerReport{}, "webrtc"},
+		{room.RoomDeleted{}, ""},
+		{agentReport, "agent"},
 	} {
 		record, _ := notification.RecordOf(c.event)
-		text, _ := notification.JSON(record, c.optIn)
+		text, _ := notification.JSON(record)
 		var body struct{ Data struct{ PeerType string } }
 		err := json.Unmarshal(text, &body)
 		if err != nil || body.Data.PeerType != c.want {

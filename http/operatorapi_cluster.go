@@ -76,7 +76,7 @@ type ClusterReport struct {
 	// WaitsFor names what keeps a drain from ending.
 	WaitsFor []string `json:"waitsFor,omitempty"`
 
-	// UnknownVariables are not among the warnings or problems, for which a released fjord check --strict fails.
+	// UnknownVariables are the FJ_ names that the node ignores.
 	UnknownVariables []string `json:"unknownVariables,omitempty"`
 }
 

@@ -58,7 +58,7 @@ func (a *operatorAPI) listEvents(c *gin.Context) {
 func (a *operatorAPI) writeEvents(c *gin.Context, page eventcluster.Page) {
 	response := eventPage{[]json.RawMessage{}, page.Next.String(), page.More, page.Missing, page.EvictedUntil}
 	for _, r := range page.Records {
-		body, _ := notification.JSON(r, a.PeerTypes) // an unknown type has a body too
+		body, _ := notification.JSON(r) // an unknown type has a body too
 		response.Events = append(response.Events, body)
 	}
 	writeJSON(c.Writer, http.StatusOK, data{response})

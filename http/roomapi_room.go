@@ -40,9 +40,6 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
-	if cfg.Persistent && !a.hasStateFile {
-		a.errors.warn(c, "this node has no state file, so the room may end with a restart; see fjord check")
-	}
 	writeJSON(c.Writer, http.StatusCreated, data{createdJSON{
 		FishjamAddress:   created.Address,
 		JellyfishAddress: created.Address,

@@ -44,6 +44,14 @@ type resource struct {
 // isPublic reports whether clients may read a resource without a signature or the API token.
 func (s urlSigner) isPublic(r resource) bool { return r.stream && !s.RequireSignedURLs }
 
+// signingAdvice is part of the body of a refusal, because players show no headers.
+func (r resource) signingAdvice() string {
+	if !r.stream {
+		return "POST to its path with /url appended returns a signed URL"
+	}
+	return "POST /" + r.folder[0] + "/{room_id}/url returns a signed URL, and FJ_REQUIRE_SIGNED_URLS=false opens every stream to whoever knows its room's id"
+}
+
 func (r resource) signed() []string { return append([]string{r.file}, r.folder...) }
 
 // path is the escaped path of the folder, followed by more segments.
@@ -118,8 +126,7 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	case signed:
 		writeError(c.Writer, http.StatusForbidden, "Invalid signature: the URL was changed, or signed with a key that this node does not have (FJ_SECRET_KEY_BASE)")
 	default:
-		advise(c.Writer, "POST /hls/{room_id}/url, /recording/{room_id}/url or {path}/url of a recording's file returns a signed URL; streams need one only with FJ_REQUIRE_SIGNED_URLS")
-		writeError(c.Writer, http.StatusUnauthorized, fault+": this file requires a signed URL or the API token")
+		writeError(c.Writer, http.StatusUnauthorized, fault+": this file requires a signed URL or the API token. "+r.signingAdvice())
 	}
 	return viewer{}, false
 }

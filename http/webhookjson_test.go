@@ -9,8 +9,11 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/proto"
+
 	httpapi "github.com/fjord-media/fjord/http"
 	pb "github.com/fjord-media/fjord/proto"
+
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -41,13 +44,13 @@ func TestJSONWebhooks(t *testing.T) {
 		{room.RoomCrashed{ID: "r", Reason: errors.New("panic")}, `"reason":"crashed"`},
 		{room.RoomCrashed{ID: "r", Reason: &room.LostRoomError{Err: room.NodeLost, At: time.UnixMilli(1500)}}, `"timestamp":"1970-01-01T00:00:01.500Z","data":{"reason":"node_lost"`},
 		{room.PeerAdded{ID: "r", Peer: "p", Identity: ana}, who},
-		{room.PeerConnected{ID: "r", Peer: "p"}, `"data":{"peerId":"p","roomId":"r"}`},
-		{room.PeerDisconnected{ID: "r", Peer: "p", Identity: ana, Reason: room.Left}, who + `"peerId":"p","reason":"left"`},
+		{room.PeerConnected{ID: "r", Peer: "p"}, `"data":{"peerId":"p","peerType":"webrtc","roomId":"r"}`},
+		{room.PeerDisconnected{ID: "r", Peer: "p", Identity: ana, Reason: room.Left}, who + `"peerId":"p","peerType":"webrtc","reason":"left"`},
 		{room.PeerDisconnected{ID: "r", Peer: "p"}, `"reason":"unknown"`},
 		{room.PeerDeleted{ID: "r", Peer: "p", Reason: room.RoomEnded}, `"reason":"room_ended"`},
 		{room.PeerCrashed{ID: "r", Peer: "p", Identity: ana, Reason: "bad offer"}, who},
 		{room.PeerMetadataUpdated{ID: "r", Peer: "p", Metadata: []any{1, "a"}}, `"metadata":[1,"a"]`},
-		{room.PeerPermissionsUpdated{ID: "r", Peer: "p"}, `"metadata":null,"peerId":"p","permissions":{"publishAudio":true`},
+		{room.PeerPermissionsUpdated{ID: "r", Peer: "p"}, `"metadata":null,"peerId":"p","peerType":"webrtc","permissions":{"publishAudio":true`},
 		{room.TrackAdded{ID: "r", Endpoint: room.Endpoint{Peer: "p"}, Track: track}, `"mutedBy":"server","type":"video"}`},
 		{room.TrackRemoved{ID: "r", Endpoint: room.Endpoint{Component: "c"}, Track: track}, `"componentId":"c"`},
 		{room.TrackMetadataUpdated{ID: "r", Endpoint: room.Endpoint{Peer: "p"}, Track: track}, `"metadata":{"a":`},
@@ -60,7 +63,7 @@ func TestJSONWebhooks(t *testing.T) {
 		{room.CallStateChanged{ID: "r", Component: "c", CallStatus: room.CallStatus{State: "ended", SIPStatus: 486}}, `"sipStatus":486`},
 		{measuredConnection(), `"audio":{"playedMs":9000,"concealedMs":30}`},
 	} {
-		hook := prepare(t, httpapi.WebhookOptions{JSON: true}, c.event)
+		hook := prepare(t, httpapi.WebhookOptions{JSON: new(true)}, c.event)
 		var body map[string]any
 		err := json.Unmarshal(hook.Body, &body)
 		if err == nil {
@@ -80,11 +83,12 @@ func TestJSONWebhooks(t *testing.T) {
 	}
 }
 
-func TestProtobufReasonsAreOptIn(t *testing.T) {
-	e := room.PeerDisconnected{ID: "r", Peer: "p", Reason: room.Left}
-	for reasons, want := range map[bool]string{false: "\x1a\x06\x0a\x01r\x12\x01p", true: "\x1a\x0d\x0a\x01r\x12\x01p\xba\x06\x04left"} {
-		if got := prepare(t, httpapi.WebhookOptions{DisconnectReasons: reasons}, e).Body; string(got) != want {
-			t.Errorf("reasons %t: %q", reasons, got)
-		}
+func TestProtobufHasTheReasonAndThePeerType(t *testing.T) {
+	var got pb.ServerMessage
+	err := proto.Unmarshal(prepare(t, httpapi.WebhookOptions{}, room.PeerDisconnected{ID: "r", Peer: "p", Reason: room.Left}).Body, &got)
+
+	left := got.GetPeerDisconnected()
+	if err != nil || left.GetReason() != "left" || left.GetPeerType() != pb.ServerMessage_PEER_TYPE_WEBRTC {
+		t.Errorf("%v: %v", &got, err)
 	}
 }

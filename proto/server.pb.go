@@ -24,8 +24,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Numbered as in Fishjam's current SDK. Without FJ_PEER_TYPES only agents have it set, so
-// that the messages about other peers stay those of Fishjam 0.6.
+// Numbered as in Fishjam's current SDK.
 type ServerMessage_PeerType int32
 
 const (
@@ -772,7 +771,7 @@ type ServerMessage_PeerDisconnected struct {
 	PeerType   ServerMessage_PeerType `protobuf:"varint,3,opt,name=peer_type,json=peerType,proto3,enum=fishjam.ServerMessage_PeerType" json:"peer_type,omitempty"`
 	Identity   string                 `protobuf:"bytes,101,opt,name=identity,proto3" json:"identity,omitempty"`
 	Attributes string                 `protobuf:"bytes,102,opt,name=attributes,proto3" json:"attributes,omitempty"`
-	// With FJ_DISCONNECT_REASONS: such as "left"; docs/guides/webhooks.md lists the values.
+	// Such as "left"; docs/guides/webhooks.md lists the values.
 	Reason        string `protobuf:"bytes,103,opt,name=reason,proto3" json:"reason,omitempty"`
 	Hidden        bool   `protobuf:"varint,104,opt,name=hidden,proto3" json:"hidden,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -35,7 +35,7 @@ type PeerOptions struct {
 	OneOffer *OneOffer
 	// Dialect is the signaling protocol of the client. Empty is that of Fishjam's media events.
 	Dialect string
-	// ClientAddr is where the client's signaling comes from; zero: unknown. See EngineOptions.HidePrivateIP.
+	// ClientAddr is where the client's signaling comes from; zero: unknown. A client on the Internet gets no private address that follows a public one.
 	ClientAddr netip.Addr
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo

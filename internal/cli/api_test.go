@@ -54,7 +54,7 @@ func TestAPITakesInputAsUsersTypeIt(t *testing.T) {
 		{`POST|/room/a/peer|{"type":"webrtc","identity":"“Zoë”"}`, 0, `"identity":"“Zoë”"`, ""},
 		{`POST|/room/a/invitation|{"validSecond":60}`, 1, "", "unknown field 'validSecond'"},
 		{`POST|/room|{"roomId":"cloud","public":true}`, 0, `"cloud"`, "warning: unknown field 'public'"},
-		{`POST|/room/a/component|{"type":"recording"}`, 1, "", "warning: add recording to FJ_COMPONENTS_USED"},
+		{`POST|/room/a/component|{"type":"sip"}`, 1, "", "warning: add sip to FJ_COMPONENTS_USED"},
 		{`GET|/recording/a/index.m3u8`, 1, "", `"options":{"persistent":true}`},
 		{`GET|/room/café 100% #1`, 1, "", "404 Not Found: Room café 100% #1 does not exist"},
 		{`GET|/room/a%20b`, 1, "", "Room a b does not exist"},
@@ -180,7 +180,7 @@ func TestInviteMakesLinksThatJoin(t *testing.T) {
 
 func TestStreamKeyNamesThePublicAddresses(t *testing.T) {
 	port := testkit.FreePortText(t)
-	l, _ := userOf(t, map[string]string{"FJ_RTMP_PORT": port, "FJ_HOST": "call.example.com/media"})
+	l, _ := userOf(t, map[string]string{"FJ_RTMP_PORT": port, "FJ_HOST": "call.example.com/media", "FJ_WEBRTC_TURN_IP": "127.0.0.1"})
 	l.env["FJ_HOST"] = "call.example.com/media"
 	first := printed[encoderSettings](t, l, "stream-key", "--json", "--identity=Studio", "stage")
 	if first.WHIPURL != "https://call.example.com/media/whip/stage" || first.RTMPURL != "rtmp://call.example.com:"+port+"/live" || first.StreamKey == "" {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/cli/mediaclient"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
@@ -221,7 +222,7 @@ func (r *testRoom) enter(ctx context.Context, p httpapi.Port) (*mediaclient.Sock
 	// Reports of loss would make the server pace its packets and double its retransmissions, which blurs losesSegments.
 	o.Silent = true
 	if p.TLS {
-		o.TLS = &tls.Config{ServerName: diagnostics.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
+		o.TLS = &tls.Config{ServerName: ipscope.HostOf(p.Reached), MinVersion: tls.VersionTLS12}
 	}
 	s, err := mediaclient.Enter(r.base.String(), added.Data.Token, o, nil)
 	if err != nil {

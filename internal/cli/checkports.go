@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
@@ -113,7 +114,7 @@ func tryFrom(ctx context.Context, base *url.URL, p httpapi.Port) error {
 // leadsHome says whether a server on another machine has named an address on loopback,
 // which is that of whoever reads it.
 func leadsHome(address string, server *url.URL) bool {
-	return diagnostics.IsLoopback(diagnostics.HostOf(address)) && !diagnostics.IsLoopback(server.Hostname())
+	return ipscope.IsLoopbackHost(ipscope.HostOf(address)) && !ipscope.IsLoopbackHost(server.Hostname())
 }
 
 // tryAPI asks where clients are sent: the address that was given answers already.

@@ -24,7 +24,7 @@ type initArgs struct {
 func initCommand() command {
 	var a initArgs
 	return command{
-		name: "init", args: "[flags] NAME", summary: "write the recommended settings for a server with this DNS name or IP address",
+		name: "init", args: "[flags] NAME", summary: "write the settings and secrets for a server with this DNS name or IP address",
 		writesEnvFile: true, run: func(c call) int { return a.run(c) },
 		flags: []urfave.Flag{
 			listFlag("app", "URL", "a site of yours whose pages join calls; may be repeated", &a.Apps),
@@ -106,7 +106,7 @@ func (a *initArgs) write(c call) error {
 	if err != nil {
 		return err
 	}
-	printNotes(checking, slices.Concat(plan.Warnings, exampleSecretNotes(plan.Config)))
+	printNotes(checking, slices.Concat(plan.Warnings, publicSecretNotes(plan.Config)))
 
 	done := "Nothing is missing in " + path + "."
 	if warnings.Len() > 0 {

@@ -18,12 +18,12 @@ func load(c call, extra ...string) (cfg config.Config, notes []config.Note, ok b
 		_, _ = fmt.Fprintln(c.stderr, err)
 		return cfg, notes, false
 	}
-	return cfg, append(notes, exampleSecretNotes(cfg)...), true
+	return cfg, append(notes, publicSecretNotes(cfg)...), true
 }
 
-func exampleSecretNotes(cfg config.Config) (notes []config.Note) {
-	for _, p := range diagnostics.ExampleSecrets(cfg) {
-		notes = append(notes, config.Note{Level: slog.LevelError, Message: p.Text + " " + p.Fix})
+func publicSecretNotes(cfg config.Config) (notes []config.Note) {
+	for _, p := range diagnostics.PublicSecrets(cfg) {
+		notes = append(notes, config.Note{Level: slog.LevelWarn, Message: p.Text + " " + p.Fix})
 	}
 	return notes
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/room"
 )
@@ -138,7 +139,7 @@ func noteIfLocal(c call, link string) {
 	case withoutWildcard(link) != link:
 		_, _ = fmt.Fprintln(c.stderr, "note: the server does not know its public address, so this output has localhost, which only this machine can reach. "+
 			"For other devices, set FJ_HOST on the server. Their browsers allow the camera and the microphone only over HTTPS: see FJ_DOMAIN, or docs/start/install.md in the manual.")
-	case diagnostics.IsLoopback(u.Hostname()):
+	case ipscope.IsLoopbackHost(u.Hostname()):
 		_, _ = fmt.Fprintf(c.stderr, "note: only this machine can reach %s. For other devices, follow \"Try it from your phone\" in the manual (docs/start/install.md).\n", u.Hostname())
 	}
 }

@@ -15,6 +15,11 @@ func runConfig(c call) int {
 		return exitFailure
 	}
 	printNotes(c, notes)
+	if err := server.Refusal(context.Background(), cfg); err != nil {
+		_, _ = fmt.Fprintln(c.stderr, err)
+		return exitFailure
+	}
+
 	// The settings may be meant for another machine, so this is no failure.
 	if err := server.NamePresetNode(context.Background(), &cfg.Dist, slog.New(slog.DiscardHandler)); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "The node's address is unknown; for a running node, `fjord check` shows it:", err)

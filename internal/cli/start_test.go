@@ -49,7 +49,7 @@ func TestServeLogsItsConfigurationAndEndsOnSIGTERM(t *testing.T) {
 		"[warning] JF_PORT is the deprecated name of FJ_PORT",
 		"[info] Distribution config: [enabled: false, mode: nil, strategy: nil, node_name: nil, strategy_config: nil]",
 		"[info] WebRTC config: [webrtc_used?: false",
-		"[info] Allowed components: [Fishjam.Component.HLS, Fishjam.Component.RTSP, Fishjam.Component.File, Fishjam.Component.Recording]",
+		"[info] Allowed components: [Fishjam.Component.HLS, Fishjam.Component.RTSP, Fishjam.Component.File, Fishjam.Component.RTMP, Fishjam.Component.Recording]",
 		"[info] Development mode: token `development`, local connections only. Dashboard: http://localhost:" + env["JF_PORT"] + "/dashboard",
 	} {
 		if !strings.Contains(stdout.String(), want) {

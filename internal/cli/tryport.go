@@ -13,7 +13,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/server/diagnostics"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -32,7 +32,7 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 	}
 	conn, err := (&net.Dialer{}).DialContext(ctx, p.Protocol, address)
 	if err != nil {
-		return unreachable(diagnostics.HostOf(address), err)
+		return unreachable(ipscope.HostOf(address), err)
 	}
 	defer func() { _ = conn.Close() }()
 	deadline, _ := ctx.Deadline()
@@ -43,7 +43,7 @@ func tryPort(ctx context.Context, p httpapi.Port, address string) error {
 		return nil
 	}
 	if p.TLS {
-		secure := tls.Client(conn, &tls.Config{ServerName: diagnostics.HostOf(address), MinVersion: tls.VersionTLS12})
+		secure := tls.Client(conn, &tls.Config{ServerName: ipscope.HostOf(address), MinVersion: tls.VersionTLS12})
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return fmt.Errorf("no TLS connection with %s: %w", address, err)
 		}

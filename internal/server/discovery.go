@@ -9,24 +9,25 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
 )
 
 // startCluster joins the cluster, or makes a node of its own.
-func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluster, error) {
+func (s *server) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	spec := s.rooms.SupervisorSpec()
 	d := s.cfg.Dist
 	opts := cluster.Options{
 		Node: s.node, System: s.system, Local: s.rooms, Rooms: &spec, Bus: s.bus, Orphan: s.delivery.SendLostRoom, Signer: s.frontend, Questions: s.questions(),
 		Metrics: s.frontend.report, Listening: s.frontend.sockets.Reported, Address: s.cfg.Host, Version: s.version, Keys: s.keys.Marks(),
 		UsageLimit: d.RPCTimeout, Grace: d.GracePeriod, NoConnectAll: d.NoConnectAll, CordonFile: filepath.Join(s.cfg.ResourcesBasePath, cordonFile),
-		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain, DisconnectReasons: s.cfg.DisconnectReasons,
-		Limits: cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},
-		Logger: s.log.Slog("cluster"), Unreachable: func() bool { return s.domain.ready() != nil },
+		PlainRule: s.cfg.RoomPlacement == config.PlacementPlain,
+		Limits:    cluster.Limits{Rooms: s.cfg.MaxRooms, ForwardedTracks: s.cfg.MaxForwardedTracks},
+		Logger:    s.log.Slog("cluster"), Unreachable: func() bool { return s.domain.ready() != nil },
 	}
 	opts.Region = s.cfg.Region
-	opts.Store = s.state
+	opts.Store, opts.NoStore = s.state, statestore.Refusal(s.stateless)
 	opts.OrphanWithoutWebhook = func(e room.Event) { s.delivery.SendLostRoom("", e) }
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
@@ -45,7 +46,7 @@ func (s *server) startCluster(ctx context.Context, name string) (*cluster.Cluste
 	case s.cfg.RoomRouting == config.RoutingSpanning && s.node != nil:
 		opts.Routing, opts.Spanning = cluster.RouteTransparent, s.spanning(ctx)
 	}
-	opts.Strategies, opts.Topology = strategies(d, name, s.node != nil && s.node.OnLoopback(), s.log.Slog("cluster"))
+	opts.Strategies, opts.Topology = s.strategies, s.topology
 	return cluster.Start(ctx, opts)
 }
 

@@ -56,7 +56,7 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		ListenIP: d.ListenIP, MinPort: d.MinPort, MaxPort: d.MaxPort, NetTickTime: d.NetTickTime, MaxRTO: maxRTO(cfg),
 		EPMD: d.EPMD, EPMDPort: d.EPMDPort, EPMDAddress: d.EPMDAddress, PeerPort: d.PeerPort,
 		SetupTime: d.ConnectTimeout, Hidden: d.Hidden || d.HiddenFromBEAM, Mesh: !d.Observer(),
-		TLS: tls, Allow: distAllow(d), Logger: log.Slog("node"),
+		TLS: tls, Allow: distAllow(cfg, log.Slog("node")), Logger: log.Slog("node"),
 	})
 	if errors.Is(err, epmd.ErrTimeout) {
 		err = fmt.Errorf("%w: the node reaches its EPMD over loopback, so a firewall on this machine must accept loopback traffic", err)
@@ -64,7 +64,6 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 	if err != nil {
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
 	}
-	warnOfCookie(d, n, log.Slog("node"))
 	diagnostics.WarnOfEPMD(ctx, d, n, log.Slog("node"))
 	warnOfAddress(d, n, log.Slog("node"))
 	if d.Observer() {
@@ -90,14 +89,6 @@ func DistTLS(d config.Dist) (*node.TLSOptions, error) {
 	}, nil
 }
 
-// distAllow says which nodes may link up; nil: all.
-func distAllow(d config.Dist) func(string, netip.Addr) bool {
-	if d.Allow.Any() {
-		return nil
-	}
-	return d.Allow.Permits()
-}
-
 // warnOfAddress: a node that is named by its address and has found only one on
 // loopback (that of its host name, on many systems) can be called by nobody.
 func warnOfAddress(d config.Dist, n *node.Node, log *slog.Logger) {
@@ -105,13 +96,4 @@ func warnOfAddress(d config.Dist, n *node.Node, log *slog.Logger) {
 		log.Warn("this node is named by an address on loopback, so other machines cannot connect to it: register its address "+
 			"under the name that is looked up, or set FJ_DIST_NODE_NAME to a name@address", "node", n.Name())
 	}
-}
-
-// warnOfCookie: with the well-known cookie anybody who reaches the port is let in.
-func warnOfCookie(d config.Dist, n *node.Node, log *slog.Logger) {
-	if d.CookieSet || n.OnLoopback() {
-		return
-	}
-	log.Error("FJ_DIST_COOKIE is not set: whoever reaches the distribution port can join this cluster " +
-		"with the default cookie. Set the same secret value on every node")
 }

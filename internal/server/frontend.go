@@ -97,7 +97,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		TCPPort: w.TurnTCPPort, TLSPort: w.TurnTLSPort, TLSAdvertise: w.TurnTLSAdvertise,
 		TLSFallback: !w.TurnTLSHidden, TLSName: w.TurnSharedHost, SharedTLSPort: w.TurnSharedPort,
 		MaxPlayoutDelay: w.MaxPlayoutDelay, RawMetadata: true, Logger: log, Machine: on,
-		SharedTCPPort: w.TurnSharedTCPPort, HidePrivateIP: w.HidePrivateIP, Segmentation: segmentationOf(w),
+		SharedTCPPort: w.TurnSharedTCPPort, Segmentation: segmentationOf(w),
 	}
 	if d := f.domain; w.TurnTLSPort != 0 && w.TurnTLSCertPath == "" {
 		f.tlsName = f.cfg.Domain

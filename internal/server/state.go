@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,13 +13,15 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/sandbox"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
-// openState opens the node's state file. Without a file and a writable folder the node runs in memory,
-// but a file that it cannot use stops it: starting empty would look like the loss of all rooms.
+// openState opens the node's state file. A file that it cannot use stops it: starting empty would look like
+// the loss of all rooms. If it can create none in the default folder, as in a read-only container, the node
+// runs in memory, and refuses what it would have to store.
 func (s *server) openState(ctx context.Context, nodeName string) error {
 	if !s.cfg.Dist.Enabled {
 		nodeName = ""
@@ -35,9 +38,13 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	if !errors.Is(err, statestore.ErrUnavailable) {
 		return err
 	}
+	advice := cmp.Or(sandbox.Advice(s.cfg.ResourcesBasePath, err), "Set FJ_RESOURCES_BASE_PATH to a writable folder.")
+	if s.cfg.IsChosen("FJ_RESOURCES_BASE_PATH") {
+		return fmt.Errorf("%w. %s", err, advice)
+	}
+
 	s.stateless = err
-	s.main.Warn("Running in memory: a restart ends all rooms, invitations, stream keys, revocations and events of this node. "+
-		"Set FJ_RESOURCES_BASE_PATH to a writable folder", "reason", err)
+	s.main.Error("Running in memory: invitations, stream keys and all else that must outlast a restart get 503. "+advice, "reason", err)
 	return nil
 }
 

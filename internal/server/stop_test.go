@@ -86,7 +86,10 @@ func (r *running) listen() {
 
 func (r *running) ask(t *testing.T, method, path string, want int) string {
 	t.Helper()
-	return r.send(t, method, path, `{"roomId":"mine"}`, want)
+	if method == http.MethodPost && path == "/room" {
+		return r.send(t, method, path, `{"roomId":"mine"}`, want)
+	}
+	return r.send(t, method, path, "", want)
 }
 
 func (r *running) send(t *testing.T, method, path, body string, want int) string {
@@ -125,9 +128,25 @@ func (r *running) over(t *testing.T) {
 	}
 }
 
-// By default a signal ends the rooms at once, as crashed.
+// A signal stores the rooms, and does not wait for one whose clients would return.
+func TestSignalStoresRooms(t *testing.T) {
+	for _, timeout := range []string{"0", "1h"} {
+		env := map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_DRAIN_TIMEOUT": timeout}
+		r := startServer(t, env)
+		r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+		r.stop()
+		r.over(t)
+
+		r = startServer(t, env)
+		r.ask(t, http.MethodGet, "/room/mine", http.StatusOK)
+		r.stop()
+		r.over(t)
+	}
+}
+
+// If the disk does not return, a signal ends the rooms at once, as crashed.
 func TestSignalCutsRooms(t *testing.T) {
-	r := startServer(t, nil)
+	r := startServer(t, map[string]string{"FJ_RESTART_IN_PLACE": "false"})
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	r.stop()
 	r.over(t)
@@ -138,7 +157,7 @@ func TestSignalCutsRooms(t *testing.T) {
 
 // With FJ_DRAIN_TIMEOUT a signal waits for the rooms and takes no new ones.
 func TestSignalDrains(t *testing.T) {
-	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h"})
+	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h", "FJ_RESTART_IN_PLACE": "false"})
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	r.stop()
 	wait.For(t, "draining", func() bool { return r.rooms.Draining() })
@@ -157,7 +176,7 @@ func TestSignalDrains(t *testing.T) {
 
 // A second signal ends the rooms that are left, properly.
 func TestSecondSignalEndsADrain(t *testing.T) {
-	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h"})
+	r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h", "FJ_RESTART_IN_PLACE": "false"})
 	r.ask(t, http.MethodPost, "/room", http.StatusCreated)
 	r.stop()
 	wait.For(t, "draining", func() bool { return r.rooms.Draining() })

@@ -35,6 +35,16 @@ func strategies(d config.Dist, self string, loopback bool, log *slog.Logger) ([]
 	return all, cluster.TopologyDNS
 }
 
+// emptyQueries are the names in which the strategies have last found no node.
+func emptyQueries(all []cluster.Strategy) (names []string) {
+	for _, strategy := range all {
+		if dns, ok := strategy.(*cluster.DNS); ok {
+			names = append(names, dns.EmptyQueries()...)
+		}
+	}
+	return names
+}
+
 func dnsOptions(d config.Dist, self string, log *slog.Logger) cluster.DNSOptions {
 	return cluster.DNSOptions{
 		Queries: d.Queries, Types: d.ResourceTypes, SRVHosts: d.SRVHosts,
@@ -47,7 +57,7 @@ func gossipOptions(d config.Dist, self string, loopback bool, log *slog.Logger) 
 	return cluster.GossipOptions{
 		Self: self, Port: g.Port, ListenIP: address(g.ListenIP), Multicast: address(g.Multicast), Interface: address(g.Interface),
 		TTL: g.TTL, Broadcast: g.Broadcast, Secret: string(g.Secret),
-		Strict: g.Strict, Loopback: loopback, Certified: d.TLS.Used() && d.TLS.Verify != config.VerifyNone, Logger: log,
+		Strict: g.Strict, Loopback: loopback, Certified: d.TLS.Verified(), Logger: log,
 	}
 }
 

@@ -43,7 +43,7 @@ func TestStrategies(t *testing.T) {
 }
 
 func TestDistOptions(t *testing.T) {
-	if o, err := DistTLS(config.Dist{}); o != nil || err != nil || distAllow(config.Dist{}) != nil {
+	if o, err := DistTLS(config.Dist{}); o != nil || err != nil {
 		t.Error("nothing is asked for")
 	}
 	d := config.Dist{
@@ -53,7 +53,7 @@ func TestDistOptions(t *testing.T) {
 	if o, err := DistTLS(d); err != nil || o.CertFile != "c" || o.KeyFile != "k" || o.CACertFile != "a" || o.Verify != "chain" {
 		t.Errorf("%+v", o)
 	}
-	if allow := distAllow(d); !allow("f1@h", address("")) || allow("g1@h", address("")) {
+	if allow := distAllow(config.Config{Dist: d}, nil); !allow("f1@h", address("")) || allow("g1@h", address("")) {
 		t.Error("the list of names is not followed")
 	}
 }

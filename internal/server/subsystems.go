@@ -16,13 +16,14 @@ import (
 	"github.com/fjord-media/fjord/internal/server/keyring"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/server/revocation"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/room"
 )
 
 // openKeyring completes the configuration with the signing key, before anything uses that.
 func (s *server) openKeyring(ctx context.Context) (err error) {
 	s.keys, err = keyring.Open(ctx, keyring.Options{
-		Config: s.cfg, Logger: s.main, Store: s.state, Nodes: &s.nodes, CatchUp: &s.catchUp, Cluster: s.nodes.cluster.Load,
+		Config: s.cfg, Logger: s.main, Store: s.state, NoStore: statestore.Refusal(s.stateless), Nodes: &s.nodes, CatchUp: &s.catchUp, Cluster: s.nodes.cluster.Load,
 	})
 	if err == nil {
 		s.cfg.SecretKeyBase = s.keys.SecretKeyBase
@@ -88,8 +89,8 @@ func (s *server) openFrontend(ctx context.Context) (*frontend, error) {
 	}
 	f.sockets = httpapi.NewSockets(ctx, httpapi.SocketOptions{
 		Join: f.join, Admitter: f.admission, Tokens: f.tokens, Token: string(s.cfg.ServerAPIToken), Old: s.oldAPIToken(),
-		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic, DisconnectReasons: s.cfg.DisconnectReasons,
-		PeerTypes: s.cfg.PeerTypes, RestartedAt: restartedAt, AnnouncesHosts: s.domain.nodeAddress != nil,
+		Origins: f.pages, Logger: s.log.Slog("http"), Traffic: f.traffic,
+		RestartedAt: restartedAt, AnnouncesHosts: s.domain.nodeAddress != nil,
 	})
 	if err := f.open(ctx); err != nil {
 		return nil, errors.Join(err, f.sockets.Close(ctx))
@@ -109,6 +110,7 @@ func (s *server) newReporter() *diagnostics.Reporter {
 		Certificate: s.domain.certificate, Addresses: s.mediaAddresses, State: s.state, Stateless: s.stateless, Disk: s.disk,
 		CookieSigns: s.keys.CookieSigns, UnreadableRecords: s.keys.UnreadableRecords, HasInboundTrunks: f.telephony.HasInboundTrunks,
 		RegistrationProblems: f.telephony.Problems, NodeAddress: s.domain.nodeAddress,
+		EmptyQueries: func() []string { return emptyQueries(s.strategies) },
 	})
 }
 

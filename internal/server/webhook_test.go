@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"sync"
 	"testing"
 	"time"
@@ -53,11 +54,11 @@ func (b *backend) counts() (created, crashed int) {
 	return len(b.created), len(b.crashed)
 }
 
-// A signal ends the rooms, and their backend hears of each, though it takes its time.
+// If the disk does not return, a signal ends the rooms, and their backend hears of each, though it takes its time.
 func TestSignalTellsWebhooks(t *testing.T) {
 	const rooms = 160 // 16 at once, 100 ms each: a second
 	b := startBackend(t, func() { time.Sleep(100 * time.Millisecond) })
-	r := startServer(t, nil)
+	r := startServer(t, map[string]string{"FJ_RESTART_IN_PLACE": "false"})
 	for i := range rooms {
 		if _, err := r.rooms.Create(t.Context(), room.Config{RoomID: room.ID(fmt.Sprint(i)), WebhookURL: &b.URL}); err != nil {
 			t.Fatal(err)
@@ -91,8 +92,16 @@ func TestOrphanSaysWhenItIsNotTaken(t *testing.T) {
 	}
 }
 
+// Fishjam's SDKs decode what a room's own URL gets, and the default URL gets JSON.
 func TestDefaultWebhookURL(t *testing.T) {
-	fallback, own := startBackend(t, func() {}), startBackend(t, func() {})
+	bodies := make(chan string, 100)
+	fallback := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		bodies <- r.Header.Get("Content-Type") + " " + string(body)
+	}))
+	t.Cleanup(fallback.Close)
+	own := startBackend(t, func() {})
+
 	r := startServer(t, map[string]string{"FJ_JOIN_KEY": testkit.JoinKey, "FJ_WEBHOOK_URL": fallback.URL, "FJ_WEBRTC_USED": "true"})
 	for id, create := range map[string]any{"a": true, "b": map[string]any{"webhookUrl": own.URL}} {
 		_, err := r.frontend.admission.Admit(t.Context(), testkit.JoinToken(testkit.JoinKey, id, "ana", map[string]any{"create": create}))
@@ -100,10 +109,12 @@ func TestDefaultWebhookURL(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, b := range []*backend{fallback, own} {
-		wait.For(t, "each backend is notified of one room", func() bool {
-			created, _ := b.counts()
-			return created == 1
-		})
+
+	wait.For(t, "each backend is notified of one room", func() bool {
+		created, _ := own.counts()
+		return created == 1 && len(bodies) > 0
+	})
+	if first := <-bodies; !regexp.MustCompile(`^application/json .*"type":"room_created".*"roomId":"a"`).MatchString(first) {
+		t.Errorf("the default URL gets %s", first)
 	}
 }

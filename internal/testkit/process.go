@@ -127,7 +127,7 @@ func (c Command) cmd(t testing.TB) *exec.Cmd {
 	if cmd.Dir == "" {
 		cmd.Dir = home
 	}
-	// Without STATE_DIRECTORY, root's servers with FJ_DOMAIN would share this machine's /var/lib/fjord.
+	// Without STATE_DIRECTORY, root's servers would share this machine's /var/lib/fjord.
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "STATE_DIRECTORY=" + cmd.Dir, "LANG=C.UTF-8", noBusyWait}, c.Env...)
 	// A test process that is killed must not leave programs behind.
 	cmd.SysProcAttr = SignalOnExit(syscall.SIGKILL)

@@ -40,7 +40,7 @@ func asLogged(e room.Event, catalog *operations.Catalog) (kind etf.Atom, fields 
 	if !ok || catalog == nil {
 		return "", nil
 	}
-	body, _ := notification.JSON(record, false)
+	body, _ := notification.JSON(record)
 	name := notification.TypeOf(body)
 	data, _ := operations.Data(body) // it was just encoded
 	if object, ok := data.(map[string]any); ok && catalog.Events[name] != nil {

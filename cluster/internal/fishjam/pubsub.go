@@ -57,7 +57,6 @@ type Listener interface {
 type Audience struct {
 	Fjords          func() []string        // the connected Fjord nodes
 	ReadsIdentities func(node string) bool // a node has abilityIdentities
-	SendsReasons    bool                   // those nodes receive the reasons of disconnects
 	Numbering       Numbering              // has the nodes that get numbered events instead
 	Replicas        Numbering              // the same for the nodes that need only the events that outlive a room
 }
@@ -211,7 +210,7 @@ func (s *PubSub) Event(e room.Event) {
 // extended reports whether an event has more than Fishjam's term can carry.
 func (s *PubSub) extended(e room.Event) bool {
 	deleted, _ := e.(room.PeerDeleted)
-	return deleted.Requested || room.IdentityOf(e) != room.Identity{} || s.SendsReasons && room.ReasonOf(e) != ""
+	return deleted.Requested || room.IdentityOf(e) != room.Identity{} || room.ReasonOf(e) != ""
 }
 
 // sendEach sends an event to other nodes, with the identity of its peer to those that can read it.

@@ -51,7 +51,9 @@ type Options struct {
 	Starting   func() bool // a spanning node lacks rooms
 	Unwritable func() bool // the node cannot write its state file
 	Stores     bool        // the node has a state file
-	Resources  func() placement.Resources
+	// CannotStore is the room.ErrNotStored of a room that no disk would keep. It may be nil.
+	CannotStore func() error
+	Resources   func() placement.Resources
 
 	// Both are nil unless rooms span nodes.
 	SpanningCount func() int                               // the peers in the rooms that this node owns
@@ -83,6 +85,9 @@ func New(o Options) *Rooms {
 			*condition = func() bool { return false }
 		}
 	}
+	if o.CannotStore == nil {
+		o.CannotStore = func() error { return nil }
+	}
 	if o.Resources == nil {
 		o.Resources = func() placement.Resources { return placement.Resources{MaxTracks: o.Limits.ForwardedTracks} }
 	}
@@ -94,6 +99,11 @@ func (c *Rooms) OnDeleted(fn func(context.Context, Deletion)) { c.deleted = fn }
 
 // Moderate implements room.Moderator.
 func (c *Rooms) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	if _, retains := action.(room.Retain); retains {
+		if err := c.CannotStore(); err != nil {
+			return err
+		}
+	}
 	if a, ok := action.(room.Recreate); ok {
 		cfg, err := c.complete(a.Config)
 		if err != nil {
@@ -126,7 +136,12 @@ func (c *Rooms) complete(cfg room.Config) (room.Config, error) {
 	if cfg.WebhookURL == nil && c.WebhookURL != "" {
 		cfg.WebhookURL, cfg.DefaultWebhook = new(c.WebhookURL), true // REST shows the copy, and older nodes post to it
 	}
-	return cfg, cfg.Validate()
+
+	err := cfg.Validate()
+	if err == nil && cfg.Persistent {
+		err = c.CannotStore()
+	}
+	return cfg, err
 }
 
 // Create makes a room unless the node is draining or full: room.ErrDraining. It calls Options.Local,

@@ -31,10 +31,6 @@ type Options struct {
 	Origins  access.Origins // whom to let in
 	Logger   *slog.Logger
 	Traffic  *metrics.Traffic // counts slow clients; nil: they are not exported
-	// DisconnectReasons adds the field reason to notifications, which Fishjam's do not have.
-	DisconnectReasons bool
-	// PeerTypes sets the field peer_type for WebRTC peers too.
-	PeerTypes bool
 	// RestartedAt is the start of a node that signs with a generated key, in Unix milliseconds. An older
 	// token whose room is gone gets "invalid token", as on Fishjam, whose key ends with its process.
 	// Clients ask their backend for a new token after that reason, but not after "room not found".
@@ -79,7 +75,7 @@ func (s *Sockets) Notify(e room.Event) {
 	if topic == nil || topic.empty() {
 		return
 	}
-	message, ok := notification.Encode(e, notification.Options{Reasons: s.DisconnectReasons, PeerTypes: s.PeerTypes})
+	message, ok := notification.Encode(e)
 	if ok {
 		topic.send(frame(message))
 	}

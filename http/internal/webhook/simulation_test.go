@@ -89,7 +89,7 @@ func inEachSetup(t *testing.T, liveKit bool, test func(*testing.T, *simulated)) 
 }
 
 func (s *simulated) start(o Options) {
-	o.JSON, o.Logger = true, slog.New(slog.NewTextHandler(&s.lines, nil))
+	o.JSON, o.Logger = new(true), slog.New(slog.NewTextHandler(&s.lines, nil))
 	s.Sender = New(context.Background(), o)
 	s.dispatcher.post = s.post
 }

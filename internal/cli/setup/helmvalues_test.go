@@ -9,18 +9,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestHelmExampleHasTheRecommendedSettings: pods get what a server gets from fjord init --app.
-func TestHelmExampleHasTheRecommendedSettings(t *testing.T) {
+// TestHelmExampleHasOnlyNamesAndSecrets: pods get what a server gets from fjord init --app.
+func TestHelmExampleHasOnlyNamesAndSecrets(t *testing.T) {
 	const fromSecret = "a key of the Secret"
-
-	want := map[string]string{"FJ_CHECK_ORIGIN": "https://app.example.com"}
-	again := recommended()
-	for i, s := range recommended() {
-		want[s.name] = s.value
-		if s.value != again[i].value { // it is random
-			want[s.name] = fromSecret
-		}
-	}
+	want := map[string]string{"FJ_CHECK_ORIGIN": "https://app.example.com", "FJ_JOIN_KEY": fromSecret, "FJ_WEBHOOK_SECRET": fromSecret}
 
 	text, err := os.ReadFile("../../../deploy/example-values.yaml")
 	if err != nil {

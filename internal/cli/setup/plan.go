@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/hex"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/ipscope"
+	"github.com/fjord-media/fjord/internal/server"
 )
 
 // Request is what the user has typed.
@@ -46,8 +48,6 @@ type Plan struct {
 	Obstacle string
 	// Untrusted says how to replace a self-signed certificate that the name does not need.
 	Untrusted string
-	// Omitted are the recommended variables that a file which is in use lacks.
-	Omitted []string
 }
 
 // planner collects the additions.
@@ -72,15 +72,15 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 	if err := errors.Join(p.setApps(r.Apps), p.setServers(unquote(r.Servers))); err != nil {
 		return Plan{}, err
 	}
-	for _, s := range append(recommended(), p.recommendedForHTTPS()...) {
-		if p.Fresh {
-			p.add(s.name, s.value, s.comment)
-		} else if !p.has(s.name) {
-			p.Omitted = append(p.Omitted, s.name)
-		}
+	if p.Fresh { // a backend that is in use has no use for keys that it does not know
+		p.add("FJ_JOIN_KEY", randomHex(), "Your backend signs join tokens with this secret.")
+		p.add("FJ_WEBHOOK_SECRET", "whsec_"+base64.StdEncoding.EncodeToString(randomBytes()), "Your backend verifies webhooks with this secret.")
 	}
 
 	p.Config, p.Warnings, err = p.load(p.env)
+	if err == nil {
+		err = server.Refusal(context.Background(), p.Config)
+	}
 	if err != nil {
 		return Plan{}, fmt.Errorf("the server would refuse these settings:\n%w", err)
 	}
@@ -103,33 +103,6 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 		return Plan{}, errors.New("a cluster needs a DNS name, because an address leads to only one of its servers")
 	}
 	return p.Plan, nil
-}
-
-type setting struct{ name, value, comment string }
-
-// recommended are the settings that are opt-in only because released installations rely on the defaults.
-func recommended() []setting {
-	return []setting{
-		{"FJ_JOIN_KEY", randomHex(), "Your backend signs join tokens with this secret."},
-		{"FJ_COMPONENTS_USED", "recording,hls", "Calls can be recorded and streamed. The other components are rtsp, file, sip and rtmp."},
-		{"FJ_REQUIRE_SIGNED_URLS", "true", "A room's id alone does not open its HLS stream."},
-		{"FJ_WEBHOOK_FORMAT", "json", "Webhooks are JSON. Remove this setting and the next if your backend uses one of Fishjam's SDKs."},
-		{"FJ_WEBHOOK_TOPICS", "recording", "Webhooks also report finished recordings."},
-		{"FJ_WEBHOOK_SECRET", "whsec_" + base64.StdEncoding.EncodeToString(randomBytes()), "Your backend verifies webhooks with this secret."},
-		{"FJ_RESTART_IN_PLACE", "all", "A single server restarts at once, and its calls continue."},
-		{"FJ_MAX_PLAYOUT_DELAY", "350", "Under packet loss, video waits up to 350 ms for retransmissions instead of freezing."},
-		{"FJ_WEBRTC_HIDE_PRIVATE_IP", "true", "Behind NAT, clients on the Internet get only the public address."},
-	}
-}
-
-// recommendedForHTTPS has those for a server that provides HTTPS itself. LiveKit's native SDKs need plain TCP,
-// because for TURN they trust only their own list of CAs, which lacks Let's Encrypt.
-func (p *planner) recommendedForHTTPS() []setting {
-	stored, _ := p.read("FJ_HTTPS", cmp.Or(p.env["FJ_HTTPS"], config.HTTPSACME))
-	if p.has("FJ_WEBRTC_TURN_TCP_PORT") || stored.HTTPS == config.HTTPSProxy {
-		return nil
-	}
-	return []setting{{"FJ_WEBRTC_TURN_TCP_ON_HTTPS", "true", "The HTTPS port also carries the media of mobile apps and agents whose network blocks UDP."}}
 }
 
 func randomBytes() []byte {
@@ -326,9 +299,7 @@ func (p *planner) obstacle(taken bool) string {
 }
 
 // isPrivateName reports whether no public CA certifies a name.
-func isPrivateName(name string) bool {
-	return slices.ContainsFunc([]string{".local", ".lan", ".internal", ".home.arpa"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
-}
+func isPrivateName(name string) bool { return !ipscope.IsPublicHost(name) }
 
 func (p *planner) freePort(first int) string {
 	port := first
@@ -372,13 +343,7 @@ func (p *planner) setServers(typed string) error {
 			return conflict("FJ_CLUSTER_SERVERS", stored, value)
 		}
 	}
-	isNewCluster := !p.has("FJ_CLUSTER_SERVERS")
 	p.add("FJ_CLUSTER_SERVERS", value, "These servers form a cluster. Each gets a copy of this file.")
 	p.add("FJ_CLUSTER_SECRET", randomHex(), "The servers authenticate each other and encrypt their connections with this secret.")
-
-	whole, _, err := p.load(p.env) // New reports the error
-	if isNewCluster && err == nil && whole.ACME.Used() && whole.WebRTC.Used {
-		p.add("FJ_ACME_ADDRESSES", "true", "Each server also obtains a certificate for its public address, where clients reach it when another server fails.")
-	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -67,8 +68,8 @@ func TestNewFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := plan.Config
-		if c.Host != "call.example.com" || !c.ACME.Used() || c.CheckOrigin.String() != "https://app.example.com" || !c.RestartKeepsRooms || !c.RequireSignedURLs ||
-			c.WebRTC.MaxPlayoutDelay == 0 || !c.WebhookJSON || len(c.JoinKey) != 64 || c.JoinKey == c.ServerAPIToken || !slices.Contains(c.ComponentsUsed, "recording") {
+		if c.Host != "call.example.com" || !c.ACME.Used() || c.CheckOrigin.String() != "https://app.example.com" || !c.RestartInPlace || !c.RequireSignedURLs ||
+			c.WebRTC.MaxPlayoutDelay == 0 || c.WebhookSecret == "" || len(c.JoinKey) != 64 || c.JoinKey == c.ServerAPIToken || !slices.Contains(c.ComponentsUsed, "recording") {
 			t.Errorf("the settings:\n%s", text)
 		}
 		if text != Header+plan.Text || strings.Count(text, "\n") > 40 {
@@ -121,30 +122,6 @@ func TestChoiceOfHTTPS(t *testing.T) {
 	}
 }
 
-func TestOnlyANewClusterWithACMECertifiesItsAddresses(t *testing.T) {
-	const (
-		servers = "192.0.2.1,192.0.2.2"
-		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
-	)
-
-	for name, c := range map[string]struct {
-		file string
-		r    Request
-		want bool
-	}{
-		"a new file":         {"", Request{Name: "a.example", Servers: servers}, true},
-		"more servers":       {inUse, Request{Servers: servers}, true},
-		"one server":         {"", Request{Name: "a.example"}, false},
-		"a proxy":            {"", Request{Name: "a.example", Servers: servers, HTTPS: "proxy"}, false},
-		"an earlier cluster": {inUse + "FJ_CLUSTER_SERVERS=" + servers + "\n", Request{Servers: servers}, false},
-	} {
-		plan, err := New(c.r, variablesOf(t, []byte(c.file)), machine())
-		if err != nil || plan.Config.ACME.Addresses != c.want || strings.Contains(plan.Text, "FJ_ACME_ADDRESSES") != c.want {
-			t.Errorf("%s: %v\n%s", name, err, plan.Text)
-		}
-	}
-}
-
 func TestPastedQuotes(t *testing.T) {
 	for _, quotes := range []string{"“%s”", "‘%s’", "„%s“", "«%s»", `"%s"`, "<%s>", "`%s`"} {
 		quote := func(text string) string { return fmt.Sprintf(quotes, text) }
@@ -160,7 +137,7 @@ func TestPastedQuotes(t *testing.T) {
 
 func TestStepsForHTTPS(t *testing.T) {
 	const (
-		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
+		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3\n"
 		proxied = inUse + "FJ_HTTPS=proxy\n"
 	)
 	withoutIPv6 := machine(443)
@@ -199,14 +176,11 @@ func TestStepsForHTTPS(t *testing.T) {
 
 // A backend may depend on a file with a token, so that gets only what the flags ask for.
 func TestFileInUse(t *testing.T) {
-	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=secret\r\nFJ_WEBHOOK_FORMAT=protobuf"
+	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=9f2c41d07be3\r\nFJ_WEBHOOK_FORMAT=protobuf"
 	plan, text, err := initialize(t, fileWith(t, before), Request{Servers: "192.0.2.1,192.0.2.2"}, machine(443))
 	added, kept := strings.CutPrefix(text, before+"\n")
-	if err != nil || !kept || strings.Count(added, "=") != 3 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Addresses {
+	if err != nil || !kept || strings.Count(added, "=") != 2 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Addresses {
 		t.Errorf("%v:\n%s", err, text)
-	}
-	if !slices.Contains(plan.Omitted, "FJ_JOIN_KEY") || slices.Contains(plan.Omitted, "FJ_WEBHOOK_FORMAT") {
-		t.Errorf("it names %q as not added", plan.Omitted)
 	}
 	plan, text, err = initialize(t, fileWith(t, "FJ_COMPONENTS_USED=rtsp\n"), Request{Name: "a.example"}, machine())
 	if err != nil || !slices.Equal(plan.Config.ComponentsUsed, []string{"rtsp"}) || strings.Count(text, "FJ_COMPONENTS_USED") != 1 {
@@ -225,7 +199,7 @@ func TestLastValueIsKeptWhateverEndsTheFile(t *testing.T) {
 }
 
 func TestRefusalsLeaveTheFile(t *testing.T) {
-	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=secret\n"
+	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3\n"
 	for _, c := range []struct {
 		file string
 		r    Request
@@ -254,7 +228,7 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{inUse + "FJ_CHECK_ORIGIN=https://b.example\n", Request{Apps: []string{"https://c.example"}}, "to use https://b.example,https://c.example"},
 		{inUse + "FJ_CLUSTER_SERVERS=192.0.2.1\n", Request{Servers: "192.0.2.2"}, "already has FJ_CLUSTER_SERVERS"},
 		{inUse + "FJ_PORT=x\n", Request{Apps: []string{"c.example"}}, "FJ_PORT"},
-		{"FJ_SERVER_API_TOKEN=secret\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},
+		{"FJ_SERVER_API_TOKEN=9f2c41d07be3\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},
 		{"\xff\xfeA\x00=\x001\x00", Request{Name: "a.example"}, "not UTF-8"},
 	} {
 		_, text, err := initialize(t, fileWith(t, c.file), c.r, machine())
@@ -324,5 +298,26 @@ func TestOrigins(t *testing.T) {
 		if got := strings.Join(origins, " "); got != want || (err == nil) != (want != "") {
 			t.Errorf("%s: %q, %v", typed, got, err)
 		}
+	}
+}
+
+func TestFileHasOnlyNamesAddressesAndSecrets(t *testing.T) {
+	r := Request{Name: "call.example.com", Apps: []string{"https://app.example.com"}, Servers: "192.0.2.1,192.0.2.2"}
+	plan, err := New(r, map[string]string{}, machine())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := regexp.MustCompile(`(?m)^\w+`).FindAllString(plan.Text, -1)
+	want := []string{"FJ_CHECK_ORIGIN", "FJ_CLUSTER_SECRET", "FJ_CLUSTER_SERVERS", "FJ_DOMAIN", "FJ_JOIN_KEY", "FJ_SERVER_API_TOKEN", "FJ_WEBHOOK_SECRET"}
+	if !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+		t.Errorf("it writes %v", got)
+	}
+}
+
+func TestFileThatTheServerWouldRefuse(t *testing.T) {
+	_, _, err := initialize(t, fileWith(t, "FJ_DOMAIN=call.example.com\nFJ_SERVER_API_TOKEN=change-me\n"), Request{}, machine())
+	if err == nil || !strings.Contains(err.Error(), "FJ_SERVER_API_TOKEN: This is a public example value") {
+		t.Error(err)
 	}
 }

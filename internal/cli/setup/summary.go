@@ -54,10 +54,6 @@ func (s Summary) Print(w io.Writer) {
 	if c.CheckOrigin.Mode == config.OriginHost {
 		say("Only Fjord's own pages can join calls. To allow yours, run this command again with --app=https://app.example.com. After --print, add FJ_CHECK_ORIGIN to the file instead.")
 	}
-	if len(s.Omitted) > 0 {
-		say("Your backend may rely on the present behavior, so these recommended settings were not added: %s. `fjord init --print %s` shows them.",
-			strings.Join(s.Omitted, ", "), c.Domain)
-	}
 	if s.Obstacle != "" {
 		say("%s", s.Obstacle)
 	}

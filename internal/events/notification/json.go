@@ -23,12 +23,10 @@ type jsonBody struct {
 // JSON returns the body of a record's JSON webhook. It is derived from the protobuf message, so that it
 // gains every new type and field. For a type that only a later release knows, it reports false and
 // the body has the type "unknown".
-func JSON(record eventlog.Record, peerTypes bool) ([]byte, bool) {
+func JSON(record eventlog.Record) ([]byte, bool) {
 	m, d, ok := parse(record)
 	if ok {
-		if peerTypes {
-			setDefaultPeerType(m)
-		}
+		setDefaultPeerType(m)
 		r := m.ProtoReflect()
 		content := r.WhichOneof(r.Descriptor().Oneofs().ByName("content"))
 		data := jsonFields(r.Get(content).Message())

@@ -13,32 +13,23 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// Options add fields. Without any, the messages that Fishjam has keep its bytes.
-type Options struct {
-	Reasons   bool // of disconnects
-	PeerTypes bool // of WebRTC peers; agents always have theirs
-}
-
 // Encode writes a server notification. It reports false for an event
 // that has none, or whose ids are no UTF-8, which the protocol demands.
-func Encode(e room.Event, o Options) ([]byte, bool) {
-	m, ok := message(e, o)
+func Encode(e room.Event) ([]byte, bool) {
+	m, ok := message(e)
 	if !ok {
 		return nil, false
 	}
+	setDefaultPeerType(m)
 	b := Marshal(m)
 	return b, len(b) > 0
 }
 
-func message(e room.Event, o Options) (*pb.ServerMessage, bool) {
+// message is the form that the event log stores, in which only an agent has a peer type.
+func message(e room.Event) (*pb.ServerMessage, bool) {
 	m := &pb.ServerMessage{}
 	ok := setRoomEvent(m, e) || setPeerEvent(m, e) || setTrackEvent(m, e) || setRecordingEvent(m, e) || setCallEvent(m, e) || setReportEvent(m, e)
-	if ok && o.PeerTypes {
-		setDefaultPeerType(m)
-	}
-	if o.Reasons {
-		setReason(m, e)
-	}
+	setReason(m, e)
 	return m, ok
 }
 

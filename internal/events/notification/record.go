@@ -34,7 +34,7 @@ func (d detail) encode() []byte {
 
 // RecordOf encodes an event for the event log. It reports false for an event without a notification.
 func RecordOf(e room.Event) (eventlog.Record, bool) {
-	m, ok := message(e, Options{Reasons: true})
+	m, ok := message(e)
 	encoded, err := proto.Marshal(m)
 	if err != nil {
 		replaceInvalidUTF8(m.ProtoReflect())
@@ -107,20 +107,12 @@ func parse(r eventlog.Record) (m *pb.ServerMessage, d detail, ok bool) {
 }
 
 // Protobuf returns the bytes that Encode returns for the record's event.
-func Protobuf(r eventlog.Record, o Options) []byte {
+func Protobuf(r eventlog.Record) []byte {
 	m, _, ok := parse(r)
 	if !ok {
 		return r.Message
 	}
-	if o.PeerTypes {
-		setDefaultPeerType(m)
-	}
-	if left := m.GetPeerDisconnected(); left != nil && !o.Reasons {
-		left.Reason = ""
-	}
-	if deleted := m.GetPeerDeleted(); deleted != nil && !o.Reasons {
-		deleted.Reason = ""
-	}
+	setDefaultPeerType(m)
 	return Marshal(m)
 }
 

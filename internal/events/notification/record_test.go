@@ -19,25 +19,23 @@ func TestStoredEventsKeepTheirBytes(t *testing.T) {
 		room.PeerCrashed{ID: "r", Peer: "p", Reason: "panic"}, room.PeerMetadataUpdated{ID: "r", Metadata: json.RawMessage(`{ "a": 1.0 }`)},
 		room.TrackAdded{ID: "r", Endpoint: room.Endpoint{Component: "c"}}, room.TrackRemoved{ID: "r"}, room.PeerReport{ID: "r"},
 	} {
-		for _, o := range []Options{{}, {Reasons: true}, {PeerTypes: true}, {true, true}} {
-			r, _ := RecordOf(e)
-			if want, _ := Encode(e, o); !bytes.Equal(Protobuf(r, o), want) {
-				t.Errorf("%T with %+v: %q, want %q", e, o, Protobuf(r, o), want)
-			}
+		r, _ := RecordOf(e)
+		if want, _ := Encode(e); !bytes.Equal(Protobuf(r), want) {
+			t.Errorf("%T: %q, want %q", e, Protobuf(r), want)
 		}
 	}
 }
 
 func TestInvalidUTF8IsReplaced(t *testing.T) {
 	r, _ := RecordOf(room.TrackAdded{ID: "r", Track: room.Track{Metadata: json.RawMessage("\"a\xff\"")}})
-	if body, ok := JSON(r, false); !ok || !strings.Contains(string(body), "\"metadata\":\"a\uFFFD\"") {
+	if body, ok := JSON(r); !ok || !strings.Contains(string(body), "\"metadata\":\"a\uFFFD\"") {
 		t.Errorf("%s", body)
 	}
 }
 
 func TestTypeOfALaterRelease(t *testing.T) {
 	r := eventlog.Record{Room: "r", Message: []byte{0xfa, 0x7f, 0}}
-	if body, ok := JSON(r, true); ok || !strings.Contains(string(body), `"type":"unknown"`) || !bytes.Equal(Protobuf(r, Options{PeerTypes: true}), r.Message) {
+	if body, ok := JSON(r); ok || !strings.Contains(string(body), `"type":"unknown"`) || !bytes.Equal(Protobuf(r), r.Message) {
 		t.Errorf("%s", body)
 	}
 }
@@ -54,8 +52,8 @@ func TestOnlyOpenConnectionsAreClosed(t *testing.T) {
 		open.Add(r)
 	}
 	closing := open["r"].Disconnects(time.Now())
-	body, _ := JSON(closing[0], false)
-	if len(open) != 1 || len(closing) != 1 || !strings.Contains(string(body), `"hidden":true,"identity":"ana","peerId":"stays","reason":"node_lost"`) {
+	body, _ := JSON(closing[0])
+	if len(open) != 1 || len(closing) != 1 || !strings.Contains(string(body), `"hidden":true,"identity":"ana","peerId":"stays","peerType":"webrtc","reason":"node_lost"`) {
 		t.Errorf("%d rooms, %d events: %s", len(open), len(closing), body)
 	}
 }

@@ -31,7 +31,7 @@ func kinds(t *testing.T, records []eventlog.Record) string {
 			Type string
 			Data struct{ Track struct{ ID string } }
 		}
-		body, _ := JSON(r, false)
+		body, _ := JSON(r)
 		if err := json.Unmarshal(body, &e); err != nil {
 			t.Fatal(err)
 		}

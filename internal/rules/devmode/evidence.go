@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/addressrule"
 )
 
 // clientHeaders are those in which proxies name a client's address.
@@ -33,10 +35,7 @@ func remoteEvidence(r *http.Request) string {
 	if !all(append(forwarded(r, "host"), values(r, "X-Forwarded-Host")...), isOwnHost) {
 		return "the forwarded host"
 	}
-	clients := forwarded(r, "for")
-	for _, name := range clientHeaders {
-		clients = append(clients, values(r, name)...)
-	}
+	clients := forwardedClients(r)
 	if !all(clients, isLoopback) {
 		return "the forwarded client address"
 	}
@@ -46,6 +45,35 @@ func remoteEvidence(r *http.Request) string {
 		}
 	}
 	return ""
+}
+
+// internetEvidence names the part of a request that shows a public address of another machine, or returns "".
+func internetEvidence(r *http.Request) string {
+	own := ""
+	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
+		own = hostOf(local.String())
+	}
+
+	switch {
+	case isPublic(r.RemoteAddr) && hostOf(r.RemoteAddr) != own:
+		return "the client's address"
+	case slices.ContainsFunc(forwardedClients(r), isPublic):
+		return "the forwarded client address"
+	}
+	return ""
+}
+
+func forwardedClients(r *http.Request) []string {
+	clients := forwarded(r, "for")
+	for _, name := range clientHeaders {
+		clients = append(clients, values(r, name)...)
+	}
+	return clients
+}
+
+func isPublic(address string) bool {
+	ip, err := netip.ParseAddr(hostOf(address))
+	return err == nil && addressrule.IsPublic(ip.Unmap().WithZone(""))
 }
 
 func all(list []string, holds func(string) bool) bool {

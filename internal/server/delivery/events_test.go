@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -72,8 +73,9 @@ func TestFormatEvents1(t *testing.T) {
 		t.Fatalf("%d events; crashed: %t", len(records), log.Crashed())
 	}
 	for i, r := range records {
-		body, _ := notification.JSON(r, false)
-		_, isReport := notification.ReportOf(r) // its topic was not enabled
+		body, _ := notification.JSON(r)
+		_, isReport := notification.ReportOf(r)                            // its topic was not enabled
+		body = bytes.Replace(body, []byte(`"peerType":"webrtc",`), nil, 1) // the sample's release omits it
 		if string(body) != string(want.Data.Events[i+1]) || log.Pending(r.Position) == isReport {
 			t.Errorf("%s; pending: %t", body, log.Pending(r.Position))
 		}

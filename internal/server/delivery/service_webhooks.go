@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
@@ -15,11 +16,16 @@ import (
 func (s *Service) newWebhooks(ctx context.Context) *httpapi.Webhooks {
 	cfg := &s.opts.Config
 	allow := cfg.WebhookAllow
+
+	var onlyJSON *bool
+	if cfg.WebhookFormat != "" {
+		onlyJSON = new(cfg.WebhookFormat == config.WebhookJSON)
+	}
+
 	return httpapi.NewWebhooks(ctx, s.withLiveKitWebhooks(httpapi.WebhookOptions{
 		Logger:  s.opts.Logger.Slog("webhook"),
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
-		Secrets: s.opts.WebhookSecrets, Topics: cfg.WebhookTopics, JSON: cfg.WebhookJSON, DisconnectReasons: cfg.DisconnectReasons,
-		PeerTypes: cfg.PeerTypes, Log: s.events.log, RetryFor: cfg.WebhookRetryTime,
+		Secrets: s.opts.WebhookSecrets, Topics: cfg.WebhookTopics, JSON: onlyJSON, Log: s.events.log, RetryFor: cfg.WebhookRetryTime,
 		DefaultURL: string(cfg.WebhookURL), OldURL: string(cfg.OldWebhookURL),
 	}))
 }

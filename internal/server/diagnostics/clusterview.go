@@ -41,11 +41,11 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 	return r
 }
 
-// warnings are lasting ones about the configuration.
+// warnings name the public secrets that the node accepts.
 func (s *Reporter) warnings() []string {
 	list := []string{}
-	if s.in.Node != nil && !s.in.Config.Dist.CookieSet && !s.in.Node.OnLoopback() {
-		list = append(list, "FJ_DIST_COOKIE is not set: whoever reaches the distribution port can join this cluster")
+	for _, p := range PublicSecrets(s.in.Config) {
+		list = append(list, p.Text)
 	}
 	return list
 }

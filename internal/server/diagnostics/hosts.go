@@ -3,31 +3,12 @@ package diagnostics
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
-	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/machine"
 )
-
-// HostOf is the host of host[:port][/path].
-func HostOf(text string) string {
-	text, _, _ = strings.Cut(text, "/")
-	if host, _, err := net.SplitHostPort(text); err == nil {
-		return host
-	}
-	return strings.Trim(text, "[]")
-}
-
-// IsLoopback reports whether host is a loopback address or a localhost name.
-func IsLoopback(host string) bool {
-	if addr, err := netip.ParseAddr(host); err == nil {
-		return addr.Unmap().IsLoopback()
-	}
-	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	return host == "localhost" || strings.HasSuffix(host, ".localhost")
-}
 
 // Addresses resolves host; an address stands for itself. There is at least one.
 func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
@@ -35,7 +16,7 @@ func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 		return []netip.Addr{addr}, nil
 	}
 	addrs, err := machine.From(ctx).LookupNetIP(ctx, "ip", host)
-	if err != nil && IsLoopback(host) { // a minimal system has no /etc/hosts
+	if err != nil && ipscope.IsLoopbackHost(host) { // a minimal system has no /etc/hosts
 		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, nil
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 // anyPort is the range of a port that the operating system chooses.
@@ -27,7 +28,7 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 		udp := list[1]
 		shared.Name = "media_tcp"
 		shared.TLS = false
-		shared.Reached = joined(HostOf(udp.Reached), shared.Port)
+		shared.Reached = joined(ipscope.HostOf(udp.Reached), shared.Port)
 		shared.Variables.Reached = udp.Variables.Reached
 		list = append(list, shared)
 	}
@@ -48,14 +49,14 @@ func ConfiguredPorts(cfg config.Config) []httpapi.Port {
 	spanning := cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingSpanning
 	for i, p := range list {
 		list[i].AlsoForNodes = spanning && (p.Name == "media" || p.Name == "media_tls") // for trunks and forwarded TURN
-		list[i].Open = !IsLoopback(p.Listens)
+		list[i].Open = !ipscope.IsLoopbackHost(p.Listens)
 	}
 	return list
 }
 
 // toldHost is FJ_HOST, or "" while it is no address that leads anywhere.
 func toldHost(host string) string {
-	if addr, err := netip.ParseAddr(HostOf(host)); err == nil && addr.IsUnspecified() {
+	if addr, err := netip.ParseAddr(ipscope.HostOf(host)); err == nil && addr.IsUnspecified() {
 		return ""
 	}
 	return host
@@ -119,7 +120,7 @@ func sipPorts(cfg config.Config) []httpapi.Port {
 func nodePorts(d config.Dist) []httpapi.Port {
 	_, host, _ := strings.Cut(d.NodeName, "@")
 	listens := d.ListenIP
-	if listens == "" && IsLoopback(host) {
+	if listens == "" && ipscope.IsLoopbackHost(host) {
 		listens = "127.0.0.1"
 	}
 	var list []httpapi.Port

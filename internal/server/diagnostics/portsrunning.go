@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 // Ports lists the ports of the running server: of each range, the one that it has taken.
@@ -28,7 +29,7 @@ func (s *Reporter) observe(ctx context.Context, p *httpapi.Port) {
 	switch p.Name {
 	case "media":
 		p.Port = int(s.in.Media.MediaAddr().Port())
-		p.Reached = joined(HostOf(p.Reached), p.Port)
+		p.Reached = joined(ipscope.HostOf(p.Reached), p.Port)
 	case "media_tls":
 		if s.in.TLSName != "" {
 			p.Reached = joined(s.in.TLSName, p.Port)

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 // PortsLine says shortly what firewalls have to let through.
@@ -57,7 +58,7 @@ func ProxyOf(p httpapi.Port) string {
 // that of a proxy.
 func toldElsewhere(p httpapi.Port) bool {
 	told, _, _ := strings.Cut(p.Reached, "/")
-	if p.TLS && p.Port == 443 && told == HostOf(told) {
+	if p.TLS && p.Port == 443 && told == ipscope.HostOf(told) {
 		return false
 	}
 	return told != "" && !strings.HasSuffix(told, fmt.Sprintf(":%d", p.Port))

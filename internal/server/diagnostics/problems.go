@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -28,7 +29,7 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 		return p.found
 	}
 	found := []overview.Problem{}
-	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, diskProblems, stateProblems, unusedBackupProblems, otherDiskProblems, recordProblems, dialInProblems, registrationProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems, panicProblems} {
+	for _, check := range []func(context.Context, *Reporter) []overview.Problem{settingProblems, publicSecretProblems, discoveryProblems, diskProblems, stateProblems, unusedBackupProblems, otherDiskProblems, recordProblems, dialInProblems, registrationProblems, certificateProblems, domainProblems, roleProblems, epmdProblems, nameServerProblems, mediaProblems, bufferProblems, ffmpegProblems, tlsFallbackProblems, uploadProblems, cordonProblems, panicProblems} {
 		found = append(found, check(ctx, s)...)
 	}
 	p.looked, p.found = time.Now(), found
@@ -37,9 +38,6 @@ func (p *problems) look(ctx context.Context, s *Reporter) []overview.Problem {
 
 // settingProblems are those of the configuration.
 func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
-	for _, text := range s.warnings() {
-		list = append(list, advised(overview.SeverityWarning, overview.KindDefaultCookie, text))
-	}
 	unreachable := overview.SeverityError
 	if isLocalSetup(s.in.Config) {
 		unreachable = overview.SeverityWarning
@@ -47,10 +45,7 @@ func settingProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 	for _, text := range ReachWarnings(s.in.Config) {
 		list = append(list, advised(unreachable, overview.KindConfiguration, text))
 	}
-	if text := DevelopmentWarning(s.in.Config); text != "" {
-		list = append(list, advised(overview.SeverityWarning, overview.KindConfiguration, text))
-	}
-	return append(list, ExampleSecrets(s.in.Config)...)
+	return list
 }
 
 // dialInProblems say that the node would not take the calls of a stored trunk. They do not count if the
@@ -76,8 +71,8 @@ func registrationProblems(_ context.Context, s *Reporter) []overview.Problem {
 // isLocalSetup reports whether nothing suggests that clients come from other machines: the server advertises
 // loopback, or it listens there and advertises a short name. A reverse proxy has a domain or an address.
 func isLocalSetup(cfg config.Config) bool {
-	host := HostOf(cfg.Host)
-	return IsLoopback(host) || cfg.IP.IsLoopback() && !strings.ContainsAny(host, ".:")
+	host := ipscope.HostOf(cfg.Host)
+	return ipscope.IsLoopbackHost(host) || cfg.IP.IsLoopback() && !strings.ContainsAny(host, ".:")
 }
 
 // domainProblems are those of FJ_DOMAIN's certificate, and of the media addresses.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/wire/overview"
@@ -157,7 +158,7 @@ const lookupLimit = 1200 * time.Millisecond
 const maxLookups = 8
 
 // nameServerProblems asks for the names that the settings have: /etc/hosts may know some
-// of them. A name that doesn't exist is no fault of the server.
+// of them. A name that doesn't exist is no fault of the name server.
 func nameServerProblems(ctx context.Context, s *Reporter) []overview.Problem {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
@@ -195,9 +196,9 @@ func namesToResolve(cfg config.Config) []string {
 			all = append(all, hostOfNode(name))
 		}
 	}
-	all = append(all, HostOf(cfg.Host))
+	all = append(all, ipscope.HostOf(cfg.Host))
 	return slices.DeleteFunc(all, func(host string) bool {
 		_, err := netip.ParseAddr(host)
-		return host == "" || err == nil || IsLoopback(host) || !strings.Contains(host, ".") // short names are in /etc/hosts
+		return host == "" || err == nil || ipscope.IsLoopbackHost(host) || !strings.Contains(host, ".") // short names are in /etc/hosts
 	})
 }

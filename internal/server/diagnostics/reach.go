@@ -5,28 +5,37 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/publicurl"
 )
 
 // ReachWarnings say why clients on other machines would not get through, though the
 // server is open to them: what they are told leads nowhere, or to themselves.
 func ReachWarnings(cfg config.Config) (list []string) {
-	host := HostOf(cfg.Host)
+	host := ipscope.HostOf(cfg.Host)
 	if addr, err := netip.ParseAddr(host); err == nil && addr.IsUnspecified() {
 		list = append(list, "the server advertises "+cfg.Host+", which clients cannot connect to: set FJ_HOST to the host and port where they reach this one")
 	}
-	if !cfg.WebRTC.Used || IsLoopback(cfg.IP.String()) && IsLoopback(host) {
+	if !cfg.WebRTC.Used || ipscope.IsLoopbackHost(cfg.IP.String()) && ipscope.IsLoopbackHost(host) {
 		return list
 	}
 	switch told, listens := cfg.WebRTC.TurnIP.Unmap(), cfg.WebRTC.TurnListenIP.Unmap(); {
-	case told.IsLoopback() || told.IsUnspecified():
+	case told.IsLoopback():
 		list = append(list, "clients on other machines will have no audio and no video, because the advertised media address is "+told.String()+
-			": set FJ_WEBRTC_TURN_IP to the address where they reach this server, and FJ_WEBRTC_TURN_LISTEN_IP to 0.0.0.0")
+			": set "+mediaSetting(cfg)+" to the address where they reach this server")
 	case listens.IsLoopback():
 		list = append(list, "clients on other machines will have no audio and no video, because the media port is open on "+listens.String()+
 			" only: set FJ_WEBRTC_TURN_LISTEN_IP to 0.0.0.0")
 	}
 	return list
+}
+
+// mediaSetting is the variable that decides the media address.
+func mediaSetting(cfg config.Config) string {
+	if cfg.IsSet("FJ_WEBRTC_TURN_IP") {
+		return "FJ_WEBRTC_TURN_IP"
+	}
+	return "FJ_HOST"
 }
 
 // DashboardLine says where the dashboard is.
@@ -42,13 +51,4 @@ func URLPolicy(cfg config.Config) publicurl.Policy {
 // PublicURL adds the scheme to an address of this node.
 func PublicURL(cfg config.Config, host string) string {
 	return URLPolicy(cfg).URL("", strings.TrimRight(host, "/"))
-}
-
-// WebhookWarning says that whoever has the API token can have this server send requests
-// to any host that it reaches; "" when that is only somebody on this machine.
-func WebhookWarning(cfg config.Config) string {
-	if !cfg.WebhookAllow.Any() || IsLoopback(cfg.IP.String()) && IsLoopback(HostOf(cfg.Host)) {
-		return ""
-	}
-	return "webhooks may go to any address, those of your own network included: set FJ_WEBHOOK_ALLOW to public, or to the hosts that receive them"
 }

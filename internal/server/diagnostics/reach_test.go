@@ -15,17 +15,16 @@ func TestReachWarnings(t *testing.T) {
 		env  map[string]string
 		want []string // a part of each warning
 	}{
-		"development":          {map[string]string{}, nil},
-		"this machine only":    {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "localhost:5002"}, nil},
-		"open to all":          {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0"}, []string{host, told}},
-		"open to all, IPv6":    {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "::", "FJ_WEBRTC_USED": "false"}, []string{host}},
-		"an address forgotten": {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080"}, []string{told}},
-		"behind a proxy":       {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "media.example.com"}, []string{told}},
-		"all addresses told": {map[string]string{
-			"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com", "FJ_WEBRTC_TURN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
-		}, []string{told}},
+		"development":              {map[string]string{}, nil},
+		"this machine only":        {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "localhost:5002"}, nil},
+		"open to all":              {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0"}, []string{host}},
+		"open to all, IPv6":        {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "::", "FJ_WEBRTC_USED": "false"}, []string{host}},
+		"only the host":            {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080"}, nil},
+		"behind a proxy":           {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "media.example.com"}, nil},
+		"a container for its host": {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "localhost:8080"}, []string{"set " + host}},
+		"loopback told":            {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "media.example.com", "FJ_WEBRTC_TURN_IP": "127.0.0.1"}, []string{told}},
 		"listens on loopback": {map[string]string{
-			"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com", "FJ_WEBRTC_TURN_IP": "192.0.2.1",
+			"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1",
 		}, []string{listens}},
 		"all set": {map[string]string{
 			"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080", "FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0",
@@ -56,24 +55,6 @@ func loaded(t *testing.T, env map[string]string) config.Config {
 	return cfg
 }
 
-// TestWebhookWarning: only where others can make rooms, and webhooks may go anywhere.
-func TestWebhookWarning(t *testing.T) {
-	for name, c := range map[string]struct {
-		env  map[string]string
-		want bool
-	}{
-		"development":       {map[string]string{}, false},
-		"this machine only": {map[string]string{"FJ_SERVER_API_TOKEN": "x"}, false},
-		"open to all":       {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_HOST": "localhost:5001"}, true},
-		"behind a proxy":    {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_HOST": "media.example.com"}, true},
-		"limited":           {map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": "0.0.0.0", "FJ_WEBHOOK_ALLOW": "public"}, false},
-	} {
-		if text := WebhookWarning(loaded(t, c.env)); (text != "") != c.want || c.want && !strings.Contains(text, "FJ_WEBHOOK_ALLOW") {
-			t.Errorf("%s: %q", name, text)
-		}
-	}
-}
-
 func TestDashboardLine(t *testing.T) {
 	for want, cfg := range map[string]config.Config{
 		"http://192.0.2.1:8080/dashboard":        {Host: "192.0.2.1:8080", Port: 8080},
@@ -95,7 +76,7 @@ func TestMediaOnLoopbackIsAnErrorIfOtherMachinesReachTheServer(t *testing.T) {
 		{"127.0.0.1", "media.example.com"}:  overview.SeverityError,
 		{"127.0.0.1", "[2001:db8::1]:8080"}: overview.SeverityError,
 	} {
-		cfg := loaded(t, map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": addresses[0], "FJ_HOST": addresses[1]})
+		cfg := loaded(t, map[string]string{"FJ_SERVER_API_TOKEN": "x", "FJ_IP": addresses[0], "FJ_HOST": addresses[1], "FJ_WEBRTC_TURN_IP": "127.0.0.1"})
 		if got := settingProblems(t.Context(), New(Inputs{Config: cfg})); len(got) != 1 || got[0].Severity != want {
 			t.Errorf("%v: %+v, want one %s", addresses, got, want)
 		}

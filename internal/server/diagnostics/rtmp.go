@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
 // RTMPURL is where encoders publish, or "" if RTMP is off.
@@ -13,7 +14,7 @@ func RTMPURL(cfg config.Config) string {
 	if cfg.RTMPURL != "" || cfg.RTMPPort == 0 {
 		return cfg.RTMPURL
 	}
-	return "rtmp://" + joined(HostOf(cmp.Or(cfg.PeerHost, cfg.Host)), cfg.RTMPPort) + "/live"
+	return "rtmp://" + joined(ipscope.HostOf(cmp.Or(cfg.PeerHost, cfg.Host)), cfg.RTMPPort) + "/live"
 }
 
 func rtmpPorts(cfg config.Config) []httpapi.Port {

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
+	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -26,7 +27,7 @@ type OldTokenUse struct {
 func (u *OldTokenUse) Note(client string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.at, u.client = time.Now(), HostOf(client)
+	u.at, u.client = time.Now(), ipscope.HostOf(client)
 }
 
 // oldTokenMatters is how long the use of an old token is told.

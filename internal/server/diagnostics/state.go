@@ -19,8 +19,8 @@ import (
 func stateProblems(_ context.Context, s *Reporter) []overview.Problem {
 	if s.in.Stateless != nil {
 		return []overview.Problem{{
-			Severity: overview.SeverityWarning, Kind: overview.KindState,
-			Text: "This node runs in memory, so a restart ends its rooms, invitations, stream keys, revocations and events: " + s.in.Stateless.Error() + ".",
+			Severity: overview.SeverityError, Kind: overview.KindState,
+			Text: "This node runs in memory, so a restart ends its rooms, and invitations, stream keys and all else that must outlast one get 503: " + s.in.Stateless.Error() + ".",
 			Fix:  cmp.Or(sandbox.Advice(s.in.Config.ResourcesBasePath, s.in.Stateless), "Set FJ_RESOURCES_BASE_PATH to a writable folder, and restart the node."),
 		}}
 	}

@@ -33,7 +33,7 @@ type MediaSocket interface {
 	Probe(ip netip.Addr) (own bool, mapped netip.Addr)
 }
 
-// Media keeps the advertised media addresses in line with FJ_WEBRTC_TURN_IP or FJ_DOMAIN.
+// Media keeps the advertised media addresses in line with FJ_WEBRTC_TURN_IP, FJ_DOMAIN or FJ_HOST.
 type Media struct {
 	cfg               config.Config
 	log               *slog.Logger
@@ -60,11 +60,8 @@ func ResolveMedia(ctx context.Context, cfg config.Config, dns Lookup, log *slog.
 
 func resolveMedia(ctx context.Context, cfg config.Config, lookup Lookup, own func() []netip.Addr, log *slog.Logger) *Media {
 	m := &Media{
-		cfg: cfg, log: log, lookup: lookup, own: own, views: map[string]view{}, hosts: []string{cfg.Domain},
+		cfg: cfg, log: log, lookup: lookup, own: own, views: map[string]view{}, hosts: cfg.WebRTC.Hosts(),
 		publicCertificate: lazy.Value(func() bool { return hasPublicCertificate(cfg) }),
-	}
-	if !cfg.MediaFollowsDomain() {
-		m.hosts = strings.Split(cmp.Or(cfg.WebRTC.TurnHosts, cfg.WebRTC.TurnIP.String()), ",")
 	}
 	m.observe(ctx)
 	m.advertised, _ = m.choose()
@@ -117,7 +114,7 @@ func hasPublicCertificate(cfg config.Config) bool {
 func (m *Media) Attach(ctx context.Context, socket MediaSocket) {
 	m.socket = socket
 	m.probe(ctx)
-	m.publish(m.cfg.MediaFollowsDomain() || m.cfg.WebRTC.TurnHosts != "" || len(m.Advertised()) > 1)
+	m.publish(m.followsName() || m.cfg.WebRTC.TurnHosts != "" || len(m.Advertised()) > 1)
 }
 
 // Run follows the records and the interfaces until ctx ends.
@@ -152,8 +149,11 @@ func (m *Media) observe(ctx context.Context) {
 }
 
 func (m *Media) choice(name string) choice {
-	return choice{view: m.views[name], owners: m.owners, inUse: m.Advertised(), shared: m.cfg.Dist.Enabled, explicit: !m.cfg.MediaFollowsDomain()}
+	return choice{view: m.views[name], owners: m.owners, inUse: m.Advertised(), shared: m.cfg.Dist.Enabled, explicit: !m.followsName()}
 }
+
+// followsName reports whether the addresses are those of the name for requests, which may lead to a proxy.
+func (m *Media) followsName() bool { return m.cfg.WebRTC.TurnName != "" }
 
 // probe finds the owners of records. A record is ours if a request to it arrives here, or if another
 // node sees our request come from it. A timeout changes nothing.
@@ -200,7 +200,7 @@ func (m *Media) choose() (list []netip.Addr, faults []*fault) {
 	}
 	for _, host := range m.hosts {
 		if addr, err := netip.ParseAddr(host); err == nil {
-			add(addr)
+			add(m.reachable(addr)...)
 			continue
 		}
 		add(m.choice(host).addresses()...)
@@ -230,11 +230,22 @@ func (m *Media) choose() (list []netip.Addr, faults []*fault) {
 	return list, faults
 }
 
+// reachable replaces 0.0.0.0, which leads nowhere, by this machine's address. Loopback follows for the
+// host of a container, which may reach only its published ports.
+func (m *Media) reachable(addr netip.Addr) []netip.Addr {
+	if !addr.IsUnspecified() {
+		return []netip.Addr{addr}
+	}
+
+	own := m.own()
+	return append(slices.Clone(own[:min(1, len(own))]), netip.AddrFrom4([4]byte{127, 0, 0, 1}))
+}
+
 // behindNAT is the private address, if none of those in FJ_WEBRTC_TURN_IP is on an interface. Agents
 // on the same network reach livekit-server without it, because that sends its own connectivity checks.
 // Without LiveKit's keys, clients get only the configured addresses, as from Fishjam.
 func (m *Media) behindNAT(list []netip.Addr) []netip.Addr {
-	if len(m.cfg.LiveKit.Keys) == 0 || m.cfg.MediaFollowsDomain() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
+	if len(m.cfg.LiveKit.Keys) == 0 || m.followsName() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
 		return nil
 	}
 	c := choice{view: view{records: usable(list), own: m.own()}}

@@ -21,7 +21,7 @@ type choice struct {
 	inUse  []netip.Addr
 	// shared says that records may be those of other nodes, or of a load balancer.
 	shared bool
-	// explicit says that the name is from FJ_WEBRTC_TURN_IP, and not FJ_DOMAIN.
+	// explicit says that the name is from FJ_WEBRTC_TURN_IP, and not FJ_DOMAIN or FJ_HOST.
 	explicit bool
 }
 

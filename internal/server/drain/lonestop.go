@@ -14,21 +14,18 @@ import (
 )
 
 // loneStop is what a node without other media servers waits for after a signal. Such a node refuses
-// every new room while it drains, so it does not wait for what its next start brings back: persistent
+// every new room while it drains, so it does not wait for what its next start brings back: its
 // rooms, their components, and the clients that reconnect by themselves.
 type loneStop struct {
 	drainedRooms
 	*store.Uploads
+	// applies reports whether the server is alone, and has stored its rooms. It is checked at each look,
+	// because other nodes may come or go during the drain.
+	applies func() bool
 
 	mu     sync.Mutex
 	lost   []room.ID
 	looked time.Time
-}
-
-// applies is checked at each look, because other nodes may come or go during the drain. A writable
-// state file does not prove that the next process gets it, so the operator must say so.
-func (l *loneStop) applies() bool {
-	return l.opts.Config.RestartInPlace && l.opts.Store != nil && l.opts.Store.Unwritable() == nil && l.opts.alone()
 }
 
 // alone reports whether no other member may be a media server.
@@ -36,19 +33,16 @@ func (o *Options) alone() bool {
 	return !slices.ContainsFunc(o.Cluster().Members(), func(m cluster.MemberStatus) bool { return !m.NoServer })
 }
 
-// look finds the rooms that a restart would end or interrupt, and whether anything runs in them.
+// look finds the rooms whose calls a restart would end, and whether anything runs in them.
 func (l *loneStop) look(ctx context.Context) (lost []room.ID, running bool) {
 	rooms, err := l.opts.Cluster().Hosted().List(ctx)
 	if err != nil {
 		return make([]room.ID, max(1, l.drainedRooms.Usage().Rooms)), true
 	}
-	persistent, interrupted := map[room.ID]bool{}, l.RoomsThatCannotResume()
-	for _, id := range l.persistentRooms() {
-		persistent[id] = true
-	}
+	interrupted := l.RoomsThatCannotResume()
 	inCall := func(c room.Component) bool { return c.Type == room.ComponentSIP && c.Properties["call"] != nil }
 	for _, r := range rooms {
-		if !persistent[r.ID] || interrupted[r.ID] || slices.ContainsFunc(r.Components, inCall) {
+		if interrupted[r.ID] || slices.ContainsFunc(r.Components, inCall) {
 			lost, running = append(lost, r.ID), running || runsAnything(r)
 		}
 	}
@@ -84,7 +78,7 @@ func (l *loneStop) Running(ctx context.Context) bool {
 
 func (l *loneStop) WaitsFor(ctx context.Context) []string {
 	all := l.drainedRooms.WaitsFor(ctx)
-	if !l.applies() || len(l.persistentRooms()) == 0 {
+	if !l.applies() {
 		return all
 	}
 	lost := l.recent()
@@ -97,10 +91,10 @@ func (l *loneStop) WaitsFor(ctx context.Context) []string {
 	if len(lost) == 0 {
 		return all
 	}
-	return append(all, fmt.Sprintf("rooms that are not persistent, or whose calls would not reconnect (%d, such as %s)", len(lost), lost[0]))
+	return append(all, fmt.Sprintf("rooms whose calls would not reconnect (%d, such as %s)", len(lost), lost[0]))
 }
 
-// Unfinished leaves out the running recordings. Those of rooms that do not return count in Running.
+// Unfinished leaves out the running recordings. They continue after the start.
 func (l *loneStop) Unfinished() (n int) {
 	if !l.applies() {
 		return l.Uploads.Unfinished()

@@ -21,45 +21,58 @@ const QuickDeliveryTime = 500 * time.Millisecond
 // retainBatch is how many rooms wait for the disk at once, and so share one write.
 const retainBatch = 256
 
-// quickRestartSetting is what the log names.
-const quickRestartSetting = "FJ_RESTART_IN_PLACE=all"
-
 var errNoStateFile = errors.New("the server has no state file")
 
-// StoreRoomsForRestart reports whether the server can stop at once after a signal, because its next start
-// brings all rooms back. Otherwise the caller drains as it does without the setting.
-func (s *Service) StoreRoomsForRestart(ctx context.Context) bool {
-	if !s.opts.Config.RestartKeepsRooms || !s.opts.alone() {
+// RestartsAtOnce reports whether the server can stop at once after a signal, because its next start
+// brings all rooms back. Otherwise the caller drains.
+func (s *Service) RestartsAtOnce(ctx context.Context) bool {
+	if s.opts.Config.RestartWaits() {
 		return false
 	}
+
 	interrupted := len(s.rooms.RoomsThatCannotResume())
-	stored, err := s.retainRooms(ctx)
-	if err != nil {
-		s.opts.Logger.Warn("Cannot store the rooms for "+quickRestartSetting+". Calls may continue for FJ_DRAIN_TIMEOUT, and then end", "error", err)
+	if !s.storeRooms(ctx, 0) {
 		return false
 	}
-	s.opts.Logger.Info("Stopping at once. The rooms return with the next start", "rooms", stored, "stored for", restartRetention.String(),
+	s.opts.Logger.Info("Stopping at once. The rooms return with the next start", "rooms", s.rooms.Usage().Rooms, "stored for", restartRetention.String(),
 		"rooms with clients that do not reconnect", interrupted)
 	return true
 }
 
-// retainRooms returns the number of rooms once all are on disk.
-func (s *Service) retainRooms(ctx context.Context) (int, error) {
+// storeRooms reports whether this is a single server whose next start brings all rooms back. wait is how long it
+// may still run. It tries once, as soon as the server is alone, so that a kill during that wait loses no room.
+func (s *Service) storeRooms(ctx context.Context, wait time.Duration) bool {
+	if !s.opts.Config.RestartInPlace || !s.opts.alone() {
+		return false
+	}
+
+	s.storing.Do(func() {
+		err := s.retainRooms(ctx, time.Now().Add(wait+restartRetention))
+		s.stored = err == nil
+		if err != nil && s.rooms.Usage().Rooms > 0 {
+			s.opts.Logger.Warn("Cannot store the rooms for a restart. Calls may continue for FJ_DRAIN_TIMEOUT, and then end", "error", err)
+		}
+	})
+	return s.stored
+}
+
+// retainRooms returns once all rooms are on disk.
+func (s *Service) retainRooms(ctx context.Context, until time.Time) error {
 	if s.opts.Store == nil {
-		return 0, errNoStateFile
+		return errNoStateFile
 	}
 	// A room that counts as persistent ends without events, so none may become so while writes fail.
 	err := s.opts.Store.Unwritable()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	s.rooms.Drain(true) // the list would miss later rooms
 	hosted := s.opts.Cluster().Hosted()
 	rooms, err := hosted.List(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("list rooms: %w", err)
+		return fmt.Errorf("list rooms: %w", err)
 	}
-	retain := room.Retain{Until: time.Now().Add(restartRetention)}
+	retain := room.Retain{Until: until}
 	var all run.Parallel
 	all.SetLimit(retainBatch)
 	for _, r := range rooms {
@@ -74,13 +87,5 @@ func (s *Service) retainRooms(ctx context.Context) (int, error) {
 			return err
 		})
 	}
-	return len(rooms), all.Wait()
-}
-
-// suggestQuickRestart names the setting with which a single server would not wait for its rooms.
-func (s *Service) suggestQuickRestart(stop *loneStop) {
-	if !s.opts.Config.RestartKeepsRooms && s.opts.Store != nil && s.opts.alone() && stop.Usage().Rooms > 0 {
-		s.opts.Logger.Info("This server waits for its rooms and then ends them. With " + quickRestartSetting +
-			", it stops at once, and calls continue after its next start")
-	}
+	return all.Wait()
 }

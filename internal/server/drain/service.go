@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
@@ -60,6 +61,9 @@ type Service struct {
 	rooms   drainedRooms
 	drainer *drainer
 	remover *remover
+
+	storing sync.Once // see storeRooms
+	stored  bool
 }
 
 // New begins no drain.
@@ -90,12 +94,12 @@ func (s *Service) Undrain() error {
 }
 
 // DrainAfterSignal begins the drain that FJ_DRAIN_TIMEOUT asks for.
-func (s *Service) DrainAfterSignal() {
+func (s *Service) DrainAfterSignal(ctx context.Context) {
 	stop := &loneStop{drainedRooms: s.rooms, Uploads: s.opts.Recordings.Uploads}
-	if n := len(s.rooms.persistentRooms()); n > 0 && stop.applies() {
-		s.opts.Logger.Info("Not waiting for calls that reconnect after a restart", "persistent rooms", n)
+	stop.applies = func() bool { return s.storeRooms(ctx, s.opts.Config.DrainTimeout) && s.opts.Store.Unwritable() == nil }
+	if n := s.rooms.Usage().Rooms; stop.applies() && n > 0 {
+		s.opts.Logger.Info("Not waiting for calls that reconnect after a restart. The rooms return with the next start", "rooms", n)
 	}
-	s.suggestQuickRestart(stop)
 	s.drainer.beginFor(awaited{stop, stop}, s.opts.Config.DrainTimeout, true)
 }
 

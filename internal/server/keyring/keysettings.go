@@ -10,7 +10,6 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
-	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
 // The variables from which a key is derived. They are stored, in keyRecord.Source.
@@ -89,7 +88,7 @@ func (k *keySettings) derivable() map[string]string {
 	}
 	for _, apiToken := range []config.Secret{c.ServerAPIToken, cmp.Or(c.OldAPIToken, c.ServerAPIToken)} {
 		for _, cookie := range []config.Secret{c.Dist.Cookie, cmp.Or(c.Dist.OldCookie, c.Dist.Cookie)} {
-			if diagnostics.IsExample(apiToken) && diagnostics.IsExample(cookie) {
+			if apiToken.IsExample() && cookie.IsExample() {
 				continue
 			}
 			source := fromCookie

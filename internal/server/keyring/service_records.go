@@ -18,7 +18,7 @@ func (s *Service) Sealer(uploads *store.Uploads) statestore.Sealer {
 
 // RecordOptions are those of a set of shared records.
 func (s *Service) RecordOptions(uploads *store.Uploads, log *slog.Logger) sharedrecord.Options {
-	return sharedrecord.Options{Store: s.opts.Store, Sealer: s.Sealer(uploads), Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
+	return sharedrecord.Options{Store: s.opts.Store, NoStore: s.opts.NoStore, Sealer: s.Sealer(uploads), Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
 }
 
 // RunRecords keeps the shared records equal to those of the other nodes, until ctx is done.

@@ -20,6 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/rules/devmode"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 
@@ -115,6 +116,9 @@ func (f *Listeners) Serve(api, metrics http.Handler) {
 	f.answer("api", f.api, api, f.cfg.TLS(), f.limits.open)
 	if f.cfg.MetricsPprof {
 		metrics = withProfiles(metrics)
+	}
+	if !f.cfg.IsChosen("FJ_METRICS_IP") { // the names of rooms can be personal
+		metrics = devmode.KeepPrivate(metrics, "The metrics port refuses public addresses: set FJ_METRICS_IP to serve every client that reaches it")
 	}
 	f.answer("metrics", f.metrics, metrics, false, min(f.limits.open, maxScrapes))
 }

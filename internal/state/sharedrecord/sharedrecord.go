@@ -33,6 +33,7 @@ type Record[T any] interface {
 // Options configure a Set.
 type Options struct {
 	Store    *statestore.Store
+	NoStore  error // the statestore.Refusal of every change that this node is asked for; nil: none
 	Sealer   statestore.Sealer
 	Nodes    nodes.Cluster
 	Registry *Registry // may be nil
@@ -177,6 +178,10 @@ func (s *Set[T]) store(id string) {
 // commit merges a change only after it is on disk, and its caller sends it after that, so that no node
 // ever has one that is refused with statestore.ErrNotStored.
 func (s *Set[T]) commit(ctx context.Context, change T) error {
+	if s.options.NoStore != nil {
+		return s.options.NoStore
+	}
+
 	sealed, err := s.seal(change)
 	if err != nil {
 		return fmt.Errorf("%w: %w", statestore.ErrNotStored, err)

@@ -496,3 +496,11 @@ func (s *Store) queueFinalClock() {
 	defer s.mu.Unlock()
 	s.saveClock(s.queued, true)
 }
+
+// Refusal is the ErrNotStored of a node that has no state file, for the ErrUnavailable of Open. It is nil for nil.
+func Refusal(unavailable error) error {
+	if unavailable == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w; set FJ_RESOURCES_BASE_PATH to a writable folder", ErrNotStored, unavailable)
+}

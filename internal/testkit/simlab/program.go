@@ -70,8 +70,8 @@ func usesRealNetwork(cfg config.Config) string {
 		return "FJ_DIST_STRATEGY_NAME"
 	case cfg.Domain != "":
 		return "FJ_DOMAIN"
-	case cfg.WebRTC.TurnHosts != "":
-		return "a list or a name in FJ_WEBRTC_TURN_IP"
+	case cfg.WebRTC.TurnHosts != "", cfg.WebRTC.TurnName != "":
+		return "a list or a name as the media address"
 	case cfg.WebRTC.TurnTLSPort != 0, cfg.WebRTC.TurnSharedPort != 0:
 		return "TURN over TLS"
 	case uses("hls"), uses("rtsp"):
@@ -84,6 +84,9 @@ func usesRealNetwork(cfg config.Config) string {
 	return ""
 }
 
+// noComponents is set and empty, because most of the default components use the real network.
+const noComponents = "FJORD_DEFAULT_COMPONENTS_USED"
+
 func system(in testkit.Invocation) config.System {
 	s := config.OS()
 	s.Environ = func() []string { return in.Env }
@@ -93,7 +96,7 @@ func system(in testkit.Invocation) config.System {
 				return value, true
 			}
 		}
-		return "", false
+		return "", name == noComponents
 	}
 	s.Getwd = func() (string, error) { return in.Dir, nil }
 	s.Hostname = func() (string, error) { return "localhost", nil }

@@ -188,7 +188,7 @@ func severityRank(severity string) int {
 func kindRank(kind string) int {
 	order := []string{
 		KindMissingNode, KindLink, KindCookie, KindCordon, KindNoMedia, KindExampleSecret, KindDisk, KindCertificate, KindNameServer, KindOverload,
-		KindWebhook, KindReplication, KindOneWay, KindBadLine, KindDefaultCookie, KindOldSecret, KindConfiguration,
+		KindWebhook, KindReplication, KindOneWay, KindBadLine, KindOldSecret, KindConfiguration,
 	}
 	if i := slices.Index(order, kind); i >= 0 {
 		return i

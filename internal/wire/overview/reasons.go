@@ -80,7 +80,8 @@ func rarely(s Sighting, host string) cause {
 	case "name_kind":
 		return cause{KindConfiguration, certain, "one of the two nodes has a short name and the other a long one", "Set FJ_DIST_MODE to the same value on all nodes"}
 	case "name_refused":
-		return cause{KindConfiguration, certain, "one of the two nodes refuses the other", "Add both hosts to FJ_DIST_ALLOW on both nodes"}
+		return cause{KindConfiguration, certain, "one of the two nodes refuses the other",
+			"Add both hosts to FJ_DIST_ALLOW on both nodes. Across public addresses, also set FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE to secrets of your own"}
 	case "wrong_node":
 		return cause{KindConfiguration, certain, "another node answers at its address", "Give each node a name of its own in FJ_DIST_NODE_NAME, with an address that leads to it"}
 	case "", "none", "closed_by_peer", "ticked_out", "removed", "replaced":

@@ -131,7 +131,6 @@ const (
 	KindSocketBuffers = "socket_buffers"
 	KindPanic         = "panic"
 	KindFFmpeg        = "ffmpeg"
-	KindDefaultCookie = "default_cookie"
 	KindConfiguration = "configuration"
 	KindDialIn        = "dial_in"
 	KindRegistration  = "sip_registration"

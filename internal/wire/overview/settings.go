@@ -77,7 +77,7 @@ func (c cluster) difference(name string, byMark map[string][]string) Problem {
 func (c cluster) severityOfDifference(name string) string {
 	switch name {
 	case "FJ_COMPONENTS_USED", "FJ_ROOM_ROUTING", "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED", "FJ_DIST_NET_TICKTIME", "FJ_EVENT_RETENTION",
-		"FJ_WEBHOOK_URL", "FJ_LIVEKIT_WEBHOOK_URL", "FJ_WEBHOOK_TOPICS", "FJ_WEBHOOK_RETRY_TIME", "FJ_DISCONNECT_REASONS", "FJ_PEER_TYPES",
+		"FJ_WEBHOOK_URL", "FJ_LIVEKIT_WEBHOOK_URL", "FJ_WEBHOOK_TOPICS", "FJ_WEBHOOK_RETRY_TIME",
 		"FJ_LIVEKIT_MAX_PARTICIPANTS", "FJ_LIVEKIT_EMPTY_TIMEOUT":
 		return SeverityWarning
 	case "FJ_SECRET_KEY_BASE":

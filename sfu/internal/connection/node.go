@@ -30,9 +30,6 @@ type Node struct {
 	SharedTLSPort uint16
 	// SharedTCPPort does the same for TURN over TCP.
 	SharedTCPPort uint16
-	// HidesPrivate keeps private addresses from clients on the Internet. Browsers may ask for a permission
-	// when they see one, and Fjord's client uses TURN if it has to choose among addresses.
-	HidesPrivate bool
 	// Tasks, DataBudget and DataSenders serve the data channels.
 	Tasks       *run.Group
 	DataBudget  datachannel.Budget

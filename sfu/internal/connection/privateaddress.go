@@ -8,7 +8,8 @@ import (
 	"github.com/fjord-media/fjord/internal/base/ipscope"
 )
 
-// Offered returns those of one node's TURN servers that this client is to get. See Node.HidesPrivate.
+// Offered returns those of one node's TURN servers that this client is to get. A client on the
+// Internet gets no private address, because browsers may ask for a permission before they send to one.
 func (c *Connection) Offered(servers []Server) []Server {
 	return offered(c, servers, func(s Server) string { return strings.Trim(s.Addr, "[]") })
 }
@@ -27,7 +28,7 @@ func (c *Connection) offeredCandidates(text string) string {
 }
 
 func offered[T any](c *Connection, all []T, hostOf func(T) string) []T {
-	if !c.node.HidesPrivate || c.config.ClientAddr == nil {
+	if c.config.ClientAddr == nil {
 		return all
 	}
 

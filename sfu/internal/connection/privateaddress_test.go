@@ -24,7 +24,7 @@ func TestPrivateAddressesAreHiddenOnlyFromOutside(t *testing.T) {
 		{guest, "10.0.0.2 192.0.2.1", "10.0.0.2 192.0.2.1"},
 	} {
 		client, _ := netip.ParseAddr(c.client)
-		conn := &Connection{node: &Node{HidesPrivate: true}, config: Config{ClientAddr: func() netip.Addr { return client }}}
+		conn := &Connection{config: Config{ClientAddr: func() netip.Addr { return client }}}
 		describe := func(hosts string) (servers []Server, candidates string) {
 			for host := range strings.FieldsSeq(hosts) {
 				servers = append(servers, server(host, netip.AddrPort{}, "udp", turn.Credentials{}))
@@ -37,11 +37,6 @@ func TestPrivateAddressesAreHiddenOnlyFromOutside(t *testing.T) {
 		got := fmt.Sprint(conn.Offered(servers), conn.offeredCandidates(candidates))
 		if got != fmt.Sprint(describe(c.want)) {
 			t.Errorf("%+v: %s", c, got)
-		}
-
-		conn.node.HidesPrivate = false
-		if len(conn.Offered(servers)) != len(servers) {
-			t.Errorf("%+v: an address is hidden without the option", c)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func startReporting(t *testing.T, routing string, binaries []string, change func
 	for _, binary := range binaries {
 		n := c.AddNode(map[string]string{"FJ_ROOM_ROUTING": routing, "FJ_DIST_ENABLED": fmt.Sprint(len(binaries) > 1)})
 		if n.Binary = binary; binary == "" {
-			n.Env["FJ_JOIN_KEY"], n.Env["FJ_DISCONNECT_REASONS"] = testkit.JoinKey, "true"
+			n.Env["FJ_JOIN_KEY"] = testkit.JoinKey
 			n.Env["FJ_WEBHOOK_FORMAT"], n.Env["FJ_WEBHOOK_TOPICS"] = "json", "report"
 			n.Env["FJ_WEBHOOK_SECRET"] = base64.StdEncoding.EncodeToString([]byte(jsonHookKey))
 		}

@@ -41,7 +41,7 @@ func TestSeverityOfDifferentSettings(t *testing.T) {
 	}{
 		"differences that work": {"off", overview.SeverityWarning, map[string]string{
 			"FJ_COMPONENTS_USED": "file", "FJ_WEBHOOK_URL": "http://10.77.0.9:3000/hook", "FJ_WEBHOOK_RETRY_TIME": "1h",
-			"FJ_EVENT_RETENTION": "72h", "FJ_DISCONNECT_REASONS": "true", "FJ_PEER_TYPES": "true", "FJ_DIST_NET_TICKTIME": "40", "FJ_SECRET_KEY_BASE": otherKey,
+			"FJ_EVENT_RETENTION": "72h", "FJ_DIST_NET_TICKTIME": "40", "FJ_SECRET_KEY_BASE": otherKey,
 		}},
 		"another routing mode": {"off", overview.SeverityWarning, map[string]string{"FJ_ROOM_ROUTING": "transparent"}},
 		"one node is open": {"off", overview.SeverityError, map[string]string{

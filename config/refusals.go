@@ -1,0 +1,60 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/base/ipscope"
+)
+
+// Refusals are the settings with which a server must not start, because it would leak or lose something.
+// Load does not fail for them: the other commands must still reach a server that runs with such settings.
+func (c Config) Refusals() Problems { return c.refusals }
+
+// refuseExampleSecrets lets a real server keep only the public secrets that a migration or a rotation needs.
+func refuseExampleSecrets(r *reader) {
+	if r.c.Trial() {
+		return
+	}
+	for _, e := range r.c.exampleSecrets(r.set) {
+		if !e.Tolerated {
+			r.refuse(r.nameOf(e.Variable), "This is a public example value, so anyone could "+e.Allows+".", "set it to %s, the same on all nodes", e.Replacement)
+		}
+	}
+}
+
+// refuseOpenGossip exists because a node that dials whoever announces itself lets that stranger in without the cookie.
+func refuseOpenGossip(r *reader) {
+	const name = "FJ_DIST_GOSSIP_SECRET"
+	if !r.c.Trial() && r.c.Dist.OpenGossip() && !r.set(name) {
+		r.refuse(name, "GOSSIP has no secret, so whoever can send packets to this node could join without the cookie.",
+			"set it to %s, the same on all nodes, or to an empty value for libcluster's plain packets", randomSecret)
+	}
+}
+
+// OpenGossip reports whether strangers can have this node dial them.
+func (d Dist) OpenGossip() bool {
+	return d.Enabled && d.Uses(StrategyGossip) && d.Gossip.Secret == "" && !d.TLS.Verified()
+}
+
+// refusePublicDevelopment exists because a proxy that adds no header makes its clients look local.
+func refusePublicDevelopment(r *reader) {
+	hosts := r.c.WebRTC.Hosts()
+	i := slices.IndexFunc(hosts, ipscope.IsPublicHost)
+	if r.c.Development && i >= 0 {
+		r.refuse("FJ_SERVER_API_TOKEN", "The media address "+hosts[i]+" is public, and there is no API token.",
+			"set FJ_SERVER_API_TOKEN to a secret of your own, and FJ_PORT to keep the port")
+	}
+}
+
+// CookieRefusal is for a node that other machines reach, which depends on how its name resolves.
+// It is empty if the node may start.
+func (c Config) CookieRefusal() Problems {
+	if c.Trial() || !c.Dist.Enabled || c.Dist.CookieSet {
+		return nil
+	}
+	return Problems{{
+		Variable: "FJ_DIST_COOKIE", Message: "The cookie is not set, so whoever reaches the distribution port could control every room.",
+		Fix: "set it to " + randomSecret + ", the same on all nodes. While some still run without one, also set FJ_DIST_COOKIE_OLD=fishjam_cookie. " +
+			"To join Fishjam or Jellyfish nodes that have no cookie, set FJ_DIST_COOKIE to fishjam_cookie or jellyfish_cookie",
+	}}
+}
