@@ -23,13 +23,7 @@ const liveKitWHIP = "v1"
 
 // isForLiveKit chooses by the token, because the path is also that of a room with the id v1.
 func (a *whipAPI) isForLiveKit(r *http.Request, watch bool, path []string) bool {
-	if a.liveKitClients == nil || watch || path[0] != liveKitWHIP || namesSession(path) || !auth.HasVideoGrant(r) {
-		return false
-	}
-
-	// A join token of Fjord may have further claims.
-	own, err := a.Admission.read(bearerToken(r))
-	return own.room != liveKitWHIP || (err != nil && !own.expired)
+	return a.liveKitClients != nil && !watch && path[0] == liveKitWHIP && !namesSession(path) && auth.HasVideoGrant(r)
 }
 
 func (a *whipAPI) serveLiveKit(ctx context.Context, w http.ResponseWriter, r *http.Request, path []string) {

@@ -66,6 +66,9 @@ func TestLiveKitWHIPRefusals(t *testing.T) {
 		l.sendWHIP(n, valid, apiRequest{http.MethodDelete, "/whip/v1", ""}, http.StatusMethodNotAllowed, "")
 		l.sendWHIP(n, valid, apiRequest{http.MethodGet, "/whip/v1", ""}, http.StatusNoContent, "")
 		l.expect(n.As(valid), apiRequest{http.MethodPost, "/whip/v1", "{}"}, http.StatusBadRequest, "application/sdp")
+
+		mixed := signed("v1", "ben", claims{"video": claims{"room": "talk", "roomJoin": true}}).Token
+		l.sendWHIP(n, mixed, liveKitOffer(), http.StatusUnauthorized, "invalid token")
 		l.twirp(n, "RoomService/ListRooms", `{}`, http.StatusOK, "!talk")
 
 		first := encoderToken("studio", creates+`,"canPublishSources":["microphone"]`, `,"roomConfig":{"maxParticipants":1}`)
@@ -134,7 +137,6 @@ func TestRoomNamedV1KeepsItsTokens(t *testing.T) {
 		for _, token := range []string{
 			n.AddPeer("v1").Token,
 			signed("v1", "ana", nil).Token,
-			signed("v1", "ben", claims{"video": claims{"room": "talk", "roomJoin": true}}).Token,
 		} {
 			session := l.sendWHIP(n, token, liveKitOffer(), http.StatusCreated, "").Get("Location")
 			if strings.Count(session, "/") != 4 {
