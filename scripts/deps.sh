@@ -229,7 +229,7 @@ fi
 npm_packages browser
 npm_packages serversdk
 [ "$scope" = test ] || { bucket; npm_packages backends; npm_packages livekit; livekit_programs; generator; }
-[ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; encoder; player; }
+[ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; unpack caddy "another one"; encoder; player; }
 [ "$scope" = test ] || newest_otp
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
 # With ./ the PATH does not count, where Debian's docker-compose 1 may be, which lacks --wait.

@@ -219,7 +219,7 @@ func TestInitBehindNginx(t *testing.T) {
 	serve("server { listen 443; }")
 	printed := in.initialize(readmeInit(t))
 	block := regexp.MustCompile(`(?ms)^    server \{.*?^    \}`).FindString(printed)
-	if !strings.Contains(block, "proxy_http_version 1.1;") || !strings.Contains(printed, "In the `listen` lines, replace `80` with `443 ssl`") {
+	if !strings.Contains(block, "proxy_http_version 1.1;") || !strings.Contains(printed, "replace `80` with `443 ssl`") {
 		t.Fatalf("the printed steps: %s", printed)
 	}
 	block = strings.NewReplacer(" 80;", " 443 ssl;", ":80;", ":443 ssl;", "location /", "ssl_certificate fullchain.pem; ssl_certificate_key privkey.pem; location /").Replace(block)

@@ -29,6 +29,8 @@ spec:
 {{- end }}
 {{- /* nginx closes a quiet websocket after 60 s, and ignores appProtocol. */}}
 {{- $annotations := dict "nginx.ingress.kubernetes.io/proxy-read-timeout" 3600 "nginx.ingress.kubernetes.io/proxy-send-timeout" 3600 }}
+{{- /* URLs contain tokens. */}}
+{{- $_ := set $annotations "nginx.ingress.kubernetes.io/enable-access-log" false }}
 {{- if $https }}{{ $_ := set $annotations "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS" }}{{ end }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
 	"os"
@@ -26,6 +27,8 @@ type Machine struct {
 	LowPorts bool
 	// NoIPv6 says that the kernel has no IPv6, so nginx would refuse to listen on it.
 	NoIPv6 bool
+	// Nginx is the folder of nginx's configuration. It may be nil.
+	Nginx fs.FS
 
 	ReadFile   func(path string) ([]byte, error)
 	LookupIPv4 func(host string) ([]netip.Addr, error)
@@ -44,6 +47,7 @@ func ThisMachine(forService, root bool) Machine {
 		FjordHas:   func(port int) bool { return onlyListeners(port, isFjord) },
 		LowPorts:   forService || root,
 		NoIPv6:     lacksIPv6(),
+		Nginx:      os.DirFS(nginxFolder),
 		ReadFile:   os.ReadFile,
 		LookupIPv4: config.OS().LookupIPv4,
 	}

@@ -44,6 +44,7 @@ type Plan struct {
 	NeedsProxy bool
 	// NoIPv6 is that of the Machine.
 	NoIPv6 bool
+	nginx  nginxSites
 	// Obstacle says why the server may be unable to open its port.
 	Obstacle string
 	// Untrusted says how to replace a self-signed certificate that the name does not need.
@@ -89,7 +90,7 @@ func New(r Request, existing map[string]string, m Machine) (Plan, error) {
 	if p.Config.HTTPS == config.HTTPSProxy {
 		lacksLocalProxy := p.Config.IP.IsLoopback() && !m.PortTaken(443)
 		p.NeedsProxy = p.Fresh || r.HTTPS != "" || lacksLocalProxy
-		p.NoIPv6 = m.NoIPv6
+		p.NoIPv6, p.nginx = m.NoIPv6, readNginxSites(m.Nginx)
 	}
 	isSelfSignedCluster := p.Config.HTTPS == config.HTTPSSelfSigned && len(p.Config.Dist.Servers) > 0
 	if isSelfSignedCluster && isAddress(name) {
