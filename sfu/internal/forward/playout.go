@@ -31,7 +31,7 @@ const (
 	longestLimit = time.Second
 	// videoOnlyLimit is for a client without Options.DelaysAudio. Its audio has a jitter buffer too,
 	// so this much leaves the video less than 100 ms behind the voice.
-	videoOnlyLimit = 150 * time.Millisecond
+	videoOnlyLimit = 120 * time.Millisecond
 
 	// repairSlack is the time for assembling and decoding a repaired frame.
 	repairSlack = int64(60 * time.Millisecond)
