@@ -11,6 +11,7 @@ import (
 )
 
 // A viewer waits for the repairs on a distant publisher's uplink. By itself it would wait for its own RTT, which is about 0.
+// Its audio waits too, until the video stops.
 func TestPlayoutDelay(t *testing.T) {
 	eachBrowser(t, bothBrowsers, func(t *testing.T, browser string) {
 		n, page := meetBehindPath(t, "FJ_MAX_PLAYOUT_DELAY", "500"), emptyPage(t)
@@ -27,9 +28,11 @@ func TestPlayoutDelay(t *testing.T) {
 			}, 1000)`)
 		viewer.until("is connected", `call.getStatistics().then((all) => [...all.values()].some((r) => r.type === "candidate-pair" && r.state === "succeeded"), () => false)`)
 		n.Spare()
-		n.joinWith(own, "publisher").camera(map[string]any{"width": 320, "height": 180, "rate": 20})
+		publisher := n.joinWith(own, "publisher")
+		publisher.microphone()
+		publisher.camera(map[string]any{"width": 320, "height": 180, "rate": 20})
 		viewer.until("knows the camera", `!!call.getParticipants()[0]?.camera`)
-		viewer.run(`call.attach(call.getParticipants()[0].camera, tileElement())`)
+		viewer.run(`globalThis.detach = call.attach(call.getParticipants()[0].camera, tileElement())`)
 		viewer.until("decodes", `globalThis.buffered >= 0`)
 		n.Impair(sfupeer.Impairment{Loss: 0.05, Delay: 150 * time.Millisecond}, sfupeer.Impairment{Delay: 150 * time.Millisecond})
 		var buffered float64
@@ -37,5 +40,11 @@ func TestPlayoutDelay(t *testing.T) {
 			viewer.do("evaluate", map[string]any{"code": "buffered"}, &buffered)
 			return buffered > 0.3
 		}))
+
+		viewer.run(`globalThis.audio = call.endpoint.negotiation.connection.getReceivers().find(({ track }) => track.kind === "audio")`)
+		viewer.until("delays the audio", `audio.jitterBufferTarget > 250`)
+
+		viewer.run(`detach()`)
+		viewer.until("releases the audio", `audio.jitterBufferTarget === null`)
 	})
 }
