@@ -25,7 +25,8 @@ const manEnd = `
 
 # SIGNALS
 
-SIGTERM and SIGINT stop the server after it has drained for at most **FJ_DRAIN_TIMEOUT**. A second signal ends the remaining rooms at once.
+SIGTERM and SIGINT stop the server. A single server stores its rooms for its next start, and a node of a cluster drains.
+Either waits for at most **FJ_DRAIN_TIMEOUT**, and a second signal ends that wait.
 SIGHUP is logged and ignored.
 
 # SEE ALSO
