@@ -170,11 +170,14 @@ func TestDocsSettingsFile(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	server, people := testkit.Terminal{Host: lab.AddHost("192.0.2.1/24"), Dir: t.TempDir()}, lab.AddHost("192.0.2.9/24")
-	people.SetHosts("192.0.2.1 media.example.com")
+	ns := lab.AddHost("192.0.2.53/24")
+	testkit.StartDNS(t, ns).Set(t, "media.example.com", "192.0.2.1")
+	server.Host.SetResolver(ns.Addr())
+	people.SetResolver(ns.Addr())
+
 	settings := testkit.Block(t, "docs/reference/config.md", "Common settings", "env")
 	server.SaveSettings(t, settings)
-	f := server.Serve(t, strings.Join(testkit.Doc(t, "docs/reference/config.md", "Common settings", 2), "\n"), "192.0.2.1:8080")
-	defer f.Kill(t) // it would wait for the end of the room
+	server.Serve(t, strings.Join(testkit.Doc(t, "docs/reference/config.md", "Common settings", 2), "\n"), "192.0.2.1:8080")
 	if at := call.Flows(t, people, "http://192.0.2.1:8080", server.Setting(t, apiToken)); at != "media.example.com:8080" {
 		t.Errorf("the call is at %s", at)
 	}
