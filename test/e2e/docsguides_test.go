@@ -70,7 +70,7 @@ func TestDocsWebhooks(t *testing.T) {
 		createsRoom(t, root)
 	})
 	t.Run("development", func(t *testing.T) {
-		terminal.Serve(t, testkit.Doc(t, "docs/guides/webhooks.md", "Other set-ups", 1)[0], "127.0.0.1:5002")
+		terminal.Serve(t, testkit.Doc(t, "docs/guides/webhooks.md", "On your own computer", 1)[0], "127.0.0.1:5002")
 		createsRoom(t, terminal)
 	})
 }

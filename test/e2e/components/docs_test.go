@@ -95,7 +95,7 @@ func publishIn(t *testing.T, room string) {
 }
 
 func TestDocsRecording(t *testing.T) {
-	shell, printed := followGuide(t, testkit.Doc(t, "docs/guides/recording.md", "Other set-ups", 1)[0],
+	shell, printed := followGuide(t, testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)[0],
 		testkit.Doc(t, "docs/guides/recording.md", "Start a meeting", 1))
 	if !strings.Contains(printed, "http://127.0.0.1:5002/call#") {
 		t.Errorf("no invitation: %s", printed)

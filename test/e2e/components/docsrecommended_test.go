@@ -51,7 +51,7 @@ func TestDocsHLS(t *testing.T) {
 		}
 	})
 	t.Run("development", func(t *testing.T) {
-		shell, _ := followGuide(t, testkit.Doc(t, "docs/guides/hls.md", "Other set-ups", 1)[0], nil)
+		shell, _ := followGuide(t, testkit.Doc(t, "docs/reference/config.md", "Development mode", 4)[0], nil)
 		n := &node{t: t, Fjord: testkit.Reach("http://localhost:5002"), client: http.DefaultClient}
 		if status := watchStream(shell, n); status != http.StatusOK {
 			t.Errorf("the room's id alone gets %d", status)
