@@ -220,11 +220,30 @@ func TestBadDisks(t *testing.T) {
 	}
 	mount("size=1m,ro")
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", folder).Run() })
-	f := startIn(t, folder).WaitUp(t)
-	f.WaitLog(t, restartLimit, "read-only file system.*Running in memory")
-	mustMatch(t, "fjord check", command(t, f, "check"), `a restart ends its rooms, invitations`)
+	f := startIn(t, folder)
+	if status := f.WaitExit(t, restartLimit); status != 1 {
+		t.Errorf("with a folder that the operator has named, the status is %d", status)
+	}
+	mustMatch(t, "the refusal", f.Log(), `read-only file system\. Set FJ_RESOURCES_BASE_PATH`)
+
+	// A read-only container still serves Fishjam's API.
+	f = testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{
+		"FJORD_DEFAULT_RESOURCES_BASE_PATH": folder, "FJ_COMPONENTS_USED": "sip", "FJ_SIP_IP": "127.0.0.1",
+	}}).WaitUp(t)
+	mustMatch(t, "fjord check", command(t, f, "check"), `error: This node runs in memory`)
 	mustMatch(t, "fjord backup", command(t, f, "backup", "copy.db"), `runs in memory`)
-	f.MustPostRoom(t, `{"persistent":true}`)
+	mustMatch(t, "fjord invite", command(t, f, "invite", "--valid=forever", "plain"), `503.*read-only file system; set FJ_RESOURCES_BASE_PATH`)
+	mustMatch(t, "fjord stream-key", command(t, f, "stream-key", "plain"), `503.*read-only file system`)
+	for path, body := range map[string]string{
+		"/room":      `{"persistent":true}`,
+		"/telephony/trunk": `{"direction":"inbound","numbers":["+15550100"],"allowedAddresses":["192.0.2.0/24"]}`,
+	} {
+		mustMatch(t, path, expect(t, f, http.StatusServiceUnavailable, "POST", path, body), `read-only file system`)
+	}
+	f.MustPostRoom(t, `{"roomId":"fishjam"}`)
+	expect(t, f, http.StatusServiceUnavailable, "POST", "/room/fishjam/invitation", "")
+	expect(t, f, http.StatusCreated, "POST", "/room/fishjam/peer", `{"type":"webrtc"}`)
+	expect(t, f, http.StatusNoContent, "DELETE", "/room/fishjam", "")
 	f.Stop(t)
 
 	mount("remount,rw")

@@ -47,7 +47,7 @@ func decodeObject(t *testing.T, bucket *testkit.Bucket, key string) (beeps []int
 func TestStopUploadsTheMeetingFile(t *testing.T) {
 	t.Parallel()
 	hooks, bucket := newReceiver(t), testkit.StartBucket(t)
-	n := startLiveKit(t, "", "FJ_LIVEKIT_WEBHOOK_URL", hooks.URL+"/all")[0]
+	n := startLiveKit(t, "", "FJ_LIVEKIT_WEBHOOK_URL", hooks.URL+"/all", "FJ_RESTART_IN_PLACE", "false")[0]
 	started := n.startBucketEgress(bucket, smallVideo)
 	stop := n.publishWHIP("talk", n.person("talk").token, "black", numberedBeeps)
 	n.awaitComposed("talk", 1, 4)
@@ -74,7 +74,7 @@ func TestStopUploadsTheMeetingFile(t *testing.T) {
 func TestRestartInPlaceUploadsNoMeetingFile(t *testing.T) {
 	t.Parallel()
 	bucket := testkit.StartBucket(t)
-	n := startLiveKit(t, "", "FJ_RESTART_IN_PLACE", "true")[0]
+	n := startLiveKit(t, "")[0]
 	n.startBucketEgress(bucket, `"audioOnly":true`)
 	n.publishWHIP("talk", n.person("talk").token, "black", numberedBeeps)
 	n.awaitComposed("talk", 1, 1)
@@ -87,7 +87,7 @@ func TestRestartInPlaceUploadsNoMeetingFile(t *testing.T) {
 func TestStopWithoutTheStoreNamesTheRecording(t *testing.T) {
 	t.Parallel()
 	bucket := testkit.StartBucket(t)
-	n := startLiveKit(t, "")[0]
+	n := startLiveKit(t, "", "FJ_RESTART_IN_PLACE", "false")[0]
 	n.startBucketEgress(bucket, `"audioOnly":true`)
 	n.publishWHIP("talk", n.person("talk").token, "black", numberedBeeps)
 	n.awaitComposed("talk", 1, 1)

@@ -22,7 +22,7 @@ import (
 // restartLimit is for how long a restart may interrupt a call.
 const restartLimit = 5 * time.Second
 
-// restartLab is a single server with FJ_RESTART_IN_PLACE=all, and the drain timeout of the systemd unit.
+// restartLab is a single server with the drain timeout of the systemd unit.
 type restartLab struct {
 	*spanlab.Cluster
 	t *testing.T
@@ -36,7 +36,7 @@ var singleServerModes = map[string]map[string]string{
 
 func startRestartLab(t *testing.T, folder, mode string, env map[string]string) restartLab {
 	all := map[string]string{
-		"FJ_RESTART_IN_PLACE": "all", "FJ_DRAIN_TIMEOUT": "10m", "FJ_DIST_NODES": "", "FJ_PEER_HOST": "",
+		"FJORD_DEFAULT_DRAIN_TIMEOUT": "10m", "FJ_DIST_NODES": "", "FJ_PEER_HOST": "",
 		"FJ_JOIN_KEY": testkit.JoinKey, "FJ_LIVEKIT_KEYS": "key: " + grantsSecret, "FJ_COMPONENTS_USED": "file",
 	}
 	maps.Copy(all, singleServerModes[mode])
@@ -252,7 +252,7 @@ func TestQuickRestartNeedsNoDrainTimeout(t *testing.T) {
 func TestQuickRestartIsOnlyForASingleServer(t *testing.T) {
 	simlab.Simulate(t, func(t *testing.T) {
 		c := startSigningWith(t, 2, "transparent", func(n *spanlab.Node) {
-			n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_RESTART_IN_PLACE"], n.Env["FJ_DRAIN_TIMEOUT"] = t.TempDir(), "all", "5s"
+			n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJORD_DEFAULT_DRAIN_TIMEOUT"] = t.TempDir(), "5s"
 		})
 		created, owner := c.Nodes[0].MustPostRoom(t, ""), c.Nodes[0]
 		if created.Address != owner.Address {
@@ -265,11 +265,30 @@ func TestQuickRestartIsOnlyForASingleServer(t *testing.T) {
 	})
 }
 
-func TestWaitingServerNamesTheQuickRestart(t *testing.T) {
-	inRestartLabs(t, map[string]string{"FJ_RESTART_IN_PLACE": "true", "FJ_DRAIN_TIMEOUT": "2s"}, func(l restartLab) {
-		l.n.MustPostRoom(l.t, "")
-		l.n.Signal(l.t, syscall.SIGTERM)
-		l.n.WaitLog(l.t, time.Second, "FJ_RESTART_IN_PLACE=all")
-		l.n.WaitExit(l.t, 15*time.Second)
+// The operator's timeout is for clients that cannot resume. The room returns however the wait ends.
+func TestRoomsOutlastTheWaitForCalls(t *testing.T) {
+	for how, end := range map[string]func(restartLab){
+		"the timeout": func(l restartLab) { l.n.WaitExit(l.t, time.Minute) },
+		"a kill":      func(l restartLab) { l.n.Kill(l.t) },
+	} {
+		t.Run(how, func(t *testing.T) {
+			inRestartLabs(t, map[string]string{"FJ_DRAIN_TIMEOUT": "20s"}, func(l restartLab) {
+				l.n.MustPostRoom(l.t, `{"roomId":"plain"}`)
+				l.Join(l.n, "plain")
+				l.n.Signal(l.t, syscall.SIGTERM)
+				testkit.During(l.t, 10*time.Second, "the server waits for the call", func() bool { return !l.n.Exited() })
+				end(l)
+
+				l.start()
+				respondsWith(l.t, l.n, http.MethodGet, "/room/plain", "", http.StatusOK, `"type":"webrtc"`)
+			})
+		})
+	}
+}
+
+func TestAllNeverWaits(t *testing.T) {
+	inRestartLabs(t, map[string]string{"FJ_RESTART_IN_PLACE": "all", "FJ_DRAIN_TIMEOUT": "10m"}, func(l restartLab) {
+		l.Join(l.n, l.n.MustPostRoom(l.t, "").ID)
+		l.terminate()
 	})
 }

@@ -166,37 +166,27 @@ func TestStopOfALoneNode(t *testing.T) {
 	} {
 		simlab.Subtest(t, name, func(t *testing.T) {
 			env["FJ_DIST_NODES"], env["FJ_PEER_HOST"], env["FJ_DRAIN_TIMEOUT"] = "", "", "10m"
-			env["FJ_RESTART_IN_PLACE"] = "true"
 			c := nodesWithDisks(t, 1, env, nil)
 			n := c.Nodes[0]
-			room := n.MustPostRoom(t, `{"persistent":true}`).ID
+			room := n.MustPostRoom(t, "").ID
 			c.JoinResuming(n, room, spanlab.Audio("a"))
 			b := c.JoinResuming(n, room)
 			b.Sees("a")
 			n.Signal(t, syscall.SIGTERM)
 			n.WaitExit(t, 3*time.Second)
 
-			for what, join := range map[string]func() (leave func()){
-				"a client that cannot resume": func() func() { return c.Join(n, room).Leave },
-				"a room that is not persistent": func() func() {
-					id := n.MustPostRoom(t, "").ID
-					c.JoinResuming(n, id)
-					return func() { n.Request(http.MethodDelete, "/room/"+id, "", nil) }
-				},
-			} {
-				n.Start()
-				testkit.Within(t, time.Minute, "the node is ready", n.Ready)
-				leave := join()
-				n.Signal(t, syscall.SIGTERM)
-				testkit.During(t, 30*time.Second, "the node waits for "+what, func() bool { return !n.Exited() })
-				leave()
-				n.WaitExit(t, 5*time.Second)
-			}
+			n.Start()
+			testkit.Within(t, time.Minute, "the node is ready", n.Ready)
+			cannotResume := c.Join(n, room)
+			n.Signal(t, syscall.SIGTERM)
+			testkit.During(t, 30*time.Second, "the node waits for a client that cannot resume", func() bool { return !n.Exited() })
+			cannotResume.Leave()
+			n.WaitExit(t, 5*time.Second)
 		})
 	}
 }
 
-// Without FJ_RESTART_IN_PLACE, the next process may have another folder, so a call gets the whole timeout.
+// With FJ_RESTART_IN_PLACE=false, the next process has another folder, so a call gets the whole timeout.
 func TestSignalWaitsForTheDrainTimeout(t *testing.T) {
 	for name, env := range map[string]map[string]string{
 		"standalone":              {"FJ_DIST_ENABLED": "false", "FJ_ROOM_ROUTING": "off"},
@@ -205,6 +195,7 @@ func TestSignalWaitsForTheDrainTimeout(t *testing.T) {
 	} {
 		simlab.Subtest(t, name, func(t *testing.T) {
 			env["FJ_DIST_NODES"], env["FJ_PEER_HOST"], env["FJ_DRAIN_TIMEOUT"] = "", "", "30s"
+			env["FJ_RESTART_IN_PLACE"] = "false"
 			c := nodesWithDisks(t, 1, env, nil)
 			n := c.Nodes[0]
 			room := n.MustPostRoom(t, `{"persistent":true}`).ID
