@@ -24,6 +24,16 @@ func operatorShell(t *testing.T, f *testkit.Fjord) testkit.Terminal {
 	return testkit.Terminal{Dir: t.TempDir(), Env: []string{"FJ_SERVER_API_TOKEN=" + testkit.Token, "FJ_PORT=" + port}}
 }
 
+// failedCheck returns what a strict check prints, which must fail.
+func failedCheck(t *testing.T, shell testkit.Terminal) string {
+	t.Helper()
+	p := shell.Type(t, "fjord check --strict")
+	if status := p.WaitExit(t, restartLimit); status != 1 {
+		t.Errorf("fjord check --strict: status %d: %s", status, p.Log())
+	}
+	return p.Log()
+}
+
 func TestBackupToStandardOutput(t *testing.T) {
 	t.Parallel()
 	testkit.NeedTools(t, "script")
@@ -78,7 +88,7 @@ func TestMistakenRestoreIsReported(t *testing.T) {
 		copied := filepath.Join(machine.Dir, place)
 		empty := startIn(t, machine.Dir).WaitUp(t)
 		empty.WaitLog(t, restartLimit, regexp.QuoteMeta(copied)+`.*rename that file`)
-		report := operatorShell(t, empty).Run(t, "fjord check --strict")
+		report := failedCheck(t, operatorShell(t, empty))
 		advice := regexp.MustCompile(`restored nothing from ` + regexp.QuoteMeta(copied) + `\.\s.*rename the backup to (\S+),`).FindStringSubmatch(report)
 		if advice == nil {
 			t.Fatalf("%s: fjord check prints %s", place, report)
@@ -100,8 +110,9 @@ func TestBackupBesideTheStateFileIsReported(t *testing.T) {
 	shell := operatorShell(t, startIn(t, folder).WaitUp(t))
 	shell.Run(t, fmt.Sprintf("fjord backup backup.db && cp backup.db '%s/state/'", folder))
 	testkit.Within(t, restartLimit, "fjord check names the backup", func() bool {
-		return strings.Contains(shell.Run(t, "fjord check --strict"), "restored nothing from "+folder+"/state/backup.db.")
+		return strings.Contains(shell.Run(t, "fjord check"), "restored nothing from "+folder+"/state/backup.db.")
 	})
+	failedCheck(t, shell)
 }
 
 func TestRecordingsOnASecondDiskAreReported(t *testing.T) {
@@ -114,5 +125,5 @@ func TestRecordingsOnASecondDiskAreReported(t *testing.T) {
 
 	env := map[string]string{"FJ_RESOURCES_BASE_PATH": filepath.Join(machine.Dir, "resources"), "FJ_COMPONENTS_USED": "recording"}
 	f := testkit.StartFjord(t, testkit.FjordOptions{Env: env}).WaitUp(t)
-	mustMatch(t, "fjord check", operatorShell(t, f).Run(t, "fjord check --strict"), `another disk fills, which has: raw_recordings\.\s.*move the whole folder`)
+	mustMatch(t, "fjord check", failedCheck(t, operatorShell(t, f)), `another disk fills, which has: raw_recordings\.\s.*move the whole folder`)
 }

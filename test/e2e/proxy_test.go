@@ -18,7 +18,7 @@ import (
 // TestHealthChecksOfHAProxy: it takes a node for healthy exactly while that is ready,
 // with the checks that it makes by default.
 func TestHealthChecksOfHAProxy(t *testing.T) {
-	node, proxy := testkit.StartBehindHAProxy(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1m"})
+	node, proxy := testkit.StartBehindHAProxy(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1m", "FJ_RESTART_IN_PLACE": "false"})
 	node.MustPostRoom(t, "")
 	testkit.During(t, 2*time.Second, "the node is up", func() bool { return !strings.Contains(proxy.Log(), "DOWN") })
 	node.Signal(t, syscall.SIGTERM) // it drains, and still answers

@@ -194,9 +194,9 @@ func TestRecreatingBackendAndBackup(t *testing.T) {
 	mustMatch(t, "a backup over the state file", command(t, f, "backup", inUse[0]), `is in use`)
 	mustMatch(t, "a backup over an earlier one", command(t, f, "backup", filepath.Join(restored, "state", "backup.db")), `^Wrote `)
 	f.Stop(t)
-	for _, folder := range []string{folder, restored} {
+	for folder, plain := range map[string]int{folder: http.StatusOK, restored: http.StatusNotFound} { // only a stop stores every room
 		f = startIn(t, folder).WaitUp(t)
-		expect(t, f, http.StatusNotFound, "GET", "/room/plain", "")
+		expect(t, f, plain, "GET", "/room/plain", "")
 		mustMatch(t, "the recreated room", expect(t, f, http.StatusCreated, "POST", "/room", `{"roomId":"weekly","maxPeers":9}`), `"maxPeers":9`)
 		expect(t, f, http.StatusBadRequest, "POST", "/room", `{"roomId":"weekly"}`)
 		expect(t, f, http.StatusCreated, "POST", "/call/join", link)

@@ -75,11 +75,12 @@ func (f finished) ok(t *testing.T) {
 	}
 }
 
-// checkedToken replaces the public token, which is an error on a machine that others reach.
+// checkedToken replaces the public token, as on a real server.
 const checkedToken = "k7Qz9mP2"
 
 // checked adds to the settings of such a machine what fjord check needs to succeed.
 func checked(env map[string]string) map[string]string {
 	env["FJ_SERVER_API_TOKEN"], env["FJ_WEBRTC_USED"] = checkedToken, "false"
+	env["FJ_DIST_COOKIE"] = "fishjam_cookie" // that of the doubles
 	return env
 }

@@ -140,7 +140,7 @@ func TestDrain(t *testing.T) {
 func TestSecondSignalForces(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	f := w.fjord("f1@localhost", "FJ_DRAIN_TIMEOUT", "60")
+	f := w.fjord("f1@localhost", "FJ_DRAIN_TIMEOUT", "60", "FJ_RESTART_IN_PLACE", "false")
 	answers(t, f)
 	f.Signal(t, syscall.SIGTERM)
 	testkit.During(t, time.Second, "the drain", func() bool { return !f.Exited() })

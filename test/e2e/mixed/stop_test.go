@@ -166,7 +166,7 @@ func TestStopWithoutNetwork(t *testing.T) {
 func TestStopTellsPeers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	f := w.fjord("f1@localhost")
+	f := w.fjord("f1@localhost", "FJ_RESTART_IN_PLACE", "false")
 	id := f.MustPostRoom(t, "").ID
 	joins(t, f, id) // it does not read
 	var peers []*sfupeer.Socket

@@ -29,6 +29,12 @@ func serveAt(t *testing.T, terminal testkit.Terminal, command string) *testkit.F
 	return testkit.ReachFrom(terminal.Host, "http://"+address, terminal.Serve(t, command, address))
 }
 
+// startErl starts an Erlang node on a machine that has no EPMD. It only dials, so it needs none.
+func startErl(t *testing.T, h *testkit.Host, cookie string) *testkit.BEAM {
+	t.Helper()
+	return testkit.StartBEAM(t, testkit.BEAMOptions{Host: h, Name: "me@" + h.Addr(), Long: true, Cookie: cookie, Args: []string{"-dist_listen", "false"}})
+}
+
 func endsWith(t *testing.T, terminal testkit.Terminal, command string, status int, want string) {
 	t.Helper()
 	p := terminal.Type(t, command)
@@ -104,7 +110,7 @@ func TestClusterWithATokenNeedsACookie(t *testing.T) {
 		t.Error("the refused start has left an EPMD")
 	}
 
-	erl := testkit.StartBEAM(t, testkit.BEAMOptions{Host: other, Name: "me@10.77.0.9", Long: true})
+	erl := startErl(t, other, "fishjam_cookie")
 	const ping = "net_adm:ping('f1@10.77.0.1')"
 
 	f := serveAt(t, server, "FJ_DIST_COOKIE=51c0e7d94b fjord").As(ownToken).WaitUp(t)
@@ -149,8 +155,7 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	}
 
 	for h, want := range map[*testkit.Host]string{neighbour: "pong", machine: "pong", stranger: "pang"} {
-		erl := testkit.StartBEAM(t, testkit.BEAMOptions{Host: h, Name: "me@" + h.Addr(), Long: true, Args: []string{"-hidden"}})
-		erl.Expect(t, "net_adm:ping('f1@media.example.com')", want)
+		startErl(t, h, "fishjam_cookie").Expect(t, "net_adm:ping('f1@media.example.com')", want)
 	}
 	f.WaitLog(t, time.Second, "Refusing a node at a public address.*FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE")
 	for _, port := range []string{"4369", "9000"} {
@@ -163,15 +168,14 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	f.Stop(t)
 	serveAt(t, server, "FJ_METRICS_IP=0.0.0.0 FJ_DIST_COOKIE=51c0e7d94b fjord").WaitUp(t)
 	responds(t, from(stranger, "9568"), http.MethodGet, "/metrics", "", http.StatusOK, "fishjam_rooms")
-	erl := testkit.StartBEAM(t, testkit.BEAMOptions{Host: stranger, Name: "again@" + stranger.Addr(), Long: true, Cookie: "51c0e7d94b"})
-	erl.Expect(t, "net_adm:ping('f1@media.example.com')", "pong")
+	startErl(t, stranger, "51c0e7d94b").Expect(t, "net_adm:ping('f1@media.example.com')", "pong")
 }
 
 func TestMisspeltQueryFailsTheCheck(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	machine, ns := lab.AddHost("10.77.0.1/24"), lab.AddHost("10.77.0.53/24")
-	dns := testkit.StartDNS(t, ns)
+	dns := testkit.StartDNS(t, ns, "--local=/internal/")
 	dns.Set(t, dnsName, machine.Addr())
 	machine.SetResolver(ns.Addr())
 

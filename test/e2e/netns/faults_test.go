@@ -34,8 +34,9 @@ func TestFaultsAreNamed(t *testing.T) {
 		"a dead name server": {one: map[string]string{"FJ_DIST_NODES": nameless},
 			want: `error on f1@192\.0\.2\.1: The name server 192\.0\.2\.2:53 doesn't answer\. It was asked for n2\.example\.com\.\n +Check the name servers in /etc/resolv\.conf`},
 		"a full disk": {under: []string{"sh", "-c", tmpfs, t.TempDir()}, one: map[string]string{"FJ_RESOURCES_BASE_PATH": ""},
-			want: `error on f1@192\.0\.2\.1: The disk with .* is full: [01] MB are left\.\n +Delete`},
-		"no address for media": {want: `error on f1@192\.0\.2\.1: Clients on other machines will have no audio and no video.*\n +Set FJ_WEBRTC_TURN_IP`},
+			want: `error on f1@192\.0\.2\.1: The disk with .* is full: [01] MB are left\. No recording starts .*\n +Delete`},
+		"loopback for media": {one: map[string]string{"FJ_WEBRTC_TURN_IP": "127.0.0.1"},
+			want: `error on f1@192\.0\.2\.1: Clients on other machines will have no audio and no video.*\n +Set FJ_WEBRTC_TURN_IP`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -29,7 +29,7 @@ func TestOpenPorts(t *testing.T) {
 			t.Errorf("%s is open: %v, want %v", address, got, open)
 		}
 	}
-	allowed := []string{":4369", ":9000", ":8080", " 127.0.0.1:9568", " 127.0.0.1:5"} // the last: media, 50000–59999
+	allowed := []string{":4369", ":9000", ":8080", " 127.0.0.1:9568", "udp [::]:5"} // the last: media, 50000–59999
 	for _, s := range testkit.Listening(t, f.Pid) {
 		ok := false
 		for _, a := range allowed {

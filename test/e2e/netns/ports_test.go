@@ -16,7 +16,7 @@ func TestPortsFromElsewhere(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	server, people := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.9/24")
-	env := map[string]string{"FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080", "FJ_WEBRTC_TURN_TCP_PORT": "3478"}
+	env := map[string]string{"FJ_IP": "0.0.0.0", "FJ_HOST": "192.0.2.1:8080", "FJ_WEBRTC_TURN_TCP_PORT": "3478", "FJ_WEBRTC_TURN_IP": "127.0.0.1"}
 	look := func(ok bool, want ...string) {
 		t.Helper()
 		out, err := people.Try(testkit.Binary(t), "check", "--ports=192.0.2.1:8080", "--server-api-token="+testkit.Token)
@@ -34,7 +34,7 @@ func TestPortsFromElsewhere(t *testing.T) {
 		"FAILED  UDP 50000, for clients: The server names 127.0.0.1:50000, which is every machine's own address. Set FJ_WEBRTC_TURN_IP there.")
 	f.Stop(t)
 
-	env["FJ_WEBRTC_TURN_IP"], env["FJ_WEBRTC_TURN_LISTEN_IP"] = server.Addr(), "0.0.0.0"
+	delete(env, "FJ_WEBRTC_TURN_IP")
 	testkit.StartFjord(t, testkit.FjordOptions{Host: server, IP: server.Addr(), Env: env}).WaitUp(t)
 	look(true, "open    UDP 50000, for clients", "open    TCP 3478, for clients", "closed  TCP 9568, for Prometheus, which this machine is not.")
 	server.Nft("add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\nadd rule inet cut in udp dport 50000 drop\n")

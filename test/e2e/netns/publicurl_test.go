@@ -15,6 +15,7 @@ func TestCheckTriesThePublicURL(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	server, stranger := lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")
+	testkit.StartDNS(t, server, "--local=/test/") // a name server that does not respond would be an error
 	certificate, key := filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
 	roots := testkit.WriteCertificate(t, certificate, key, 1, "n1.test")
 

@@ -21,6 +21,7 @@ func TestDomainSharedCertificate(t *testing.T) {
 	addresses := []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
 	lab.Point(domain, addresses...)
 	env := []string{"FJ_CLUSTER_SERVERS=" + strings.Join(addresses, ","), "FJ_CLUSTER_SECRET=" + rand.Text() + rand.Text()}
+	env = append(env, "FJ_ACME_ADDRESSES=false") // the test counts the certificates
 	var sites []*site
 	var nodes []*testkit.Process
 	for _, address := range addresses {

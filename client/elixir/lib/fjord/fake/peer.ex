@@ -144,7 +144,7 @@ defmodule Fjord.Fake.Peer do
   def event(type, %{shown: shown}, more \\ []) do
     all = %{
       peer_id: shown.id,
-      peer_type: if(shown.type == :agent, do: :agent),
+      peer_type: shown.type,
       identity: shown.identity,
       attributes: if(shown.attributes != %{}, do: shown.attributes),
       metadata: shown.metadata,
