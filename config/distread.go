@@ -233,8 +233,8 @@ func finishDist(r *reader) {
 	finishDistTLS(r)
 }
 
-// refuseLoneNode stops a server for which other nodes were configured, and distribution was not. Who sets
-// FJ_DIST_ENABLED to false wants that.
+// refuseLoneNode stops a server for which other nodes were configured, and distribution was not.
+// An explicit false asks for that.
 func (r *reader) refuseLoneNode() {
 	if r.set("FJ_DIST_ENABLED") {
 		return

@@ -76,7 +76,7 @@ func domainVariables() []Variable {
 			show: func(c Config) string { return c.ACME.StoragePath },
 		},
 		{
-			Name: "FJ_ACME_ADDRESSES", Ancestor: noAncestor, Type: "boolean", Default: "false; true with `FJ_CLUSTER_SERVERS`", Boolean: true,
+			Name: "FJ_ACME_ADDRESSES", Ancestor: noAncestor, Type: "boolean", Default: "false; true with `FJ_CLUSTER_SERVERS` and a CA", Boolean: true,
 			Doc: "Each node also obtains a [certificate for its public address](../operate/https.md#a-certificate-for-each-nodes-address), at which clients can reach it without DNS. " +
 				"A client that sends no SNI then gets that certificate instead of the one for `FJ_DOMAIN`.",
 			read: boolean("FJ_ACME_ADDRESSES", func(c *Config) *bool { return &c.ACME.Addresses }),

@@ -53,7 +53,7 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.SSLCertPath },
 		},
 		{
-			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "derived from `FJ_CLUSTER_SECRET`, else in a cluster from token and cookie, else generated", Secret: true, HasFile: true, clusterWide: true,
+			Name: "FJ_SECRET_KEY_BASE", Type: "string", Default: "derived from `FJ_CLUSTER_SECRET`, else in a cluster from a secret token and cookie, else generated", Secret: true, HasFile: true, clusterWide: true,
 			Doc: "Key that signs peer tokens and invitations. Fishjam nodes accept a Fjord node's tokens only if all have the same key. " +
 				"A generated or derived key [stays accepted](../operate/secrets.md#signing-keys) when you set this variable.",
 			read: secret(func(c *Config) *Secret { return &c.SecretKeyBase }),

@@ -29,17 +29,25 @@ func finishJellyfish(r *reader) {
 }
 
 // useJellyfishFolder takes the folder of the Jellyfish that this server replaces, unless it has state in its own.
+// Once it has state there, it keeps that folder when the last JF_ variable is renamed.
 func (r *reader) useJellyfishFolder() {
 	const name = "FJ_RESOURCES_BASE_PATH"
 	own, theirs := r.c.ResourcesBasePath, r.expandPath(jellyfishResources)
-	if !r.usesJellyfishNames() || theirs == own || !r.sys.IsDir(theirs) {
+	isWanted := r.usesJellyfishNames() || r.hasState(theirs, anyStateFile)
+	if !isWanted || theirs == own || !r.sys.IsDir(theirs) {
 		return
 	}
 
-	if r.hasState(own, "*.db") {
+	// The fixed folder may have the state of the user's other servers.
+	pattern := r.ownStateFile()
+	if own == r.expandPath(resourcesName) {
+		pattern = anyStateFile
+	}
+	if r.hasState(own, pattern) {
 		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s, which has a state file, and not Jellyfish's %s. Move the files that you need from there", own, theirs))
 		return
 	}
+
 	r.c.ResourcesBasePath = theirs
 	delete(r.seen, name) // the image's default has yielded
 }

@@ -54,7 +54,7 @@ func limitVariables() []Variable {
 		{
 			Name: "FJ_DRAIN_TIMEOUT", Ancestor: noAncestor, Type: "seconds, or a time such as 10m", Default: "0",
 			Doc: "How long calls may continue after SIGTERM (graceful shutdown). A single server waits only for calls that cannot reconnect. " +
-				"Your supervisor [must wait longer](../operate/restarts.md#draining-and-graceful-shutdown) before it kills the process.",
+				"Your supervisor [must wait longer](../operate/restarts.md#your-own-supervisor) before it kills the process.",
 			read: duration(drain, func(c *Config) *time.Duration { return &c.DrainTimeout }),
 			show: func(c Config) string { return drain.show(c.DrainTimeout) },
 		},

@@ -37,7 +37,7 @@ func finishMedia(r *reader) {
 	}
 }
 
-// Hosts are the addresses and names at which clients are told to send media.
+// Hosts are the addresses and names that are advertised for media.
 func (w WebRTC) Hosts() []string {
 	switch {
 	case !w.Used:

@@ -22,7 +22,7 @@ func refuseExampleSecrets(r *reader) {
 	}
 }
 
-// refuseOpenGossip exists because a node that dials whoever announces itself lets that stranger in without the cookie.
+// refuseOpenGossip exists because a node that dials any host that announces itself lets that host in without the cookie.
 func refuseOpenGossip(r *reader) {
 	const name = "FJ_DIST_GOSSIP_SECRET"
 	if !r.c.Trial() && r.c.Dist.OpenGossip() && !r.set(name) {
@@ -31,7 +31,7 @@ func refuseOpenGossip(r *reader) {
 	}
 }
 
-// OpenGossip reports whether strangers can have this node dial them.
+// OpenGossip reports whether unknown hosts can have this node dial them.
 func (d Dist) OpenGossip() bool {
 	return d.Enabled && d.Uses(StrategyGossip) && d.Gossip.Secret == "" && !d.TLS.Verified()
 }

@@ -38,9 +38,8 @@ func (r *reader) useFixedFolder() {
 	}
 
 	local, fixed := r.c.ResourcesBasePath, filepath.Join(home, resourcesName)
-	ownFile := fmt.Sprintf("*_%d.db", r.c.Port)
 	// A trial leaves a folder wherever it has run, which must not hide this server's state.
-	isLeftOver := r.hasState(fixed, ownFile) && !r.hasState(local, ownFile)
+	isLeftOver := r.hasState(fixed, r.ownStateFile()) && !r.hasState(local, r.ownStateFile())
 
 	switch {
 	case local == fixed, !r.sys.IsDir(local), isLeftOver:
@@ -49,6 +48,11 @@ func (r *reader) useFixedFolder() {
 		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s of the working directory, and not %s, which exists too. Set %s to the one with this server's state", local, fixed, name))
 	}
 }
+
+// anyStateFile and ownStateFile are patterns for hasState. The name of a state file ends with its server's port.
+const anyStateFile = "*.db"
+
+func (r *reader) ownStateFile() string { return fmt.Sprintf("*_%d.db", r.c.Port) }
 
 // hasState reports whether a resources folder has a state file whose name matches a pattern.
 func (r *reader) hasState(folder, pattern string) bool {

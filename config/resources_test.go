@@ -46,6 +46,15 @@ func TestPlaceOfState(t *testing.T) {
 		"Jellyfish's beside state": {
 			env: env{"JF_SERVER_API_TOKEN": "9f2c"}, root: true, folders: []string{jellyfish, local}, files: []string{local + own}, want: local, warns: true,
 		},
+		"Jellyfish's after the renaming": {
+			env: realServer(nil), root: true, folders: []string{jellyfish}, files: []string{jellyfish + own}, want: jellyfish,
+		},
+		"Jellyfish's beside another server": {
+			env: env{"JF_SERVER_API_TOKEN": "9f2c"}, root: true, folders: []string{jellyfish}, files: []string{service + "/state/standalone_443.db"}, want: jellyfish,
+		},
+		"Jellyfish's beside state of an earlier port": {
+			env: env{"JF_PORT": "4001"}, folders: []string{jellyfish, local}, files: []string{local + own}, want: local, warns: true,
+		},
 		"Jellyfish's beside a choice":   {env: env{"JF_RESOURCES_BASE_PATH": service}, folders: []string{jellyfish}, want: service},
 		"Jellyfish's without its names": {env: realServer(nil), root: true, folders: []string{jellyfish}, want: service},
 		"Jellyfish's names alone":       {env: env{"JF_SERVER_API_TOKEN": "9f2c"}, root: true, want: service},
