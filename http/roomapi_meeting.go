@@ -37,7 +37,7 @@ func (a *roomAPI) backendTool(tool admit.Tool) gin.HandlerFunc {
 }
 
 // refuseAbsent responds if an entry of except matches no peer, and reports whether it has. With a misspelled
-// one, the command would mute the presenter, or unmute somebody who must stay muted.
+// one, the command would mute the presenter, or unmute a peer that must stay muted.
 func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 	if len(except) == 0 {
 		return false

@@ -36,7 +36,7 @@ func isReachable(ctx context.Context, d config.Dist) bool {
 	return !node.Options{Name: d.NodeName, ListenIP: d.ListenIP}.OnLoopback(ctx)
 }
 
-// distAllow says which nodes may link up.
+// distAllow says which nodes may connect.
 func distAllow(cfg config.Config, log *slog.Logger) func(string, netip.Addr) bool {
 	d := cfg.Dist
 	permits := d.Allow.Permits()

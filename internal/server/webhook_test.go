@@ -54,7 +54,7 @@ func (b *backend) counts() (created, crashed int) {
 	return len(b.created), len(b.crashed)
 }
 
-// If the disk does not return, a signal ends the rooms, and their backend hears of each, though it takes its time.
+// If the disk does not return, a signal ends the rooms, and their backend is notified of each, though it takes its time.
 func TestSignalTellsWebhooks(t *testing.T) {
 	const rooms = 160 // 16 at once, 100 ms each: a second
 	b := startBackend(t, func() { time.Sleep(100 * time.Millisecond) })

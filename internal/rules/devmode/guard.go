@@ -1,4 +1,4 @@
-// Package devmode keeps the public credentials of a trial from strangers: on its machine if it has no API
+// Package devmode keeps the public credentials of a trial on its machine if it has no API
 // token, and otherwise on its private network. The connection's address is not enough for that, because
 // a proxy or a tunnel connects from nearby.
 package devmode
@@ -23,13 +23,13 @@ type refusalKey struct{}
 
 // Trial describes a server with the token development.
 type Trial struct {
-	// OnlyLocal makes every other machine a stranger. Otherwise only those with public addresses are.
+	// OnlyLocal refuses every other machine. Otherwise only those with public addresses are refused.
 	OnlyLocal bool
 	// PublicKey names a setting whose key is public too, or is empty.
 	PublicKey string
 }
 
-// Guard has TokenRefusal refuse the requests of strangers.
+// Guard has TokenRefusal refuse the requests that come from too far away.
 //
 // Anyone can sign tokens for most routes with a public key, so Guard then refuses those requests
 // itself, except for health checks.

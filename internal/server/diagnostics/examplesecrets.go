@@ -12,7 +12,7 @@ func publicSecretProblems(_ context.Context, s *Reporter) []overview.Problem {
 }
 
 // PublicSecrets warns of the public secrets with which a server starts, because its operator has asked for them.
-// They are no errors, because the guides to migrating and rotating wait for a check that passes.
+// They are only warnings, because the guides to migrating and rotating wait for a check that passes.
 func PublicSecrets(cfg config.Config) (list []overview.Problem) {
 	warn := func(setting, text, fix string) {
 		list = append(list, overview.Problem{Severity: overview.SeverityWarning, Kind: overview.KindExampleSecret, Setting: setting, Text: text, Fix: fix})

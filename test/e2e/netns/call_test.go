@@ -10,7 +10,7 @@ import (
 )
 
 // A node that announces its media on loopback
-// gives people on other machines black pictures. The recipes' tests
+// gives peers on other machines no video. The recipes' tests
 // depend on call.Try seeing that.
 func TestCallNeedsAnAddressForMedia(t *testing.T) {
 	t.Parallel()

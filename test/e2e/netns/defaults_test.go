@@ -111,7 +111,7 @@ func TestClusterWithATokenNeedsACookie(t *testing.T) {
 	}
 
 	erl := startErl(t, other, "fishjam_cookie")
-	const ping = "net_adm:ping('f1@10.77.0.1')"
+	const ping = "net_adm:ping('f1@10.77.0.1')."
 
 	f := serveAt(t, server, "FJ_DIST_COOKIE=51c0e7d94b fjord").As(ownToken).WaitUp(t)
 	erl.Expect(t, ping, "pang")
@@ -128,7 +128,7 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	t.Parallel()
 	lab := testkit.NewLab(t)
 	machine := lab.AddHost("10.77.0.1/24", publicNetwork+"1/24")
-	neighbour, stranger := lab.AddHost("10.77.0.9/24"), lab.AddHost(publicNetwork+"9/24")
+	neighbour, outsider := lab.AddHost("10.77.0.9/24"), lab.AddHost(publicNetwork+"9/24")
 
 	// The first two variables are the image's.
 	server := testkit.Terminal{Host: machine, Env: []string{
@@ -137,7 +137,7 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	}}
 	machine.SetHosts("127.0.0.1 localhost", publicNetwork+"1 media.example.com")
 	neighbour.SetHosts("127.0.0.1 localhost", "10.77.0.1 media.example.com")
-	stranger.SetHosts("127.0.0.1 localhost", publicNetwork+"1 media.example.com")
+	outsider.SetHosts("127.0.0.1 localhost", publicNetwork+"1 media.example.com")
 	f := serveAt(t, server, "fjord").WaitUp(t)
 	from := func(h *testkit.Host, port string) *testkit.Fjord {
 		return testkit.ReachFrom(h, "http://"+map[bool]string{true: publicNetwork + "1", false: "10.77.0.1"}[h != neighbour]+":"+port, nil)
@@ -146,20 +146,20 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	call.Flows(t, neighbour, f.API, testkit.Token)
 	responds(t, from(neighbour, "9568"), http.MethodGet, "/metrics", "", http.StatusOK, "fishjam_rooms")
 	responds(t, from(machine, "8080"), http.MethodGet, "/room", "", http.StatusOK, "")
-	responds(t, from(stranger, "8080"), http.MethodGet, "/room", "", http.StatusUnauthorized, "set FJ_SERVER_API_TOKEN")
-	responds(t, from(stranger, "9568"), http.MethodGet, "/metrics", "", http.StatusForbidden, "set FJ_METRICS_IP")
+	responds(t, from(outsider, "8080"), http.MethodGet, "/room", "", http.StatusUnauthorized, "set FJ_SERVER_API_TOKEN")
+	responds(t, from(outsider, "9568"), http.MethodGet, "/metrics", "", http.StatusForbidden, "set FJ_METRICS_IP")
 
 	foreign := neighbour.Run("curl", "-s", "-w", "%{http_code}", "-H", "Origin: https://foreign.example", "-H", "Authorization: Bearer development", f.API+"/room")
 	if !strings.Contains(foreign, "FJ_CHECK_ORIGIN") || !strings.HasSuffix(foreign, "403") {
 		t.Errorf("a foreign page gets %s", foreign)
 	}
 
-	for h, want := range map[*testkit.Host]string{neighbour: "pong", machine: "pong", stranger: "pang"} {
-		startErl(t, h, "fishjam_cookie").Expect(t, "net_adm:ping('f1@media.example.com')", want)
+	for h, want := range map[*testkit.Host]string{neighbour: "pong", machine: "pong", outsider: "pang"} {
+		startErl(t, h, "fishjam_cookie").Expect(t, "net_adm:ping('f1@media.example.com').", want)
 	}
 	f.WaitLog(t, time.Second, "Refusing a node at a public address.*FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE")
 	for _, port := range []string{"4369", "9000"} {
-		if !testkit.PortOpen(stranger, publicNetwork+"1:"+port) {
+		if !testkit.PortOpen(outsider, publicNetwork+"1:"+port) {
 			t.Errorf("a firewall test finds port %s closed", port)
 		}
 	}
@@ -167,8 +167,8 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 
 	f.Stop(t)
 	serveAt(t, server, "FJ_METRICS_IP=0.0.0.0 FJ_DIST_COOKIE=51c0e7d94b fjord").WaitUp(t)
-	responds(t, from(stranger, "9568"), http.MethodGet, "/metrics", "", http.StatusOK, "fishjam_rooms")
-	startErl(t, stranger, "51c0e7d94b").Expect(t, "net_adm:ping('f1@media.example.com')", "pong")
+	responds(t, from(outsider, "9568"), http.MethodGet, "/metrics", "", http.StatusOK, "fishjam_rooms")
+	startErl(t, outsider, "51c0e7d94b").Expect(t, "net_adm:ping('f1@media.example.com').", "pong")
 }
 
 func TestMisspeltQueryFailsTheCheck(t *testing.T) {
