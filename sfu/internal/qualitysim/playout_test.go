@@ -10,7 +10,7 @@ import (
 // defaultDelay is that of FJ_MAX_PLAYOUT_DELAY.
 const defaultDelay = 320 * time.Millisecond
 
-// TestPlayoutDelay bounds the means with the limit that new installations get. TestScenarios has those without.
+// TestPlayoutDelay bounds the means with the default limit. TestScenarios has those without.
 func TestPlayoutDelay(t *testing.T) {
 	all := scenarios(t)
 	for _, c := range []struct {
