@@ -190,7 +190,7 @@ func (d *downTrack) writeVideo(p *rtp.Packet, numbers rewritten, out *transport.
 	}
 	h := d.header(numbers)
 	if d.codec.PlayoutID != 0 {
-		numbers.playout = d.nextPlayout(p, numbers.timestamp)
+		numbers.playout = d.playout.announce(d.link, d.track, p, numbers.timestamp)
 	}
 	buffer, size, length := d.sealVideo(h, p, numbers, out.Even, out)
 	out.Add(buffer)

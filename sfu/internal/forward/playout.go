@@ -16,7 +16,7 @@ import (
 // A video whose repairs take longer than the limit gets no delay. The delay ends within about 12 s after the loss.
 //
 // The extension delays only the video. A browser lets the audio follow slowly, and only within one stream. So
-// the whole limit is for a client that delays the audio itself, and that client is told each delay.
+// the whole limit is for a client that delays the audio itself, and that client is notified of each delay.
 
 // delayUnits is a time in the unit of the header extension.
 type delayUnits uint8
@@ -154,11 +154,11 @@ func (o *playout) takeReport(now int64) bool {
 	return true
 }
 
-// nextPlayout is playout.next, and keeps a client that delays its audio informed. d.mu is held.
-func (d *downTrack) nextPlayout(p *rtp.Packet, timestamp uint32) delayUnits {
-	stamp := d.playout.next(p, timestamp)
-	if d.link.options.DelaysAudio && d.playout.takeReport(p.Arrival) {
-		d.link.emit(PlayoutDelay{Track: d.track, Delay: d.playout.duration()})
+// announce is next, and also reports the delay of the track to a client that delays its audio.
+func (o *playout) announce(l *Link, t *Track, p *rtp.Packet, timestamp uint32) delayUnits {
+	stamp := o.next(p, timestamp)
+	if l.options.DelaysAudio && o.takeReport(p.Arrival) {
+		l.emit(PlayoutDelay{Track: t, Delay: o.duration()})
 	}
 	return stamp
 }

@@ -45,7 +45,7 @@ func (d *downTrack) writeLogged(p *rtp.Packet, numbers rewritten, out *transport
 	if logged.extended < numbers.extended {
 		h := d.header(numbers)
 		if d.codec.PlayoutID != 0 {
-			numbers.playout = d.nextPlayout(p, numbers.timestamp)
+			numbers.playout = d.playout.announce(d.link, d.track, p, numbers.timestamp)
 		}
 		buffer, size, length := d.sealVideo(h, p, numbers, out.Even, out)
 		*logged = sealedVideo{numbers.extended, tagOf(buffer), h.TransportSequence, uint16(out.Even), numbers.playout}
