@@ -13,7 +13,7 @@ type Delay = TrackRef & { ms: number; expiry: number };
 
 export const canDelayAudio = (): boolean => "jitterBufferTarget" in (globalThis.RTCRtpReceiver?.prototype ?? {});
 
-/** Delays each microphone with its peer's camera, and the sound of a screen with that screen. */
+/** Delays each microphone with its peer's camera, and the audio of a screen with that screen. */
 export class LipSync {
   private readonly delays = new Map<string, Delay>();
   private targets = new Map<RTCRtpReceiver, number>();

@@ -10,7 +10,7 @@ const SOURCES = {
   screen: { kind: "video", source: "screen" },
 };
 
-/** Ana and Bob publish all sources. The audio slots have Ana's voice, her screen's sound and Bob's voice. */
+/** Ana and Bob publish all sources. The audio slots have Ana's voice, her screen's audio and Bob's voice. */
 async function inCall(t) {
   const world = simulate(t);
   const endpoint = new WebRTCEndpoint({ pool: true });
