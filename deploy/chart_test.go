@@ -202,16 +202,14 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestPersistence: pods that may record keep their files.
+// TestPersistence: pods keep their rooms and recordings, unless the operator declines.
 func TestPersistence(t *testing.T) {
-	records := values{"FJ_COMPONENTS_USED": "rtsp recording"}
 	for i, c := range []struct {
 		values values
 		claims int
 	}{
-		{nil, 0},
-		{values{"env": records}, 1},
-		{values{"env": records, "persistence": values{"enabled": false}}, 0},
+		{nil, 1},
+		{values{"persistence": values{"enabled": false}}, 0},
 		{values{"persistence": values{"enabled": true, "storageClass": "fast"}}, 1},
 	} {
 		spec := find(t, release(t, with(c.values)), func(*appsv1.StatefulSet) bool { return true }).Spec

@@ -35,10 +35,14 @@ func TestHTTPSWarnings(t *testing.T) {
 
 // TestWarningsOfEarlierValues: the notes say how a release without a cluster secret differs from the README's cluster.
 func TestWarningsOfEarlierValues(t *testing.T) {
-	const https = "tls: {secretName: t}\npublicHosts: {a: a.example.com}\n"
-	expectWarnings(t, https, "404", "without TLS", "Replacing a pod ends its rooms")
-	expectWarnings(t, https+"spanning: {enabled: true, host: a.example.com}", "without TLS", "only while one pod runs")
-	expectWarnings(t, https+"replicas: 1\nenv: {FJ_COMPONENTS_USED: hls}\npersistence: {enabled: false}", "Recordings")
+	const (
+		https     = "tls: {secretName: t}\npublicHosts: {a: a.example.com}\n"
+		transient = "persistence: {enabled: false}\n"
+	)
+	expectWarnings(t, https, "404", "without TLS")
+	expectWarnings(t, https+transient, "404", "without TLS", "Replacing a pod ends its rooms")
+	expectWarnings(t, https+transient+"spanning: {enabled: true, host: a.example.com}", "without TLS", "only while one pod runs")
+	expectWarnings(t, https+transient+"replicas: 1", "Recordings")
 	expectWarnings(t, https+"persistence: {enabled: true}\nenv: {FJ_ROOM_ROUTING: transparent, FJ_DIST_TLS_CERT: /cert}")
 }
 
@@ -73,5 +77,14 @@ func TestIngressHostIsLowerCase(t *testing.T) {
 	objects := release(t, file(t, "{spanning: {enabled: true, host: Media.Example.com}, ingress: {enabled: true}}"))
 	if host := find(t, objects, func(*networkingv1.Ingress) bool { return true }).Spec.Rules[0].Host; host != "media.example.com" {
 		t.Error(host)
+	}
+}
+
+// URLs contain tokens.
+func TestIngressHasNoAccessLog(t *testing.T) {
+	objects := release(t, file(t, "ingress: {enabled: true, podDomain: example.com, annotations: {a: b}}"))
+	annotations := find(t, objects, func(*networkingv1.Ingress) bool { return true }).Annotations
+	if annotations["nginx.ingress.kubernetes.io/enable-access-log"] != "false" {
+		t.Error(annotations)
 	}
 }

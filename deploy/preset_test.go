@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestPreset: a cluster secret brings spanning rooms and claims, and the values of earlier charts bring neither.
+// TestPreset: a cluster secret brings spanning rooms, and the values of earlier charts do not. Both get claims.
 // Rendering sees no installed release, so this also holds for Argo CD.
 func TestPreset(t *testing.T) {
 	const own = "existingClusterSecret: s\n"
@@ -22,8 +22,8 @@ func TestPreset(t *testing.T) {
 		own + "spanning: {enabled: false}\npersistence: {enabled: false}": "api-token cluster-secret",
 		own + "env: {FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED: true}":      "api-token claim cluster-secret",
 		own + "env: {FJ_ROOM_ROUTING: transparent}":                       "api-token claim cluster-secret transparent",
-		"existingSecret: s":                                               "api-token cookie key-base",
-		"{apiToken: a, cookie: c, keyBase: k}":                            "api-token cookie key-base",
+		"existingSecret: s":                                               "api-token claim cookie key-base",
+		"{apiToken: a, cookie: c, keyBase: k}":                            "api-token claim cookie key-base",
 	} {
 		var v values
 		if err := yaml.Unmarshal([]byte(text), &v); err != nil {

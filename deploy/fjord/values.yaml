@@ -11,7 +11,7 @@ imagePullSecrets: []
 
 # Name of a secret with the keys api-token and cluster-secret, each from `openssl rand -hex 32`. Or give the two values, and the
 # chart makes one. For more than a trial use your own: values are kept with each release.
-# With a cluster secret, pods connect over TLS, rooms span pods, and each pod gets a claim.
+# With a cluster secret, pods connect over TLS, and rooms span pods.
 existingClusterSecret: ""
 apiToken: ""
 clusterSecret: ""
@@ -78,11 +78,12 @@ ingress:
 epmd: false
 
 # How long calls may continue on a terminating pod. It accepts no new rooms meanwhile. At most 86400.
+# A single pod with a claim stores its rooms and stops at once, unless env has FJ_DRAIN_TIMEOUT.
 drainSeconds: 3600
 
-# A PersistentVolumeClaim per pod for persistent rooms, recordings and pending uploads. Without it they are deleted with the pod.
+# A PersistentVolumeClaim per pod for rooms, recordings and pending uploads. Without it they are deleted with the pod.
 persistence:
-  # auto: with a cluster secret, or if env.FJ_COMPONENTS_USED has hls or recording. An existing StatefulSet keeps what it has.
+  # auto: yes, but an existing StatefulSet keeps what it has.
   enabled: auto # true, false or auto
   size: 20Gi
   storageClass: "" # default: the cluster's
@@ -97,7 +98,7 @@ extraVolumeMounts: []
 #   FJ_WEBHOOK_SECRET: {valueFrom: {secretKeyRef: {name: webhooks, key: secret}}}
 env: {}
 # Variables from secrets and config maps, such as [{secretRef: {name: s3}}]. They cannot replace the chart's own, which include
-# FJ_CHECK_ORIGIN. Ports, certificates and FJ_COMPONENTS_USED also belong in env, where the chart sees them.
+# FJ_CHECK_ORIGIN. Ports, certificates and FJ_DRAIN_TIMEOUT also belong in env, where the chart sees them.
 envFrom: []
 
 # An existing service account, such as one with an AWS role for FJ_S3_USE_ROLE.

@@ -11,7 +11,7 @@ reads, because the chart's FJ_ name would override it.
 {{- range $name, $field := $fields }}
 {{- $all = append $all (list $name (get $env $name | default (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" $field))))) }}
 {{- end }}
-{{- $noJellyfishName := "^FJ_(CLUSTER_SECRET|DRAIN_TIMEOUT|RESTART_IN_PLACE|DIST_EPMD|DIST_KUBERNETES_.*|ROOM_ROUTING|PEER_HOST|WEBRTC_TURN_TLS_.*|.*_OLD)$" }}
+{{- $noJellyfishName := "^FJ_(CLUSTER_SECRET|RESTART_IN_PLACE|DIST_EPMD|DIST_KUBERNETES_.*|ROOM_ROUTING|PEER_HOST|WEBRTC_TURN_TLS_.*|.*_OLD)$" }}
 {{- range $name, $value := include "fjord.defaultEnv" . | fromYaml }}
 {{- $base := trimSuffix "_FILE" $name }}
 {{- $jellyfish := and (hasKey $env (replace "FJ_" "JF_" $base)) (not (regexMatch $noJellyfishName $base)) }}
@@ -55,11 +55,10 @@ FJ_WEBRTC_TURN_IP: $(HOST_IP)
 {{- end }}
 FJ_PORT: {{ $ports.api }}
 FJ_METRICS_PORT: {{ $ports.metrics }}
-FJ_WEBRTC_TURN_LISTEN_IP: 0.0.0.0
 FJ_WEBRTC_TURN_PORT_RANGE: {{ $ports.media }}-{{ $ports.media }}
-FJ_DRAIN_TIMEOUT: {{ int .Values.drainSeconds }}
-{{- if or (.Values.persistence).existingClaim (include "fjord.persistent" .) }}
-FJ_RESTART_IN_PLACE: true
+FJORD_DEFAULT_DRAIN_TIMEOUT: {{ int .Values.drainSeconds }}
+{{- if not (or (.Values.persistence).existingClaim (include "fjord.persistent" .)) }}
+FJ_RESTART_IN_PLACE: false # the next pod starts with an empty folder
 {{- end }}
 FJ_DIST_ENABLED: true
 FJ_DIST_MODE: name

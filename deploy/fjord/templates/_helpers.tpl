@@ -34,7 +34,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
 {{/*
-"true" if the release has a cluster secret, which also turns on spanning rooms and claims. Only values that
+"true" if the release has a cluster secret, which also turns on spanning rooms. Only values that
 earlier charts lack decide this, so an upgrade keeps its cluster, also in a tool that cannot look up the release.
 */}}
 {{- define "fjord.preset" -}}
@@ -108,11 +108,6 @@ earlier charts lack decide this, so an upgrade keeps its cluster, also in a tool
 {{- $seconds }}
 {{- end }}
 
-{{/* "true" if the nodes may record. */}}
-{{- define "fjord.records" -}}
-{{- if regexMatch "hls|recording" (include "fjord.variable" (list . "COMPONENTS_USED")) }}true{{ end }}
-{{- end }}
-
 {{/* "true" if each pod gets a claim. The claims of a StatefulSet are immutable, so auto follows one that exists. */}}
 {{- define "fjord.persistent" -}}
 {{- $enabled := toString (dig "persistence" "enabled" "auto" .Values.AsMap) }}
@@ -120,7 +115,7 @@ earlier charts lack decide this, so an upgrade keeps its cluster, also in a tool
 {{- $has := not (empty ($existing.spec).volumeClaimTemplates) }}
 {{- $wants := eq $enabled "true" }}
 {{- if (.Values.persistence).existingClaim }}{{ $wants = false }}
-{{- else if eq $enabled "auto" }}{{ $wants = empty $existing | ternary (not (empty (or (include "fjord.preset" .) (include "fjord.records" .)))) $has }}
+{{- else if eq $enabled "auto" }}{{ $wants = or (empty $existing) $has }}
 {{- end }}
 {{- if and $existing (ne $has $wants) }}
 {{- fail (printf "Kubernetes cannot change the claims of a StatefulSet. Delete it without its pods, upgrade again, then delete each pod in turn, from number 0 up. Start with: kubectl delete statefulset -n %s %s --cascade=orphan" .Release.Namespace (include "fjord.name" .)) }}
