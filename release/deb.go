@@ -22,7 +22,7 @@ var debianFiles = map[string]string{
 	"completions/fjord.fish":     "/usr/share/fish/vendor_completions.d/fjord.fish",
 	"systemd/fjord.service":      "/usr/lib/systemd/system/fjord.service",
 	"systemd/fjord-epmd.service": "/usr/lib/systemd/system/fjord-epmd.service",
-	"systemd/fjord.env":          "/etc/fjord/fjord.env",
+	"systemd/fjord.env":          "/usr/share/fjord/fjord.env", // postinst copies it
 	"LICENSE":                    "/usr/share/doc/fjord/copyright",
 }
 
@@ -55,12 +55,12 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 			},
 		},
 	})
-	add := func(from, to, kind string, mode fs.FileMode) {
+	add := func(from, to string, mode fs.FileMode) {
 		info.Contents = append(info.Contents, &files.Content{
-			Source: from, Destination: to, Type: kind, FileInfo: &files.ContentFileInfo{Owner: "root", Group: "root", Mode: mode, MTime: s.time},
+			Source: from, Destination: to, Type: files.TypeFile, FileInfo: &files.ContentFileInfo{Owner: "root", Group: "root", Mode: mode, MTime: s.time},
 		})
 	}
-	add(b.path, "/usr/bin/fjord", files.TypeFile, 0o755)
+	add(b.path, "/usr/bin/fjord", 0o755)
 	for name, text := range texts {
 		to := cmp.Or(debianFiles[name], "/usr/share/doc/fjord/"+name)
 		if name == "LICENSE" {
@@ -77,11 +77,7 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 		if err := os.WriteFile(path, text, 0o644); err != nil {
 			return err
 		}
-		if name == "systemd/fjord.env" {
-			add(path, to, files.TypeConfig, 0o640) // holds secrets
-		} else {
-			add(path, to, files.TypeFile, 0o644)
-		}
+		add(path, to, 0o644)
 	}
 	if err := nfpm.PrepareForPackager(info, "deb"); err != nil {
 		return err

@@ -18,8 +18,7 @@ import (
 const Header = "# The settings of a Fjord server. `man fjord` describes all variables. Restart the server after a change.\n"
 
 // templateSum is the SHA-256 of the packaged fjord.env. That has only comments, which the new ones replace.
-// The template must never change: it is a conffile, so dpkg would ask every user who has run fjord init which version to keep.
-const templateSum = "cef84d391a2103c14ca775855a9a4b87ee91fe094e07afb6243b7646a37ce040"
+const templateSum = "b1424ddce1abe2d224d3119045363bd61374eb615f00170cf90115ea59bb719f"
 
 // File is an environment file, which need not exist yet.
 type File struct {

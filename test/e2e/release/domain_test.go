@@ -67,7 +67,7 @@ func TestUnitWithDomain(t *testing.T) {
 	lab.Point("call.example.com", "192.0.2.1")
 	command(t, "", "cp", only(t, "*.deb"), filepath.Join(d.root, "fjord.deb"))
 	d.run(t, "systemctl set-default multi-user.target 2>&1")
-	settings := append(lab.Connect(d.root), "FJ_DRAIN_TIMEOUT=1s") // the upgrade would wait 25 s for its idle room
+	settings := lab.Connect(d.root)
 	system := d.boot(t)
 	system.shell(t, `dpkg -i /fjord.deb; printf '%s\n' `+strings.Join(settings, " ")+" >>/etc/fjord/fjord.env")
 	system.shell(t, strings.Join(recipe, "\n"))

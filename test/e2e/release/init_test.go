@@ -117,6 +117,27 @@ func TestInitBehindNginxWithCertbot(t *testing.T) {
 	}
 	otherSiteSurvives()
 
+	t.Log("the other site stays the default")
+	out, err = s.Curl(s.clients, "--insecure", "https://"+m.address())
+	if err != nil || out != "the other site" {
+		t.Errorf("the bare address: %v: %s", err, out)
+	}
+
+	t.Log("long URLs pass, and no token is logged")
+	sendToken := func(url, status string) {
+		t.Helper()
+		out, err := s.Curl(s.clients, "--output", "/dev/null", "--write-out", "%{http_code}", url)
+		if err != nil || out != status {
+			t.Errorf("%.60s: %v: %s, want %s", url, err, out, status)
+		}
+	}
+	const withToken = domain + "/readyz?access_token=SECRET"
+	sendToken("http://"+withToken, "301")
+	sendToken("https://"+withToken+strings.Repeat("a", 9000), "200")
+	m.run("systemctl stop fjord")
+	sendToken("https://"+withToken, "502")
+	m.run("systemctl start fjord", "grep -q GET /var/log/nginx/access.log", "! grep -r SECRET /var/log/nginx")
+
 	t.Log("a new file keeps the ports that the service has, because nginx's block names one")
 	const ports = "grep -e _PORT= -e _HTTPS= " + settingsPath
 	before := m.run(ports)
@@ -194,7 +215,7 @@ func TestPackageAfterMakeInstall(t *testing.T) {
 	m.run("fjord init 192.0.2.1", start, "fjord check")
 
 	m.download(debianPackage(t, testkit.Root(t), testkit.Binary(t), "1"))
-	printed := m.prints("dpkg -i --force-confold fjord_*.deb 2>&1", "warning: an installation in /usr/local takes precedence")
+	printed := m.prints("dpkg -i fjord_*.deb 2>&1", "warning: an installation in /usr/local takes precedence")
 	m.run(lastLine(printed), "fjord check", "systemctl is-enabled fjord")
 	m.prints(program, "/usr/bin/fjord")
 	m.prints("PREFIX=/opt/fjord /clone/scripts/install.sh 2>&1", "warning: the service uses /usr/lib/systemd/system/fjord.service")

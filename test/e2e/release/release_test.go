@@ -95,7 +95,7 @@ func TestPackage(t *testing.T) {
 	}
 	d.run(t, "fjord config")
 	// The examples are settings that work together, but for the certificate's files.
-	d.run(t, `sed -n '/SSL/d; s/^#\(FJ_\)/\1/p' /etc/fjord/fjord.env >/tmp/all && fjord config --env-file /tmp/all && rm /tmp/all`)
+	d.run(t, `sed -n '/SSL/d; s/^#\(FJ_\)/\1/p' /etc/fjord/fjord.env >/tmp/all && FJ_SERVER_API_TOKEN=k7Qz9mP2 fjord config --env-file /tmp/all && rm /tmp/all`)
 	d.run(t, "systemd-analyze verify --man=no fjord.service fjord-epmd.service")
 	serve(t, d)
 

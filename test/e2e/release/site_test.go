@@ -218,9 +218,13 @@ func (m *machine) download(deb string) {
 const packageScript = `deb=$0 binary=$1 version=$2 tree=$0.tree
 install -D -m 755 "$binary" "$tree/usr/bin/fjord"
 install -D -m 644 -t "$tree/usr/lib/systemd/system" release/systemd/*.service
-install -D -m 640 -t "$tree/etc/fjord" release/systemd/fjord.env
 install -D -m 755 -t "$tree/DEBIAN" release/debian/*
-echo /etc/fjord/fjord.env >"$tree/DEBIAN/conffiles"
+if grep -q /usr/share/fjord/fjord.env release/debian/postinst; then
+  install -D -m 644 -t "$tree/usr/share/fjord" release/systemd/fjord.env
+else # the last release
+  install -D -m 640 -t "$tree/etc/fjord" release/systemd/fjord.env
+  echo /etc/fjord/fjord.env >"$tree/DEBIAN/conffiles"
+fi
 printf 'Package: fjord\nVersion: %s\nArchitecture: all\nMaintainer: test\nDescription: test\n' "$version" >"$tree/DEBIAN/control"
 dpkg-deb -Znone --build "$tree" "$deb"`
 
