@@ -21,7 +21,6 @@ services:
     stop_grace_period: 11m # longer than FJ_DRAIN_TIMEOUT: Docker then kills the container, and no notification is sent
     environment: &environment
       FJ_SERVER_API_TOKEN: "development"
-      FJ_CHECK_ORIGIN: "localhost" # or any web page in your browser could use this token
       FJ_DRAIN_TIMEOUT: "${FJ_DRAIN_TIMEOUT:-0}" # with 10m, calls continue for up to 10 minutes after docker compose stop
       FJ_SECRET_KEY_BASE: "an-example-use-a-random-one-of-your-own"
       FJ_DIST_ENABLED: "true"
@@ -31,7 +30,6 @@ services:
       FJ_DIST_QUERY: "app.dns-network"
       FJ_HOST: "localhost:4001"
       FJ_PORT: "4001"
-      FJ_WEBRTC_TURN_LISTEN_IP: "0.0.0.0"
       FJ_WEBRTC_TURN_PORT_RANGE: "51001-51001"
     ports:
       - "127.0.0.1:4001:4001"

@@ -4,11 +4,10 @@ services:
   fjord:
     image: ${FJORD_IMAGE:-fjord}
     restart: unless-stopped
-    stop_grace_period: 11m # longer than FJ_DRAIN_TIMEOUT
+    stop_grace_period: 11m # longer than the drain timeout, also if fjord.env sets FJ_DRAIN_TIMEOUT
     env_file: fjord.env
     environment:
-      FJ_DRAIN_TIMEOUT: 10m
-      FJORD_DEFAULT_RESTART_IN_PLACE: "true" # the next container gets the same volume; fjord.env may say `all`
+      FJORD_DEFAULT_DRAIN_TIMEOUT: 10m # for a cluster; a single server stops at once
     ports:
       - 80:80
       - 443:443
@@ -17,7 +16,7 @@ services:
       - 4369:4369
       - 9000:9000
     volumes:
-      - resources:/app/fishjam_resources # persistent rooms, keys, the certificate and recordings
+      - resources:/app/fishjam_resources # rooms, keys, the certificate and recordings
 
 volumes:
   resources:

@@ -47,7 +47,7 @@ node() {
   local name=$1
   shift
   set -m
-  env FJ_SECRET_KEY_BASE=demonstration FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded FJ_COMPONENTS_USED=recording \
+  env FJ_DIST_ENABLED=true FJ_DIST_EPMD=embedded \
     "FJ_DIST_NODE_NAME=$name@localhost" "FJ_RESOURCES_BASE_PATH=$work/$name-resources" "$@" \
     "$fjord" </dev/null >"$log/$name.log" 2>&1 &
   set +m

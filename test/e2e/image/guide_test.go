@@ -59,7 +59,7 @@ func TestDockerGuide(t *testing.T) {
 	t.Run("a misspelt value", func(t *testing.T) {
 		const process = "{{.Id}} {{.State.Pid}}"
 		before := s.inspect(t, process)
-		s.SaveSettings(t, strings.Replace(settings, "recording,hls", "recording,hls,rtmps", 1))
+		s.SaveSettings(t, settings+"FJ_COMPONENTS_USED=recording,hls,rtmps\n")
 		defer s.SaveSettings(t, settings)
 
 		out, err := s.engine.Shell(s.Dir, guide.up)

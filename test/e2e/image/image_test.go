@@ -73,7 +73,7 @@ func withFFmpeg(t *testing.T, d *testkit.Docker) {
 	}
 	t.Cleanup(func() { d.Run("rmi", "--force", name) })
 	d.Run("run", "--rm", "--entrypoint", "/ffmpeg", name, "-loglevel", "error", "-f", "lavfi", "-i", "testsrc=duration=1", "-pix_fmt", "yuv420p", "-c:v", "libx264", "-f", "null", "-")
-	server := strings.TrimSpace(d.Run("run", "--detach", "--env", "FJ_SERVER_API_TOKEN=development", "--env", "FJ_COMPONENTS_USED=hls", name))
+	server := strings.TrimSpace(d.Run("run", "--detach", "--env", "FJ_SERVER_API_TOKEN=development", name))
 	t.Cleanup(func() { d.Run("rm", "--force", server) })
 	log := ""
 	testkit.Within(t, 20*time.Second, "the server runs", func() bool {
