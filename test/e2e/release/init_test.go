@@ -178,8 +178,9 @@ func TestDataOnASecondDisk(t *testing.T) {
 	for _, hidden := range []struct{ folder, remedy string }{{"/home/data", "ProtectHome=no"}, {"/usr/local/data", "ReadWritePaths=/usr/local/data"}} {
 		t.Log("the sandbox keeps the service from " + hidden.folder)
 		m.set("FJ_RESOURCES_BASE_PATH=" + hidden.folder)
-		m.run("install -d -o fjord "+hidden.folder, restartService)
-		m.await("fjord check 2>&1 | grep 'add " + hidden.remedy + " below'")
+		m.run("install -d -o fjord " + hidden.folder)
+		m.fails(restartService, startFailed)
+		m.await("journalctl -u fjord -o cat | grep 'add " + hidden.remedy + " below'")
 		m.override(hidden.remedy)
 		m.run(restartService)
 		m.waitReady()

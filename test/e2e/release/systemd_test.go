@@ -68,6 +68,11 @@ until fjord check >/dev/null 2>&1; do sleep 0.1; done
 active started:
 echo "writable kernel settings: $(for setting in net/core/rmem_max net/core/wmem_max kernel/pid_max; do /usr/bin/test -w /proc/sys/$setting && echo $setting; done | wc -l)"
 room=$(curl -s -X POST -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
+timeout 20 systemctl restart fjord
+echo "its room after a restart: $(curl -s -o /dev/null -w '%{http_code}' -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room/$room)"
+echo FJ_RESTART_IN_PLACE=false >>/etc/fjord/fjord.env
+systemctl restart fjord
+until fjord check >/dev/null 2>&1; do sleep 0.1; done
 systemctl --no-block stop fjord
 until [ "$(curl -s -o /dev/null -w '%{http_code}' http://localhost:8080/readyz)" = 503 ]; do sleep 0.1; done
 active "stopped with a room:"
@@ -87,8 +92,8 @@ echo end
 systemctl --no-block exit
 `
 
-// TestUnits boots a Debian system with the package: a stopped server lets its calls end and
-// stays down, one that has crashed comes back, and the port mapper outlives both.
+// TestUnits boots a Debian system with the package: a single server restarts at once with its room, one that cannot
+// keep it lets its calls end and stays down, one that has crashed comes back, and the port mapper outlives both.
 func TestUnits(t *testing.T) {
 	d := newDebian(t)
 	command(t, "", "cp", only(t, "*.deb"), filepath.Join(d.root, "fjord.deb"))
@@ -107,6 +112,7 @@ func TestUnits(t *testing.T) {
 	system := d.start(t)
 	const want = `started: active/active
 writable kernel settings: 0
+its room after a restart: 200
 stopped with a room: deactivating/active
 its room has ended: inactive/active
 result: success, 0 restarts

@@ -49,5 +49,5 @@ func TestUpgradeKeepsTheFileOfInit(t *testing.T) {
 	m.run(restartService)
 	m.await("fjord check --strict")
 
-	m.run("dpkg -P fjord 2>&1", "[ ! -e /etc/fjord ]")
+	m.run("systemctl stop fjord", "umount /var/lib/fjord", "dpkg -P fjord 2>&1", "[ ! -e /etc/fjord ]")
 }
