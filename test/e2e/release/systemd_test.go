@@ -93,7 +93,7 @@ systemctl --no-block exit
 `
 
 // TestUnits boots a Debian system with the package: a single server restarts at once with its room, one that cannot
-// keep it lets its calls end and stays down, one that has crashed comes back, and the port mapper outlives both.
+// keep it lets its calls end and stays down, one that has crashed comes back, and EPMD outlives them.
 func TestUnits(t *testing.T) {
 	d := newDebian(t)
 	command(t, "", "cp", only(t, "*.deb"), filepath.Join(d.root, "fjord.deb"))

@@ -26,7 +26,7 @@ func TestUpgradeKeepsTheFileOfInit(t *testing.T) {
 	const describeFile = "sha256sum " + settingsPath + "; stat -c '%a %U %G' " + settingsPath
 	file := m.run(describeFile)
 
-	// Without --force-confold, dpkg fails if it has a question.
+	// Without --force-confold, dpkg fails if it must ask which file to keep.
 	m.download(debianPackage(t, testkit.Root(t), testkit.Binary(t), "1"))
 	m.run("dpkg -i fjord_*.deb </dev/null", restartService, "cmp /usr/bin/fjord /proc/$(systemctl show --value -p MainPID fjord)/exe")
 	m.waitReady()
