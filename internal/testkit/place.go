@@ -43,7 +43,8 @@ func NewCluster(t testing.TB) Cluster {
 // Node starts a node called name; more holds further variables as KEY, value pairs.
 func (c Cluster) Node(t testing.TB, name string, more ...string) *Fjord {
 	t.Helper()
-	env := map[string]string{"FJ_DIST_NODE_NAME": name}
+	// Tests give these nodes hosts that no name server knows.
+	env := map[string]string{"FJ_DIST_NODE_NAME": name, "FJ_WEBRTC_TURN_IP": "127.0.0.1"}
 	for k, v := range c.Env {
 		env[k] = v
 	}

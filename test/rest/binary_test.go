@@ -21,7 +21,7 @@ func startServer(t *testing.T) *testkit.Fjord {
 	t.Helper()
 	return testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{
 		"FJ_SECRET_KEY_BASE": secret, "FJ_COMPONENTS_USED": "hls rtsp file sip", "FJ_SIP_IP": "127.0.0.1",
-		"FJ_RESOURCES_BASE_PATH": t.TempDir(),
+		"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_CHECK_ORIGIN": "page.test",
 	}}).WaitUp(t)
 }
 

@@ -20,15 +20,14 @@ func TestDevelopmentTokenBehindAProxy(t *testing.T) {
 	t.Parallel()
 	ports := testkit.FreePorts(t, 2)
 	unset := testkit.StartFjord(t, testkit.FjordOptions{Bare: true, Env: map[string]string{
-		"FJ_PORT": strconv.Itoa(ports[0]), "FJ_METRICS_PORT": strconv.Itoa(ports[1]), "FJ_LIVEKIT_KEYS": "app: " + strings.Repeat("5a", 16),
+		"FJ_PORT": strconv.Itoa(ports[0]), "FJ_METRICS_PORT": strconv.Itoa(ports[1]),
 	}}).WaitUp(t)
-	unset.WaitLog(t, wait.Timeout, `\[warning\] .*LiveKit keys but no API token`)
 	explicit := testkit.StartFjord(t, testkit.FjordOptions{}).WaitUp(t)
 	for _, c := range []struct {
 		server  *testkit.Fjord
 		client  string
 		refused bool
-	}{{unset, "127.0.0.1", false}, {unset, "192.0.2.1", true}, {explicit, "192.0.2.1", false}} {
+	}{{unset, "127.0.0.1", false}, {unset, "192.0.2.1", true}, {explicit, "192.168.1.20", false}, {explicit, "192.0.3.9", true}} {
 		header := http.Header{"Authorization": {"Bearer " + testkit.Token}, "X-Forwarded-For": {c.client}}
 		status, body := listRooms(t, c.server, header)
 		if (status != http.StatusOK) != c.refused || strings.Contains(body, "FJ_SERVER_API_TOKEN") != c.refused {

@@ -86,7 +86,7 @@ func TestLoadListeners(t *testing.T) {
 // startQuiet starts the real binary, without a line for each room.
 func startQuiet(t *testing.T) *testkit.Fjord {
 	t.Helper()
-	return testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_LOG_LEVEL": "warning"}}).WaitUp(t)
+	return testkit.StartFjord(t, testkit.FjordOptions{Env: map[string]string{"FJ_LOG_LEVEL": "warning", "FJ_RESTART_IN_PLACE": "false"}}).WaitUp(t)
 }
 
 // caller is a connection for one request after the other.

@@ -100,7 +100,7 @@ func TestLateSuccessorKeepsThePreliminaryFile(t *testing.T) {
 	t.Parallel()
 	bucket := testkit.StartBucket(t)
 	pair := startLiveKit(t, "spanning", "FJ_DRAIN_TIMEOUT", "1", "FJ_S3_ENDPOINT", bucket.URL, "FJ_S3_BUCKET", testkit.BucketName, "FJ_S3_REGION", "us-east-1",
-		"FJ_S3_ACCESS_KEY_ID", testkit.BucketKey, "FJ_S3_SECRET_ACCESS_KEY", testkit.BucketSecret)
+		"FJ_S3_ACCESS_KEY_ID", testkit.BucketKey, "FJ_S3_SECRET_ACCESS_KEY", testkit.BucketSecret, "FJ_RESTART_IN_PLACE", "false")
 	began := time.Now()
 	pair[0].twirp("RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
 	started := pair[0].egress("StartRoomCompositeEgress", `{"roomName":"talk","audioOnly":true,"file":{"filepath":"talk","s3":{"bucket":"`+testkit.BucketName+`","tagging":"a=b"}}}`)

@@ -75,6 +75,7 @@ func TestReturningNodeYields(t *testing.T) {
 		simlab.Subtest(t, c.routing, func(t *testing.T) {
 			w, h := newWorld(t), webhooks(t)
 			w.Env["FJ_ROOM_ROUTING"], w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"] = c.routing, "1", h.url
+			w.Env["FJ_WEBHOOK_FORMAT"] = "protobuf"
 			folders := map[string]string{"f1": t.TempDir(), "f2": t.TempDir(), "f3": t.TempDir()}
 			start := func(name, lists string) *testkit.Fjord {
 				return w.fjord(name+"@localhost", "FJ_RESOURCES_BASE_PATH", folders[name], "FJ_DIST_NODES", lists)
@@ -124,6 +125,7 @@ func TestRequestsRightAfterTheLossOfANode(t *testing.T) {
 		const key = "a-key-of-join-tokens-for-tests-only"
 		w, h := newWorld(t), webhooks(t)
 		w.Env["FJ_DIST_GRACE_PERIOD"], w.Env["FJ_WEBHOOK_URL"], w.Env["FJ_JOIN_KEY"] = "1", h.url, key
+		w.Env["FJ_WEBHOOK_FORMAT"] = "protobuf"
 		lost := w.fjord("f1@localhost")
 		for _, id := range []string{"deleted", "recreated"} {
 			lost.MustPostRoom(t, fmt.Sprintf(`{"roomId":%q,"persistent":true}`, id))

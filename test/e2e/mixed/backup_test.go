@@ -68,6 +68,7 @@ func TestReadersLearnOfLostEvents(t *testing.T) {
 		simlab.Subtest(t, name, func(t *testing.T) {
 			l := newModeLab(t, 1)
 			n := l.Nodes[0]
+			n.Env["FJ_RESTART_IN_PLACE"] = "false" // the room that is not in the backup ends
 			l.start(standalone, n)
 			l.add(1)
 			backup := backupOf(t, n)

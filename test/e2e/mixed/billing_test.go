@@ -166,7 +166,11 @@ func (b *billing) replay(room string) map[string]billedEvent {
 			Cursor string
 			More   bool
 		}
-		b.Nodes[i%len(b.Nodes)].Request(http.MethodGet, "/events?limit=700&room="+room+"&after="+cursor, "", &page)
+		query := "/events?limit=700&after=" + cursor
+		if room != "" {
+			query += "&room=" + room
+		}
+		b.Nodes[i%len(b.Nodes)].Request(http.MethodGet, query, "", &page)
 		for _, e := range page.Events {
 			events[e.ID] = e
 		}

@@ -44,6 +44,7 @@ func inGrantsLabs(t *testing.T, test func(*testing.T, *grantsLab)) {
 			c := startSigningWith(t, l.nodes, l.routing, func(n *spanlab.Node) {
 				n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_LIVEKIT_KEYS"] = t.TempDir(), "key: "+grantsSecret
 				n.Env["FJ_DIST_NODES"] = strings.Join(strings.Fields(n.Env["FJ_DIST_NODES"])[:l.nodes], " ")
+				n.Env["FJ_RESTART_IN_PLACE"] = "false" // a stop is one of the endings of a peer
 				delete(n.Env, "FJ_PEER_HOST")
 			})
 			test(t, &grantsLab{layoutLab: &layoutLab{Cluster: c, layout: l, t: t, routes: seed.Rand(t)}, room: "r", backend: c.Nodes[0], entry: c.Nodes[l.nodes-1]})
@@ -353,6 +354,29 @@ func TestWithdrawalOutlastsItsPeer(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A single server brings the peer back, with what the backend has withdrawn.
+func TestWithdrawalOutlastsARestartInPlace(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		for _, n := range l.Nodes {
+			delete(n.Env, "FJ_RESTART_IN_PLACE")
+		}
+		restart := endings()["SIGTERM"]
+		restart(l)
+
+		token := l.token("ana", "")
+		l.join(token)
+		l.permit(noMicrophone)
+		restart(l)
+
+		hasEnded := len(l.Nodes) > 1 && l.backend.Status(http.MethodGet, "/room/r", "") == http.StatusNotFound
+		if hasEnded {
+			l.refuses(token)
+		} else if c := l.join(token); c.publishes("MICROPHONE") || !c.publishes("CAMERA") {
+			t.Errorf("after the restart: %v", c.may)
+		}
+	})
 }
 
 func TestDemotedViewerReturns(t *testing.T) {

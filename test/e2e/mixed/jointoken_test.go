@@ -166,9 +166,12 @@ func TestResponsesNameTheNodeOfARoom(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
 		c := startSigning(t, 2, "off")
 		room, owner, other, _ := c.Room(`{"roomId":"a"}`)
-		for path, want := range map[string]string{"/room": "room already exists", "/room/" + room + "/peer": "Room a does not exist"} {
-			_, body, err := other.Do(http.MethodPost, path, `{"roomId":"a","type":"webrtc"}`)
-			if !containsAll(body, want, `"fishjam_address":"`+owner.Address+`"`, `"node":"`+owner.Name+`"`) {
+		for path, r := range map[string]struct{ body, want string }{
+			"/room":                   {`{"roomId":"a"}`, "room already exists"},
+			"/room/" + room + "/peer": {`{"type":"webrtc"}`, "Room a does not exist"},
+		} {
+			_, body, err := other.Do(http.MethodPost, path, r.body)
+			if !containsAll(body, r.want, `"fishjam_address":"`+owner.Address+`"`, `"node":"`+owner.Name+`"`) {
 				t.Errorf("%s: %s %v", path, body, err)
 			}
 		}

@@ -448,6 +448,7 @@ func TestLeavingSpanningReportsOnlyLostRooms(t *testing.T) {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			simlab.Subtest(t, mode+" "+signal.String(), func(t *testing.T) {
 				l := newModeLab(t, nodes)
+				l.Nodes[0].Env["FJ_RESTART_IN_PLACE"] = "false" // a single server would keep every room
 				l.start("spanning", l.Nodes...)
 				lost := l.Nodes[0].MustPostRoom(t, fmt.Sprintf(`{"webhookUrl":%q}`, l.hook.url)).ID
 				l.add(4)

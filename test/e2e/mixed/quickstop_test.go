@@ -68,7 +68,7 @@ func (l restartLab) startSlowService() *slowService {
 
 // A slow receiver could hold the stop for longer than one that hangs, because each success extends the wait.
 func TestQuickRestartLeavesWebhooksToTheNextStart(t *testing.T) {
-	env := map[string]string{"FJ_WEBHOOK_URL": "http://" + slowServiceAddress, "FJ_WEBHOOK_FORMAT": "json"}
+	env := map[string]string{"FJ_WEBHOOK_URL": "http://" + slowServiceAddress}
 	for name, delay := range map[string]time.Duration{"hanging": time.Hour, "slow": 900 * time.Millisecond} {
 		t.Run(name, func(t *testing.T) {
 			inRestartLabs(t, env, func(l restartLab) {

@@ -44,7 +44,9 @@ func TestSeveralEgressesInARoom(t *testing.T) {
 	withServices(t, 1, standalone, nil, func(t *testing.T, l *serviceLab) {
 		n := l.Nodes[0]
 		l.twirp(n, "RoomService/CreateRoom", `{"name":"talk"}`, http.StatusOK)
-		rest := apiRequest{http.MethodPost, "/room/talk/component", `{"type":"recording","options":{"format":"mp4","egress":"{}"}}`}
+		forged := apiRequest{http.MethodPost, "/room/talk/component", `{"type":"recording","options":{"format":"mp4","egress":"{}"}}`}
+		l.expect(n.Fjord, forged, http.StatusBadRequest, "unknown field 'options.egress'")
+		rest := apiRequest{http.MethodPost, "/room/talk/component", `{"type":"recording","options":{"format":"mp4"}}`}
 		added := decodeResponse[struct{ Data struct{ ID string } }](t, l.expect(n.Fjord, rest, http.StatusCreated))
 		for _, path := range []string{"", "a", "b"} {
 			l.twirp(n, startEgress, audioFile(path), http.StatusOK)

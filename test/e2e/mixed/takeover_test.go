@@ -181,10 +181,10 @@ func TestTakeoverByTheSecondHeir(t *testing.T) {
 	})
 }
 
-// A node that drains or stops hands its rooms over. They end with the last one.
+// A node that drains or stops hands its rooms over. They end with the last one, if its disk does not return.
 func TestTakeoverInOrder(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
-		m := meetOnThree(t, nil)
+		m := meetOnThree(t, map[string]string{"FJ_RESTART_IN_PLACE": "false"})
 		m.home.Request(http.MethodPost, "/drain", "", nil)
 		oneHome(t, 2*time.Second, m.second, m.third)
 		m.b.Sees("a")
