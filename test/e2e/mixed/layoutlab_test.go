@@ -51,7 +51,7 @@ func startLayout(t *testing.T, l layout, seed uint64) *layoutLab {
 	lab.Cluster = startSigningWith(t, l.nodes, l.routing, func(n *spanlab.Node) {
 		n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_COMPONENTS_USED"] = t.TempDir(), "file"
 		n.Env["FJ_DIST_NODES"] = strings.Join(strings.Fields(n.Env["FJ_DIST_NODES"])[:l.nodes], " ")
-		n.Env["FJ_WEBHOOK_URL"] = "http://10.77.0.9:3000/hook"
+		n.Env["FJ_WEBHOOK_URL"], n.Env["FJ_WEBHOOK_FORMAT"] = "http://10.77.0.9:3000/hook", "protobuf"
 		delete(n.Env, "FJ_PEER_HOST")
 		if err := os.Mkdir(filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "file_component_sources"), 0o750); err != nil {
 			t.Fatal(err)
