@@ -44,6 +44,7 @@ type Config struct {
 	OldSecretKeyBase Secret // what it signed stays valid; empty: none
 
 	ResourcesBasePath string // absolute path of recordings and HLS files
+	ResourcesNote     string // file that must name ResourcesBasePath, for a start from another working directory; empty: none
 	MetricsIP         netip.Addr
 	MetricsPort       int    // 1–65535
 	LogLevel          string // debug, info, warning or error

@@ -26,6 +26,9 @@ func (s Secret) IsExample() bool {
 	return slices.Contains(exampleValues, text) || isPlaceholder || isWebhookKey || strings.Contains(text, "openssl rand")
 }
 
+// IsDefaultCookie reports whether a secret is the cookie of Fishjam or Jellyfish nodes that have none.
+func (s Secret) IsDefaultCookie() bool { return s == defaultCookie || s == jellyfishCookie }
+
 // ExampleSecret is a variable whose value anyone can know.
 type ExampleSecret struct {
 	Variable    string // without _OLD
@@ -60,7 +63,7 @@ func (c Config) exampleSecrets(isSet func(variable string) bool) (list []Example
 		}
 
 		if isSet(s.name) && s.now.IsExample() {
-			isFishjams := s.name == "FJ_DIST_COOKIE" && (s.now == defaultCookie || s.now == jellyfishCookie)
+			isFishjams := s.name == "FJ_DIST_COOKIE" && s.now.IsDefaultCookie()
 			list = append(list, ExampleSecret{Variable: s.name, Allows: s.allows, Replacement: s.replacement, Tolerated: isFishjams})
 		}
 		if s.old.IsExample() {

@@ -43,7 +43,7 @@ func Load(sys System, args []string) (Config, []Note, error) {
 	for _, finish := range []func(*reader){
 		finishPort, finishResources, finishHTTPS, finishDomain, finishListen, finishMedia, finishRedirect, finishSecrets, finishTLS,
 		finishComponents, finishS3, finishWebRTC, finishPreset, finishDist, finishRouting, finishOldSecrets, finishJellyfish, noteUnknown,
-		refuseExampleSecrets, refuseOpenGossip, refusePublicDevelopment,
+		refuseExampleSecrets, refuseOpenGossip, refuseUnsharedKey, refusePublicDevelopment,
 	} {
 		finish(r)
 	}

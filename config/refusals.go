@@ -36,6 +36,19 @@ func (d Dist) OpenGossip() bool {
 	return d.Enabled && d.Uses(StrategyGossip) && d.Gossip.Secret == "" && !d.TLS.Verified()
 }
 
+// refuseUnsharedKey exists because any node signs the links of a spanning room, and any other must accept them.
+// Outside development mode, no key is derived from a token or a cookie that everyone has.
+func refuseUnsharedKey(r *reader) {
+	const name = "FJ_SECRET_KEY_BASE"
+	c := r.c
+	spans := c.Dist.Enabled && c.RoomRouting == RoutingSpanning
+	derivesKey := c.Development || (!c.Trial() && !c.Dist.Cookie.IsDefaultCookie())
+	if spans && !derivesKey && !r.set(name) {
+		r.refuse(name, "Rooms span nodes, but the API token or the cookie is public, so the nodes would share no signing key and refuse each other's links.",
+			"set it to %s, the same on all nodes", randomSecret)
+	}
+}
+
 // refusePublicDevelopment exists because a proxy that adds no header makes its clients look local.
 func refusePublicDevelopment(r *reader) {
 	hosts := r.c.WebRTC.Hosts()

@@ -31,6 +31,11 @@ func TestRefusals(t *testing.T) {
 		maps.Copy(all, more)
 		return all
 	}
+	spanning := func(more env) env {
+		all := realServer(env{"FJ_DIST_ENABLED": "true", "FJ_ROOM_ROUTING": "spanning"})
+		maps.Copy(all, more)
+		return all
+	}
 
 	for _, c := range []struct {
 		env  env
@@ -56,6 +61,13 @@ func TestRefusals(t *testing.T) {
 		{gossip(env{"FJ_CLUSTER_SECRET": "c41d8f09b27e5a63d0f94b18e72c6a35"}), ""},
 		{gossip(env{"FJ_SERVER_API_TOKEN": "development"}), ""},
 		{gossip(env{"FJ_DIST_ENABLED": "false"}), ""},
+
+		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie"}), "FJ_SECRET_KEY_BASE"},
+		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie", "FJ_SECRET_KEY_BASE": "51c0e7"}), ""},
+		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie", "FJ_DIST_ENABLED": "false"}), ""},
+		{spanning(env{"FJ_DIST_COOKIE": "51c0e7"}), ""},
+		{spanning(env{"FJ_DIST_COOKIE": "51c0e7", "FJ_SERVER_API_TOKEN": "development"}), "FJ_SECRET_KEY_BASE"},
+		{env{"FJ_DIST_ENABLED": "true", "FJ_ROOM_ROUTING": "spanning"}, ""},
 
 		{env{"FJ_WEBRTC_TURN_IP": "192.0.2.1"}, "FJ_SERVER_API_TOKEN"},
 		{env{"FJ_WEBRTC_TURN_IP": "10.0.0.2,media.example.com"}, "FJ_SERVER_API_TOKEN"},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -15,6 +16,9 @@ const (
 	serviceHome = "/var/lib/fjord"
 )
 
+// TrialMarker is an empty file in a resources folder whose state no real server has used.
+const TrialMarker = "trial"
+
 // finishResources gives a server the same folder from any working directory, because a new folder means
 // the loss of its rooms, links and certificate. A folder that is in use stays in use.
 func finishResources(r *reader) {
@@ -23,29 +27,47 @@ func finishResources(r *reader) {
 		return
 	}
 
-	isTrial := r.developing() || r.c.Trial()
-	if !r.set(name) && (!isTrial || r.set("FJ_DOMAIN")) {
-		r.useFixedFolder()
-	}
-	r.useJellyfishFolder()
-}
-
-func (r *reader) useFixedFolder() {
-	const name = "FJ_RESOURCES_BASE_PATH"
 	home := r.stateHome()
-	if home == "" {
+	isTrial := r.developing() || r.c.Trial()
+	staysLocal := r.set(name) || home == "" || (isTrial && !r.set("FJ_DOMAIN"))
+	if staysLocal {
+		r.useJellyfishFolder()
 		return
 	}
 
-	local, fixed := r.c.ResourcesBasePath, filepath.Join(home, resourcesName)
+	fixed, note := filepath.Join(home, resourcesName), filepath.Join(home, fmt.Sprintf("folder_%d", r.c.Port))
+	r.useUsualFolder(cmp.Or(r.notedFolder(note), fixed))
+	r.useJellyfishFolder()
+	if r.c.ResourcesBasePath != fixed {
+		r.c.ResourcesNote = note
+	}
+}
+
+// notedFolder is the folder that an earlier start has found in its working directory, if this server's state is still there.
+func (r *reader) notedFolder(note string) string {
+	text, _ := r.sys.ReadFile(note) // most servers have none
+	folder := strings.TrimSuffix(string(text), "\n")
+	if folder == "" || !r.hasState(folder, r.ownStateFile()) {
+		return ""
+	}
+	return folder
+}
+
+// useUsualFolder takes the folder that any working directory leads to, unless this one has a folder in use.
+func (r *reader) useUsualFolder(usual string) {
+	const name = "FJ_RESOURCES_BASE_PATH"
+	local := r.c.ResourcesBasePath
+
 	// A trial leaves a folder wherever it has run, which must not hide this server's state.
-	isLeftOver := r.hasState(fixed, r.ownStateFile()) && !r.hasState(local, r.ownStateFile())
+	_, err := r.sys.ReadFile(filepath.Join(local, TrialMarker))
+	isForeign := err == nil || !r.hasState(local, r.ownStateFile())
+	isLeftOver := isForeign && r.hasState(usual, r.ownStateFile())
 
 	switch {
-	case local == fixed, !r.sys.IsDir(local), isLeftOver:
-		r.c.ResourcesBasePath = fixed
-	case r.sys.IsDir(fixed):
-		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s of the working directory, and not %s, which exists too. Set %s to the one with this server's state", local, fixed, name))
+	case local == usual, !r.sys.IsDir(local), isLeftOver:
+		r.c.ResourcesBasePath = usual
+	case r.sys.IsDir(usual):
+		r.note(slog.LevelWarn, name, fmt.Sprintf("Using %s of the working directory, and not %s, which exists too. Set %s to the one with this server's state", local, usual, name))
 	}
 }
 

@@ -33,6 +33,9 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 		Stop: ctx.Done(), Machine: s.disk.Machine,
 	})
 	if err == nil {
+		if err := noteFolder(s.cfg, s.state.Created()); err != nil {
+			s.main.Warn("A start from another working directory may not find this state. Set FJ_RESOURCES_BASE_PATH to "+s.cfg.ResourcesBasePath, "error", err)
+		}
 		return s.migrateRooms(ctx)
 	}
 	if !errors.Is(err, statestore.ErrUnavailable) {

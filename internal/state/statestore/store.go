@@ -117,6 +117,9 @@ func (s *Store) Path() string {
 	return s.path
 }
 
+// Created reports whether this start has created the file.
+func (s *Store) Created() bool { return s != nil && s.created }
+
 // Put queues a record. The caller must not change the value afterwards.
 func (s *Store) Put(table Table, group, name string, value []byte) {
 	s.queue(groupKey{table, group}, func(c *change) { c.records[name] = value })
