@@ -49,6 +49,7 @@ func StartFjord(t testing.TB, o FjordOptions) *Fjord {
 	if !o.Bare {
 		setDefault(env, "FJ_SERVER_API_TOKEN", Token)
 		fillPorts(t, env, o.Host)
+		shareKey(env)
 	}
 	port := env["FJ_PORT"]
 	if port == "" {
@@ -74,6 +75,14 @@ func StartFjord(t testing.TB, o FjordOptions) *Fjord {
 func setDefault(env map[string]string, key, value string) {
 	if _, ok := env[key]; !ok {
 		env[key] = value
+	}
+}
+
+// shareKey gives spanning nodes a signing key, unless they can derive one from their secrets.
+func shareKey(env map[string]string) {
+	derivesKey := env["FJ_CLUSTER_SECRET"] != "" || (env["FJ_SERVER_API_TOKEN"] != Token && env["FJ_DIST_COOKIE"] != "")
+	if env["FJ_ROOM_ROUTING"] == "spanning" && !derivesKey {
+		setDefault(env, "FJ_SECRET_KEY_BASE", strings.Repeat("shared", 11))
 	}
 }
 

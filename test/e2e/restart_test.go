@@ -235,7 +235,7 @@ func TestBadDisks(t *testing.T) {
 	mustMatch(t, "fjord invite", command(t, f, "invite", "--valid=forever", "plain"), `503.*read-only file system; set FJ_RESOURCES_BASE_PATH`)
 	mustMatch(t, "fjord stream-key", command(t, f, "stream-key", "plain"), `503.*read-only file system`)
 	for path, body := range map[string]string{
-		"/room":      `{"persistent":true}`,
+		"/room":            `{"persistent":true}`,
 		"/telephony/trunk": `{"direction":"inbound","numbers":["+15550100"],"allowedAddresses":["192.0.2.0/24"]}`,
 	} {
 		mustMatch(t, path, expect(t, f, http.StatusServiceUnavailable, "POST", path, body), `read-only file system`)

@@ -196,7 +196,7 @@ func explainDial(address *netip.AddrPort, err error) *Failure {
 	}
 
 	if isOwn(address.Addr()) {
-		return &Failure{Step: Port, Text: text, Fix: "Check that Fjord or its proxy listens on that address and port, and that the firewall allows it."}
+		return &Failure{Step: Port, Text: text, Fix: "Check that Fjord or its proxy listens on that address and port, and that the firewall allows it. FJ_IP=0.0.0.0 has Fjord listen on all addresses."}
 	}
 	return &Failure{
 		Step: Port, Text: text, Inconclusive: true,

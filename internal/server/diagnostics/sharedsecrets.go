@@ -66,7 +66,7 @@ func (s *Reporter) sharedSecrets() []overview.Secret {
 	}
 	if s.in.Config.Dist.Enabled {
 		cookie := secretPair("FJ_DIST_COOKIE", s.in.Config.Dist.Cookie, s.in.Config.Dist.OldCookie)
-		cookie.Signs = api.Signs
+		cookie.Signs = api.Signs && !s.in.Config.Dist.OldCookie.IsDefaultCookie() // no key comes from that
 		list = append(list, cookie)
 	}
 	return foldDerived(list, s.in.Config.Dist)

@@ -241,7 +241,7 @@ func TestUpgradeFromTheEarlierDefaults(t *testing.T) {
 		endsWith(t, servers[1-last], check, 0, "2 members")
 	})
 	restart(last, both)
-	endsWith(t, servers[last], "fjord check --peers", 0, "2 members")
+	endsWith(t, servers[last], "fjord check --peers", 0, `Unset FJ_DIST_COOKIE_OLD on [^ ]+ and [^ ]+\.\n`) // and no link ends with it
 
 	for i := range nodes {
 		restart(i, own)
