@@ -154,3 +154,19 @@ func TestEveryPublishedSecretIsAnExample(t *testing.T) {
 		t.Error("the pattern matches nothing")
 	}
 }
+
+func TestTLSReplacesTheGossipSecretOnlyIfItVerifies(t *testing.T) {
+	for verify, want := range map[string]string{"peer": "", "chain": "", "none": "FJ_DIST_GOSSIP_SECRET"} {
+		c, _, err := Load(withFiles(t, realServer(env{
+			"FJ_DIST_ENABLED": "true", "FJ_DIST_STRATEGY_NAME": "GOSSIP",
+			"FJ_DIST_TLS_CERT": "/cert", "FJ_DIST_TLS_KEY": "/key", "FJ_DIST_TLS_CACERT": "/cert", "FJ_DIST_TLS_VERIFY": verify,
+		})), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got := refused(c.Refusals()); got != want {
+			t.Errorf("%s: refused %q, want %q", verify, got, want)
+		}
+	}
+}
