@@ -19,6 +19,8 @@ func TestDecode(t *testing.T) {
 		{"connect without metadata", `{"type":"connect","data":{}}`, Connect{}},
 		{"connect without data", `{"type":"connect"}`, Connect{}},
 		{"connect with null data", `{"type":"connect","data":null}`, Connect{}},
+		{"connect with extensions", `{"type":"connect","data":{"fjordExtensions":true}}`, Connect{Extensions: true}},
+		{"connect that delays audio", `{"type":"connect","data":{"fjordExtensions":true,"fjordDelaysAudio":true}}`, Connect{Extensions: true, DelaysAudio: true}},
 		{"disconnect", `{"type":"disconnect"}`, Disconnect{}},
 		{"endpoint metadata", `{"type":"updateEndpointMetadata","data":{"metadata":7}}`, UpdateEndpointMetadata{Metadata: 7.0}},
 		{"endpoint metadata of iOS", `{"type":"updatePeerMetadata","data":{"metadata":"x"}}`, UpdateEndpointMetadata{Metadata: "x"}},
