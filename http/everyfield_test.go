@@ -290,3 +290,10 @@ func TestRoomFilterHasTwoNames(t *testing.T) {
 		}
 	}
 }
+
+func TestDialWithAnUnknownFieldCallsNobody(t *testing.T) {
+	result, message := newFieldLab(t).send(http.MethodPost, "/sip/r/c/call", json.RawMessage(`{"phoneNumber":"123","extension":"4"}`))
+	if !strings.HasPrefix(result, "400") || !strings.Contains(message, "unknown field 'extension'") {
+		t.Errorf("%s %q", result, message)
+	}
+}

@@ -72,3 +72,25 @@ func TestViewersGetPlaylistsAndMediaOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestListOfStreamsIsRefusedWhileANodeIsMissing(t *testing.T) {
+	var down []string
+	stored := testArchive(t, t.TempDir())
+	stored.Routed, stored.Down = true, func() []string { return down }
+	stored.Own.Streams = t.TempDir()
+	api := newTestAPI(func(o *httpapi.Options) { o.Archive = stored })
+
+	if status, body := do(t, api, http.MethodGet, "/recording", ""); status != http.StatusOK {
+		t.Errorf("with all nodes: %d %s", status, body)
+	}
+
+	down = []string{"f2@host"}
+	status, body := do(t, api, http.MethodGet, "/recording", "")
+	if status != http.StatusServiceUnavailable || !strings.Contains(body, "The streams of f2@host are not known") {
+		t.Errorf("without a node: %d %s", status, body)
+	}
+
+	if status, body := do(t, api, http.MethodGet, "/recording?node=self", ""); status != http.StatusOK {
+		t.Errorf("this node's streams: %d %s", status, body)
+	}
+}

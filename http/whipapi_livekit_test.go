@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
@@ -29,5 +30,19 @@ func TestLiveKitsWHIPRefusesMethodsThatDoNotFitThePath(t *testing.T) {
 		if w.Code != http.StatusMethodNotAllowed || w.Header().Get("Allow") != c.allow {
 			t.Errorf("%s %s: %d %s, Allow %q", c.method, c.path, w.Code, w.Body, w.Header().Get("Allow"))
 		}
+	}
+}
+
+func TestStreamKeyOfARoomNamedV1IsNotForLiveKit(t *testing.T) {
+	s := startSurface(t, nil)
+	api := surfaceAPI(s, func(o *httpapi.Options) {
+		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
+		o.Admission = &httpapi.Admission{Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+	})
+	key := s.tokens.StreamKey(token.Claims{Room: "v1", Peer: "p"})
+
+	w := fetch(api, "/whip/v1", "Authorization", "Bearer "+key)
+	if w.Code != http.StatusNoContent {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
