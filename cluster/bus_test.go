@@ -69,6 +69,28 @@ func TestNotificationsOfAllNodes(t *testing.T) {
 	}
 }
 
+func TestOtherNodesHearThatAPeerWithoutIdentityWasRemoved(t *testing.T) {
+	t.Parallel()
+	all := newLab(t).fjords(t, 2)
+	hearEach(t, all)
+	from, to := all[0], all[1]
+	wait.For(t, "the other node has said what it reads", func() bool { return from.pubsub.ReadsIdentities(to.name) })
+
+	heard := make(chan room.PeerDeleted, 1)
+	to.bus.Subscribe(func(n Notification) {
+		if e, ok := n.Event.(room.PeerDeleted); ok {
+			heard <- e
+		}
+	})
+
+	from.bus.Publish(room.PeerDeleted{ID: "r", Peer: "p", Requested: true})
+	wait.For(t, "the other node hears of the peer", func() bool { return len(heard) > 0 })
+
+	if e := <-heard; !e.Requested {
+		t.Errorf("%+v does not say that the peer was removed", e)
+	}
+}
+
 func TestNumberedEventsFollowTheBroadcasts(t *testing.T) {
 	t.Parallel()
 	all := newLab(t).fjords(t, 2)
