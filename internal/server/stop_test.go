@@ -27,6 +27,7 @@ type running struct {
 	stop, hurry func()
 	ended       chan error // of wait
 	heard       func(room.ID) []string
+	logged      *logtest.Buffer
 }
 
 // startServer starts a standalone server with further variables.
@@ -43,11 +44,12 @@ func startServer(t *testing.T, env map[string]string) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := logx.New(logx.Options{Writer: &logtest.Buffer{}, Level: cfg.LogLevel})
+	logged := &logtest.Buffer{}
+	log, err := logx.New(logx.Options{Writer: logged, Level: cfg.LogLevel})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &running{server: &server{cfg: cfg, log: log, main: log.Slog("main")}, ended: make(chan error, 1)}
+	r := &running{server: &server{cfg: cfg, log: log, main: log.Slog("main")}, ended: make(chan error, 1), logged: logged}
 	if err := r.start(testkit.Context(t)); err != nil {
 		t.Fatal(errors.Join(err, r.server.stop(t.Context())))
 	}
@@ -184,6 +186,22 @@ func TestSecondSignalEndsADrain(t *testing.T) {
 	r.over(t)
 	if got := r.heard("mine"); !slices.Equal(got, []string{"deleted"}) {
 		t.Errorf("heard %q", got)
+	}
+}
+
+func TestDrainPromisesOnlyStoredRoomsToReturn(t *testing.T) {
+	for inPlace, want := range map[string]bool{"true": true, "false": false} {
+		r := startServer(t, map[string]string{"FJ_DRAIN_TIMEOUT": "1h", "FJ_RESTART_IN_PLACE": inPlace})
+		r.ask(t, http.MethodPost, "/room", http.StatusCreated)
+
+		r.stop()
+		wait.For(t, "the drain has begun", r.drain.Drained)
+		r.hurry()
+		r.over(t)
+
+		if log := r.logged.String(); strings.Contains(log, "The rooms return with the next start") != want {
+			t.Errorf("FJ_RESTART_IN_PLACE=%s:\n%s", inPlace, log)
+		}
 	}
 }
 

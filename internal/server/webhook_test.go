@@ -118,3 +118,23 @@ func TestDefaultWebhookURL(t *testing.T) {
 		t.Errorf("the default URL gets %s", first)
 	}
 }
+
+func TestWebhookFormatAppliesToBothKindsOfURL(t *testing.T) {
+	for format, want := range map[string]string{"json": "application/json", "protobuf": "application/x-protobuf"} {
+		types := make(chan string, 100)
+		receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { types <- r.Header.Get("Content-Type") }))
+		t.Cleanup(receiver.Close)
+		r := startServer(t, map[string]string{"FJ_WEBHOOK_URL": receiver.URL + "/default", "FJ_WEBHOOK_FORMAT": format})
+
+		for _, body := range []string{`{}`, `{"webhookUrl":"` + receiver.URL + `/own"}`} {
+			r.send(t, http.MethodPost, "/room", body, http.StatusCreated)
+			wait.For(t, "a webhook", func() bool { return len(types) > 0 })
+			if got := <-types; got != want {
+				t.Errorf("%s, room %s: the content type is %s", format, body, got)
+			}
+		}
+
+		r.stop()
+		r.over(t)
+	}
+}

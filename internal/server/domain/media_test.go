@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 )
 
 // mediaCase is a machine, its network and a name server.
@@ -46,6 +47,7 @@ func (c *mediaCase) Probe(ip netip.Addr) (own bool, mapped netip.Addr) {
 
 func TestMediaAddresses(t *testing.T) {
 	const three, lan, both = "192.0.2.1 192.0.2.2 192.0.2.3", "10.0.0.2", "192.0.2.1 2001:db8::1"
+	const eight = three + " 192.0.2.4 192.0.2.5 192.0.2.6 192.0.2.7 192.0.2.8"
 	for what, c := range map[string]*mediaCase{
 		"both families":         {own: both + " 172.17.0.1", records: both, want: both},
 		"no AAAA record":        {own: both, records: "192.0.2.1", want: both},
@@ -67,6 +69,7 @@ func TestMediaAddresses(t *testing.T) {
 		"LiveKit with a name":     {liveKit: true, own: lan, setting: "media.example.com", records: "192.0.2.5", want: "192.0.2.5 " + lan},
 		"LiveKit with its choice": {liveKit: true, own: "172.17.0.1 " + lan, setting: "192.0.2.1," + lan, want: "192.0.2.1 " + lan},
 		"LiveKit without NAT":     {liveKit: true, own: "192.0.2.1 " + lan, setting: "192.0.2.1", want: "192.0.2.1"},
+		"LiveKit at the limit":    {liveKit: true, own: lan, setting: strings.ReplaceAll(eight, " ", ","), want: eight},
 		"LiveKit on loopback":     {liveKit: true, own: lan, setting: "127.0.0.1", want: "127.0.0.1"},
 
 		"cluster":                {cluster: true, own: "192.0.2.2", records: three + " 2001:db8::1", want: "192.0.2.2"},
@@ -99,5 +102,22 @@ func (c *mediaCase) run(t *testing.T) {
 	list := m.Problems()
 	if c.got != c.want || (len(list) == 0) != (c.problem == "") || c.problem != "" && !strings.Contains(list[0].Text, c.problem) {
 		t.Errorf("advertised %q, want %q; problems %+v", c.got, c.want, list)
+	}
+}
+
+func TestStartLogsAnAddressThatWasAdded(t *testing.T) {
+	for own, want := range map[string][]string{
+		"192.0.2.1": nil,
+		"10.0.0.2":  {"INFO The media address is now 192.0.2.1, 10.0.0.2, from 192.0.2.1"},
+	} {
+		cfg, log := settings(t, "--webrtc-turn-ip=192.0.2.1"), &logtest.Book{}
+		cfg.LiveKit.Keys = []config.LiveKitKey{{Name: "key"}}
+
+		m := resolveMedia(t.Context(), cfg, nil, func() []netip.Addr { return addrs(own) }, slog.New(log))
+		m.Attach(t.Context(), &mediaCase{})
+
+		if got := log.All(); !slices.Equal(got, want) {
+			t.Errorf("on %s: logged %q, want %q", own, got, want)
+		}
 	}
 }
