@@ -210,8 +210,9 @@ func TestStreamKeyKeepsItsPurpose(t *testing.T) {
 
 	// The peer of a stored key may have all permissions.
 	printed[any](t, l, "api", "POST", "/room/stage/peer", `{"type":"webrtc","identity":"Stored"}`)
+	printed[any](t, l, "api", "POST", "/room/stage/peer", `{"type":"webrtc","identity":"Speaker","permissions":{"publishVideo":false,"publishScreen":false}}`)
 	_, before, _ := l.fjord("api", "GET", "/room/stage")
-	for _, flags := range []string{"--identity=Studio --play", "--identity=Lobby", "--identity=Stored", "--identity=Stored --play"} {
+	for _, flags := range []string{"--identity=Studio --play", "--identity=Lobby", "--identity=Stored", "--identity=Stored --play", "--identity=Speaker --play"} {
 		status, stdout, stderr := l.fjord(strings.Fields("stream-key " + flags + " stage")...)
 		if status != exitFailure || stdout != "" || !strings.Contains(stderr, "fjord api PATCH /room/stage/peer/") {
 			t.Errorf("%s: status %d\n%s%s", flags, status, stdout, stderr)
