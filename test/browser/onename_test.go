@@ -208,8 +208,8 @@ func (c *namedCluster) secrets() map[string]string {
 	return secrets
 }
 
-// The README's cluster orders one certificate, keeps a call through a rolling restart and the kill
-// of each node, and encrypts what its nodes exchange.
+// The README's cluster orders one certificate for its name and one for each address, keeps a call
+// through a rolling restart and the kill of each node, and encrypts what its nodes exchange.
 func TestClusterRecipe(t *testing.T) {
 	provokes(t, sessionLost, mediaFailed)
 	c := startNamedCluster(t)
@@ -243,7 +243,7 @@ func TestClusterRecipe(t *testing.T) {
 	c.ana.close()
 	c.ben.close()
 
-	if n := c.Issued(); n != 1 {
+	if n := c.Issued(); n != 1+len(c.servers) {
 		t.Errorf("the CA has issued %d certificates", n)
 	}
 	if tcp, udp := c.capture.Bytes(); tcp == 0 || udp == 0 {
