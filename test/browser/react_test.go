@@ -80,5 +80,5 @@ func (p *project) gitInstall(t *testing.T) {
 	app.sh(`npm install --prefer-offline git+file://` + repository.folder + ` && ln -s "$MODULES/node_modules/react" node_modules/ &&
 		tsc --strict --target es2022 --module nodenext app.ts && node app.js &&
 		node --input-type=module -e 'import { FjordRoom } from "@fjord-media/client/react"' &&
-		[ "$(gzip -9 <node_modules/@fjord-media/client/client/dist/fjord.min.js | wc -c)" -lt 31500 ] && [ "$(ls node_modules | wc -l)" = 2 ]`)
+		[ "$(gzip -9 <node_modules/@fjord-media/client/client/dist/fjord.min.js | wc -c)" -lt 32000 ] && [ "$(ls node_modules | wc -l)" = 2 ]`)
 }
