@@ -55,12 +55,12 @@ func (a *acceptor) loop(ctx context.Context) {
 			}
 			a.count.acceptErrors.Add(1)
 			a.log.Warn("cannot accept a connection", "error", err, "pause", pause)
-			sleep(ctx, pause)
+			run.Sleep(ctx, pause)
 			pause = min(2*pause, maxAcceptPause)
 			continue
 		}
 		pause = minAcceptPause
-		sleep(ctx, a.opts.DelayAccept)
+		run.Sleep(ctx, a.opts.DelayAccept)
 		if others == 0 && !a.start() {
 			_ = conn.Close() // the server ends
 			return
@@ -85,20 +85,5 @@ func (a *acceptor) beginWaiting() bool {
 		if a.waiting.CompareAndSwap(n, n+1) {
 			return true
 		}
-	}
-}
-
-// sleep waits for d or until ctx is done, and reports whether it was d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // BenchmarkLookup compares this program with OTP's in one run, each as a
@@ -71,7 +73,7 @@ func startServer(tb testing.TB, path string, args ...string) uint16 {
 	ctx, cancel := context.WithTimeout(tb.Context(), patience)
 	defer cancel()
 	for !answers(port) {
-		if !sleep(ctx, 10*time.Millisecond) {
+		if !run.Sleep(ctx, 10*time.Millisecond) {
 			tb.Fatalf("%s does not answer", path)
 		}
 	}

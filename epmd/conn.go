@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // session is one accepted connection: one request, one answer.
@@ -101,7 +103,7 @@ const atOnce = 2 << 10
 // write sends b in one piece: BEAM nodes cannot read a registration's answer
 // that arrives in two.
 func (c *session) write(b []byte) error {
-	sleep(c.ctx, c.opts.DelayWrite)
+	run.Sleep(c.ctx, c.opts.DelayWrite)
 	if len(b) > atOnce {
 		if err := c.conn.SetWriteDeadline(c.silenceLimit()); err != nil {
 			return err

@@ -81,7 +81,7 @@ func (m *Mapper) startDaemon(ctx context.Context) error {
 		if code, ended := m.reap(); ended && code != 0 {
 			return fmt.Errorf("start epmd: it ended with status %d: %w", code, err)
 		}
-		if !sleep(ctx, daemonPoll) {
+		if !run.Sleep(ctx, daemonPoll) {
 			return fmt.Errorf("start epmd: %w", err)
 		}
 	}
@@ -105,7 +105,7 @@ func (m *Mapper) tellPartial(ctx context.Context) {
 // watchDaemon collects the process when it ended, and replaces a lost EPMD.
 func (m *Mapper) watchDaemon(ctx context.Context) {
 	silent := 0
-	for sleep(ctx, daemonCheck) {
+	for run.Sleep(ctx, daemonCheck) {
 		m.reap()
 		if !errors.Is(m.probe(ctx), ErrRefused) {
 			silent = 0

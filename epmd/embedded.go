@@ -60,7 +60,7 @@ func (m *Mapper) listenOrFind(ctx context.Context) (*Server, error) {
 			m.log.Info("using the EPMD of this host", "port", m.opts.Port)
 			return nil, nil
 		}
-		if !errors.Is(probed, ErrRefused) || try == tries || !sleep(ctx, checkPause/tries) {
+		if !errors.Is(probed, ErrRefused) || try == tries || !run.Sleep(ctx, checkPause/tries) {
 			return nil, errors.Join(err, probed)
 		}
 	}
@@ -88,7 +88,7 @@ func (m *Mapper) serveOrWait(ctx context.Context, server *Server) {
 				m.log.Warn("embedded EPMD ended", "error", err)
 			}
 		}
-		if !sleep(ctx, checkPause) {
+		if !run.Sleep(ctx, checkPause) {
 			return
 		}
 		var err error

@@ -143,7 +143,7 @@ func (m *Mapper) await(ctx context.Context) error {
 			told = true
 			m.log.Warn("waiting for the EPMD of this host", "error", err)
 		}
-		if !sleep(ctx, checkPause) {
+		if !run.Sleep(ctx, checkPause) {
 			return errors.Join(last, context.Cause(ctx))
 		}
 	}

@@ -62,7 +62,7 @@ func (k *Keeper) first(ctx context.Context) (*Held, error) {
 	for try := 1; ; try++ {
 		held, err := k.client.Register(ctx, k.reg)
 		gone := errors.Is(err, ErrRefused) || errors.Is(err, ErrNoAnswer)
-		if !gone || try == tries || !sleep(ctx, keeperPause) {
+		if !gone || try == tries || !run.Sleep(ctx, keeperPause) {
 			return held, err
 		}
 	}
@@ -105,7 +105,7 @@ func (k *Keeper) run(ctx context.Context, held *Held) {
 // retry registers again until that succeeds; nil means that the keeper ends.
 func (k *Keeper) retry(ctx context.Context) *Held {
 	var last string
-	for sleep(ctx, keeperPause) {
+	for run.Sleep(ctx, keeperPause) {
 		held, err := k.client.Register(ctx, k.reg)
 		if err == nil {
 			k.registered.Store(true)

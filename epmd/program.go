@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/logqueue"
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Variables of the environment that the program reads. The last one counts by
@@ -144,7 +145,7 @@ func (p *program) startDetached() int {
 		if code, ended := started.reap(); ended {
 			return code
 		}
-		if !sleep(ctx, daemonPoll) {
+		if !run.Sleep(ctx, daemonPoll) {
 			return 0
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/node/dist"
 )
 
@@ -38,17 +39,8 @@ func (n *Node) acceptLoop(ctx context.Context, listener net.Listener) error {
 			if failures++; failures%acceptLogEvery == 1 {
 				n.log.Error("accepting connections fails", "address", listener.Addr().String(), "error", err)
 			}
-			pause(ctx, acceptPause)
+			run.Sleep(ctx, acceptPause)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
 	}
 }
 

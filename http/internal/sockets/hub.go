@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
 )
@@ -109,7 +110,7 @@ func (t *topic) pace(ctx context.Context) error {
 		}
 		for i, f := range t.all() {
 			if i > 0 && i%batch == 0 {
-				pauseFor(ctx, batchPause)
+				run.Sleep(ctx, batchPause)
 			}
 			if f.behind() > t.limit {
 				f.drop()
@@ -117,7 +118,7 @@ func (t *topic) pace(ctx context.Context) error {
 			}
 			f.out.signal()
 		}
-		pauseFor(ctx, roundPause)
+		run.Sleep(ctx, roundPause)
 	}
 }
 

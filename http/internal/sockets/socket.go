@@ -153,7 +153,7 @@ func (s *socket) write(ctx context.Context) error {
 			silence.Reset(left)
 		case <-s.wake:
 			if pause := writePause - time.Since(w.flushed); pause > 0 && !s.listens.Load() {
-				pauseFor(ctx, pause)
+				run.Sleep(ctx, pause)
 			}
 			if end, err := w.flush(); end != nil || err != nil {
 				return s.finish(ctx, end, err)
@@ -272,13 +272,4 @@ func (w *writer) sendJoined(frames []queued) error {
 		joined = f.appendTo(joined)
 	}
 	return w.socket.conn.send(joined)
-}
-
-func pauseFor(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -12,6 +12,19 @@ func Timer(d time.Duration, failed func(error), fn func()) *time.Timer {
 	return time.AfterFunc(d, func() { guard(failed, fn) })
 }
 
+// Sleep waits for d or until ctx is done, and reports whether ctx is still alive.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
 // OnDone is context.AfterFunc with the fate of Timer.
 func OnDone(ctx context.Context, failed func(error), fn func()) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { guard(failed, fn) })

@@ -278,10 +278,8 @@ func (t *test) end() {
 var errStopped = errors.New("stopped")
 
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
+	if !run.Sleep(ctx, d) {
 		return fmt.Errorf("%w: %w", errStopped, context.Cause(ctx))
-	case <-time.After(d):
-		return nil
 	}
+	return nil
 }

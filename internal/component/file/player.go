@@ -11,6 +11,7 @@ import (
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/opus"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/sfu"
@@ -202,11 +203,6 @@ func (p *player) due(ctx context.Context, o *output, at time.Duration) (uint32, 
 }
 
 func (p *player) wait(ctx context.Context, at time.Duration) error {
-	timer := time.NewTimer(time.Until(p.begun.Add(at)))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
+	run.Sleep(ctx, time.Until(p.begun.Add(at)))
 	return ctx.Err()
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/sfu"
@@ -186,7 +187,7 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 		gates := b.all()
 		return len(gates) > 0 && ready() && !slices.ContainsFunc(gates, func(g *gate) bool { return !g.arrives.Load() })
 	})
-	if !pause(ctx, min(minOverlap, maxOverlap-time.Since(began))) {
+	if !run.Sleep(ctx, min(minOverlap, maxOverlap-time.Since(began))) {
 		return nil
 	}
 	asked := b.seat.Now()
@@ -197,7 +198,7 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	}
 	previous.at = begin
 	b.setPrevious(previous)
-	pause(ctx, markWait)
+	run.Sleep(ctx, markWait)
 	b.overdue.Store(true)
 	for _, g := range b.all() {
 		err = cmp.Or(err, g.flush())
@@ -230,17 +231,8 @@ func (b *boundary) ending() ending {
 // await returns when a condition holds, the limit has passed or ctx is done.
 func await(ctx context.Context, limit time.Duration, condition func() bool) {
 	for began := time.Now(); !condition() && time.Since(began) < limit; {
-		if !pause(ctx, 10*time.Millisecond) {
+		if !run.Sleep(ctx, 10*time.Millisecond) {
 			return
 		}
 	}
-}
-
-// pause reports false if ctx is done.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -30,18 +30,18 @@ type Adoption struct {
 
 // Run adopts until ctx ends.
 func (a Adoption) Run(ctx context.Context) error {
-	for pause(ctx, run.UntilAligned(adoptionPeriod)) {
+	for run.Sleep(ctx, run.UntilAligned(adoptionPeriod)) {
 		orphans := a.orphans()
 		if len(orphans) == 0 {
 			continue
 		}
 		var taken map[string]bool
 		if a.InOutbox != nil {
-			if !pause(ctx, outboxWait) {
+			if !run.Sleep(ctx, outboxWait) {
 				break
 			}
 			taken = a.InOutbox()
-			if !pause(ctx, a.withMargin(settlementWait)) {
+			if !run.Sleep(ctx, a.withMargin(settlementWait)) {
 				break
 			}
 			still := a.orphans()

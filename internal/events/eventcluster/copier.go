@@ -92,7 +92,7 @@ func (c *Copier) Receive(_ context.Context, args []byte) ([]byte, error) {
 // Run copies until the group stops.
 func (c *Copier) Run(g *run.Group) {
 	g.GoRestarting("copier", func(ctx context.Context) error {
-		for pause(ctx, run.UntilAligned(c.period())) {
+		for run.Sleep(ctx, run.UntilAligned(c.period())) {
 			c.round(g)
 		}
 		return nil
@@ -115,16 +115,6 @@ func (c *Copier) withMargin(onLAN time.Duration) time.Duration {
 	return onLAN + c.Margin()
 }
 
-// pause reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // HandOver copies all streams to the nodes that remain, and reports whether they have them.
 func (c *Copier) HandOver(ctx context.Context, g *run.Group) bool {
 	c.mu.Lock()
@@ -136,7 +126,7 @@ func (c *Copier) HandOver(ctx context.Context, g *run.Group) bool {
 		c.mu.Lock()
 		stuck := time.Since(c.acknowledged) > quiet
 		c.mu.Unlock()
-		if stuck || !pause(ctx, 5*time.Millisecond) {
+		if stuck || !run.Sleep(ctx, 5*time.Millisecond) {
 			return false
 		}
 	}

@@ -98,7 +98,7 @@ func (m *member) emit(count int) {
 
 func (m *member) send(r eventlog.Record) {
 	m.group.Go("webhook", func(ctx context.Context) error {
-		for wait := time.Millisecond; pause(ctx, wait) && m.log.Pending(r.Position); wait = 15 * time.Second {
+		for wait := time.Millisecond; run.Sleep(ctx, wait) && m.log.Pending(r.Position); wait = 15 * time.Second {
 			m.do(func() {
 				if !m.outage {
 					m.delivered[r.ID]++
@@ -140,7 +140,7 @@ var errTimeout = errors.New("timeout")
 
 func (m *member) travels(ctx context.Context) (arrives bool) {
 	m.do(func() { arrives = m.random.Float64() >= m.loss })
-	return pause(ctx, 125*time.Millisecond) && arrives
+	return run.Sleep(ctx, 125*time.Millisecond) && arrives
 }
 
 func (m *member) Ask(ctx context.Context, node, request string, args []byte) (body []byte, err error) {

@@ -67,19 +67,9 @@ func (a *NodeAddress) Start(tasks *run.Group, redirecting bool) {
 func (a *NodeAddress) repeat(ctx context.Context, step func(context.Context)) error {
 	for {
 		step(ctx)
-		if !pause(ctx, a.interval) {
+		if !run.Sleep(ctx, a.interval) {
 			return nil
 		}
-	}
-}
-
-// pause reports whether the time has passed before ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 
@@ -92,14 +82,14 @@ func (a *NodeAddress) certify(ctx context.Context, redirecting bool) error {
 		orders := run.NewGroup(ctx, "address", a.log)
 		if m != nil {
 			orders.GoRestarting("certificate", func(ctx context.Context) error {
-				if pause(ctx, joinWait) { // another node may report the same address
+				if run.Sleep(ctx, joinWait) { // another node may report the same address
 					m.Run(ctx, redirecting)
 				}
 				return nil
 			})
 		}
 
-		for pause(ctx, a.interval) {
+		for run.Sleep(ctx, a.interval) {
 			nextAddress, nextObstacle := a.choose()
 			if nextAddress != address || nextObstacle != obstacle {
 				break

@@ -19,6 +19,7 @@ import (
 	"github.com/pion/webrtc/v4"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -222,19 +223,9 @@ func (c *Client) addMicrophone(ctx context.Context) error {
 
 func (c *Client) every(period time.Duration, fn func() error) {
 	c.tasks.Go(func() {
-		for sleep(c.life, period) && fn() == nil {
+		for run.Sleep(c.life, period) && fn() == nil {
 		}
 	})
-}
-
-// sleep reports false if the context ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 func (c *Client) read() error {

@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/pion/webrtc/v4"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/testkit"
 	pb "github.com/fjord-media/fjord/proto"
 )
@@ -107,7 +108,7 @@ func liveKit(metadata string, repeat func(*Client, int) error) func(*Flooding) (
 
 // sendNumber costs the budget of 100 receivers, also in a room that has only the first of them.
 func sendNumber(ctx context.Context, channel *webrtc.DataChannel, n, size int) error {
-	for channel.BufferedAmount() > 64<<10 && sleep(ctx, 10*time.Millisecond) {
+	for channel.BufferedAmount() > 64<<10 && run.Sleep(ctx, 10*time.Millisecond) {
 	}
 	to := make([]string, 100)
 	for i := range to {
