@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -48,7 +49,7 @@ func distAllow(cfg config.Config, log *slog.Logger) func(string, netip.Addr) boo
 	refusals := logx.NewRepeats(log)
 	return func(name string, addr netip.Addr) bool {
 		addr = addr.Unmap()
-		if addressrule.IsPublic(addr) && !isInterfaceAddress(addr) {
+		if addressrule.IsPublic(addr) && !machine.HasAddress(machine.System{}, addr) {
 			refusals.Log(slog.LevelError, "public address", "Refusing a node at a public address, because anyone knows this trial's cookie: "+
 				"set FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE to secrets of your own, the same on all nodes", "address", addr)
 			return false

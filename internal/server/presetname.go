@@ -16,6 +16,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -59,7 +60,7 @@ func findOwnAddress(ctx context.Context, d config.Dist, log *slog.Logger) (netip
 	var outgoing netip.Addr
 	for _, server := range servers {
 		source := sourceAddress(ctx, server)
-		if source == server || isInterfaceAddress(server) {
+		if source == server || machine.HasAddress(machine.From(ctx), server) {
 			return server, nil
 		}
 		if !outgoing.IsValid() && source.IsPrivate() == server.IsPrivate() {
@@ -102,14 +103,6 @@ func lookUpServers(ctx context.Context, d config.Dist) ([]netip.Addr, error) {
 		}
 		time.Sleep(serverLookupRetry)
 	}
-}
-
-func isInterfaceAddress(a netip.Addr) bool {
-	list, _ := net.InterfaceAddrs() // without the list, the route decides
-	return slices.ContainsFunc(list, func(own net.Addr) bool {
-		prefix, err := netip.ParsePrefix(own.String())
-		return err == nil && prefix.Addr() == a
-	})
 }
 
 // sourceAddress sends nothing. The result is invalid without a route.

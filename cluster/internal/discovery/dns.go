@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -267,15 +267,13 @@ func (d *DNS) services(ctx context.Context, name string) finding {
 
 // interfaceAddrs lists the addresses of this machine's interfaces in their order.
 func interfaceAddrs() ([]netip.Addr, error) {
-	list, err := net.InterfaceAddrs()
+	list, err := machine.System{}.InterfaceAddrs()
 	if err != nil {
 		return nil, errors.Join(errors.New("list interface addresses"), err)
 	}
 	var addrs []netip.Addr
-	for _, a := range list {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			addrs = append(addrs, p.Addr().Unmap())
-		}
+	for _, p := range list {
+		addrs = append(addrs, p.Addr())
 	}
 	return addrs, nil
 }

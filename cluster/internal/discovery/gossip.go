@@ -19,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/discovery/heartbeat"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -85,7 +86,7 @@ func NewGossip(opts GossipOptions) *Gossip {
 	}
 	return &Gossip{
 		opts: opts, codec: heartbeat.New(opts.Secret), trouble: logx.NewRepeats(opts.Logger), pause: heartbeatMax, heard: map[string]time.Time{},
-		senders: &senders{reach: opts.reach(), addresses: interfacePrefixes, log: opts.Logger}, lookup: resolveHost,
+		senders: &senders{reach: opts.reach(), addresses: machine.System{}.InterfaceAddrs, log: opts.Logger}, lookup: resolveHost,
 	}
 }
 

@@ -78,21 +78,6 @@ func (s *senders) refresh(now time.Time) {
 	}
 }
 
-// interfacePrefixes are this machine's addresses with their networks.
-func interfacePrefixes() ([]netip.Prefix, error) {
-	all, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil, err
-	}
-	var list []netip.Prefix
-	for _, a := range all {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			list = append(list, netip.PrefixFrom(p.Addr().Unmap(), p.Bits()))
-		}
-	}
-	return list, nil
-}
-
 // Bounds of looking up who has sent a packet: anybody can send names.
 const (
 	maxLookups = 16

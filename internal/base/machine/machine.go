@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -20,7 +21,8 @@ type Machine interface {
 	ListenUDP(address netip.AddrPort) (UDPConn, error)
 	Dial(ctx context.Context, dialer *net.Dialer, network, address string) (net.Conn, error)
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
-	InterfaceAddrs() ([]net.Addr, error)
+	// InterfaceAddrs has each address with the length of its network. IPv4 is never mapped to IPv6.
+	InterfaceAddrs() ([]netip.Prefix, error)
 
 	// ProcessorTime is the CPU time that the node has used.
 	ProcessorTime() time.Duration
@@ -60,6 +62,12 @@ func From(ctx context.Context) Machine {
 	return System{}
 }
 
+// HasAddress reports whether an interface of m has the address. If they cannot be listed, none has.
+func HasAddress(m Machine, addr netip.Addr) bool {
+	own, _ := m.InterfaceAddrs()
+	return slices.ContainsFunc(own, func(p netip.Prefix) bool { return p.Addr() == addr })
+}
+
 // System is the real machine.
 type System struct{}
 
@@ -88,7 +96,20 @@ func (System) LookupNetIP(ctx context.Context, network, host string) ([]netip.Ad
 }
 
 // InterfaceAddrs implements Machine.
-func (System) InterfaceAddrs() ([]net.Addr, error) { return net.InterfaceAddrs() }
+func (System) InterfaceAddrs() ([]netip.Prefix, error) {
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, err
+	}
+
+	var list []netip.Prefix
+	for _, a := range all {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			list = append(list, p)
+		}
+	}
+	return list, nil
+}
 
 // ProcessorTime implements Machine.
 func (System) ProcessorTime() time.Duration { return run.ProcessorTime() }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -195,21 +196,13 @@ func explainDial(address *netip.AddrPort, err error) *Failure {
 		text = fmt.Sprintf("Nothing listens at %s.", address)
 	}
 
-	if isOwn(address.Addr()) {
+	if address.Addr().IsLoopback() || machine.HasAddress(machine.System{}, address.Addr()) {
 		return &Failure{Step: Port, Text: text, Fix: "Check that Fjord or its proxy listens on that address and port, and that the firewall allows it. FJ_IP=0.0.0.0 has Fjord listen on all addresses."}
 	}
 	return &Failure{
 		Step: Port, Text: text, Inconclusive: true,
 		Fix: "Behind a NAT that can be normal, so run `fjord check --media=URL` on another machine. Otherwise check the DNS records and the firewall.",
 	}
-}
-
-func isOwn(ip netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // without them, every address is another machine's
-	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
-		prefix, err := netip.ParsePrefix(a.String())
-		return err == nil && prefix.Addr() == ip
-	})
 }
 
 func explainHandshake(name string, err error) *Failure {

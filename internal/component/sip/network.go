@@ -43,8 +43,7 @@ func (a *Agent) source() netip.Addr {
 		a.sourceIP = netip.IPv4Unspecified()
 		ip, _ := netip.ParseAddr(a.IP)
 		own, _ := a.machine().InterfaceAddrs() // without them, the kernel chooses
-		for _, address := range own {
-			prefix, _ := netip.ParsePrefix(address.String())
+		for _, prefix := range own {
 			if ip.Is4() && a.IP != "127.0.0.1" && (prefix.Addr() == ip || ip.IsLoopback() && prefix.Contains(ip)) {
 				a.sourceIP = ip
 			}

@@ -105,9 +105,8 @@ func unansweredName(ctx context.Context, node string, port int) (host string, at
 func ownAddresses(ctx context.Context) []netip.Addr {
 	var list []netip.Addr
 	all, _ := machine.From(ctx).InterfaceAddrs() // without any there is nothing to warn of
-	for _, a := range all {
-		prefix, err := netip.ParsePrefix(a.String())
-		if err == nil && prefix.Addr().IsGlobalUnicast() {
+	for _, prefix := range all {
+		if prefix.Addr().IsGlobalUnicast() {
 			list = append(list, prefix.Addr())
 		}
 	}

@@ -104,10 +104,10 @@ func usable(addrs []netip.Addr) (list []netip.Addr) {
 func interfaceAddresses(ctx context.Context) []netip.Addr {
 	all, _ := machine.From(ctx).InterfaceAddrs() // without them, the machine counts as behind NAT
 	var public, private []netip.Addr
-	for _, a := range all {
-		if prefix, err := netip.ParsePrefix(a.String()); err == nil && isPublic(prefix.Addr()) {
+	for _, prefix := range all {
+		if isPublic(prefix.Addr()) {
 			public = append(public, prefix.Addr())
-		} else if err == nil {
+		} else {
 			private = append(private, prefix.Addr())
 		}
 	}

@@ -148,11 +148,8 @@ func (p *Process) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, 
 }
 
 // InterfaceAddrs implements machine.Machine.
-func (p *Process) InterfaceAddrs() ([]net.Addr, error) {
-	return []net.Addr{
-		&net.IPNet{IP: loopback().AsSlice(), Mask: net.CIDRMask(8, 32)},
-		&net.IPNet{IP: p.host.Addr.AsSlice(), Mask: net.CIDRMask(24, 32)},
-	}, nil
+func (p *Process) InterfaceAddrs() ([]netip.Prefix, error) {
+	return []netip.Prefix{netip.PrefixFrom(loopback(), 8), netip.PrefixFrom(p.host.Addr, 24)}, nil
 }
 
 // ProcessorTime implements machine.Machine. Computation takes no simulated time.
