@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 const cookieFile = ".erlang.cookie"
@@ -26,14 +27,14 @@ func userCookie() (string, error) {
 		places = append(places, filepath.Join(config, "erlang", cookieFile)) // since OTP 25
 	}
 	for _, path := range places {
-		text, err := os.ReadFile(path)
+		text, err := textfile.Read(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
 		case err != nil:
 			return "", fmt.Errorf("no Cookie is given, and the user's cannot be read: %w", err)
 		}
-		line, _, _ := bytes.Cut(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")), []byte("\n"))
+		line, _, _ := bytes.Cut(textfile.Decode(text), []byte("\n"))
 		if line = bytes.TrimSpace(line); len(line) == 0 {
 			return "", fmt.Errorf("no Cookie is given, and %s is empty", path)
 		}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/fjord-media/fjord/internal/base/ipscope"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 const (
@@ -274,7 +275,7 @@ func finishACME(r *reader) {
 	name := r.nameOf("FJ_ACME_CA_CERT_PATH")
 	if roots, err := r.sys.ReadFile(a.CACertPath); err != nil {
 		r.problem(name, fmt.Sprintf("The file cannot be read: %v.", err), "let %s name a readable PEM file", name)
-	} else if !x509.NewCertPool().AppendCertsFromPEM(roots) {
+	} else if !x509.NewCertPool().AppendCertsFromPEM(textfile.PEM(roots)) {
 		r.problem(name, "The file has no PEM certificate.", "let %s name the CA's root certificate", name)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // maxPort is the highest TCP or UDP port.
@@ -96,7 +98,7 @@ func secret(field func(c *Config) *Secret) func(*reader, value) {
 			r.problem(v.name, "The value is empty.", "set %s to a secret of your own, or unset it", v.name)
 			return
 		}
-		if utf8.ValidString(v.text) || utf16Order(v.text) != nil { // else random bytes, as a key may be
+		if utf8.ValidString(v.text) || textfile.IsUTF16([]byte(v.text)) { // else random bytes, as a key may be
 			r.noteOddity(v, "Other nodes need exactly the same")
 		}
 		*field(&r.c) = Secret(v.text)

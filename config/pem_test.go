@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/pem"
 	"os"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 func join(files ...[]byte) []byte { return bytes.Join(files, nil) }
 
 func marked(file []byte) []byte { return join([]byte(byteOrderMark), file) }
+
+func wide(file []byte) []byte { return []byte(asUTF16(binary.LittleEndian, string(file))) }
 
 // cut drops the newline at the end of a file.
 func cut(file []byte) []byte { return bytes.TrimRight(file, "\n") }
@@ -56,12 +59,12 @@ func TestKeyPairAsPeopleSaveIt(t *testing.T) {
 		"mark before the issuer":       {join(cert, marked(issuer)), key, 2, ""},
 		"indented issuer and key":      {join(cert, indented(issuer)), indented(key), 2, ""},
 		"key and chain in one file":    {join(key, cert, issuer), join(key, cert, issuer), 2, ""},
-		"mark before the certificate":  {marked(join(cert, issuer)), key, 0, "begins with a byte-order mark"},
-		"no newline between the two":   {join(cut(cert), issuer), key, 0, "not on lines of their own"},
+		"mark before the certificate":  {marked(join(cert, issuer)), key, 2, ""},
+		"no newline between the two":   {join(cut(cert), issuer), key, 2, ""},
 		"wrong order":                  {join(issuer, cert), key, 0, "is number 2 in its file, and has to be the first"},
 		"encrypted key":                {cert, saved(t, "encrypted-pkcs8.pem"), 0, "the private key is encrypted"},
 		"encrypted key, the older way": {cert, saved(t, "encrypted-ec.pem"), 0, "the private key is encrypted"},
-		"UTF-16":                       {[]byte("\xff\xfe" + strings.Join(strings.Split(string(cert), ""), "\x00") + "\x00"), key, 0, "the certificate's file is UTF-16"},
+		"UTF-16":                       {wide(join(cert, issuer)), wide(key), 2, ""},
 		"DER":                          {der(t, cert), key, 0, "the certificate's file is DER, not PEM (openssl x509"},
 		"DER key":                      {cert, der(t, key), 0, "the private key's file is DER, not PEM (openssl pkey"},
 		"PKCS #12":                     {saved(t, "pair.p12"), saved(t, "pair.p12"), 0, "the certificate's file is PKCS #12"},
@@ -90,6 +93,7 @@ func TestAuthoritiesAsPeopleSaveThem(t *testing.T) {
 	}{
 		"two":                  {join(a, b), ""},
 		"mark":                 {marked(join(a, b)), ""},
+		"UTF-16":               {wide(join(a, b)), ""},
 		"no newline":           {join(cut(a), b, a), ""},
 		"indented":             {indented(join(a, b)), ""},
 		"comments":             {join([]byte("# old\n"), a, []byte("# new\n"), b), ""},

@@ -37,6 +37,39 @@ func loadSaved(e env, files map[string]string) (Config, []string, error) {
 	return c, lines, err
 }
 
+// TestRawKeyKeepsItsBytes: links and sealed records depend on the key, however it begins.
+func TestRawKeyKeepsItsBytes(t *testing.T) {
+	for _, key := range []string{
+		"\x9a\x00\x13\xd8\x07\xc3",
+		"\xff\xfe\x9a\x00\x13\xd8\x07\xc3",
+		"\xfe\xff\x00\x9a\xd8\x13\xc3\x07",
+		"\xff\xfea\x00\x01\x00", // valid UTF-16, with a control character
+		"\xfe\xff\x00a\x00bc",   // printable but for the odd byte
+	} {
+		c, _, err := loadSaved(on(env{"FJ_SECRET_KEY_BASE_FILE": "/saved"}), map[string]string{"/saved": key})
+		if got := string(c.SecretKeyBase); err != nil || got != key {
+			t.Errorf("%q: %q, %v", key, got, err)
+		}
+	}
+}
+
+// TestEndlessFiles: the error names the variable, the file and the limit.
+func TestEndlessFiles(t *testing.T) {
+	const endless = "/dev/zero"
+	for name, e := range map[string]env{
+		"FJ_SECRET_KEY_BASE_FILE": {"FJ_SECRET_KEY_BASE_FILE": endless},
+		"FJ_SSL_CERT_PATH":        {"FJ_SSL_CERT_PATH": endless, "FJ_SSL_KEY_PATH": endless},
+	} {
+		sys := testSystem(on(e))
+		sys.ReadFile = OS().ReadFile
+
+		_, _, err := Load(sys, nil)
+		if err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), endless+": the file is larger than 4 MiB") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // TestSecretsAsPeopleSaveThem: each way to save a secret gives that secret, a warning
 // that names variable and cause, or an error that does.
 func TestSecretsAsPeopleSaveThem(t *testing.T) {

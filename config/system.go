@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"os"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // resolveTimeout bounds the look-up of FJ_WEBRTC_TURN_LISTEN_IP.
@@ -32,7 +34,7 @@ func OS() System {
 	return System{
 		LookupEnv:  os.LookupEnv,
 		Environ:    os.Environ,
-		ReadFile:   os.ReadFile,
+		ReadFile:   textfile.Read,
 		ReadDir:    os.ReadDir,
 		Getwd:      os.Getwd,
 		Hostname:   os.Hostname,

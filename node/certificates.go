@@ -9,9 +9,10 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"regexp"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // material is what the files held when they were read.
@@ -88,7 +89,7 @@ func (c *certificates) read() (*material, error) {
 	if c.options.CACertFile == "" {
 		return m, nil
 	}
-	data, err := os.ReadFile(c.options.CACertFile)
+	data, err := textfile.Read(c.options.CACertFile)
 	if err != nil {
 		return nil, fmt.Errorf("authorities' certificates: %w", err)
 	}
@@ -112,30 +113,24 @@ func readIdentity(certFile, keyFile string) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// pemBoundary is the first or the last line of a PEM block. Go overlooks a block whose
-// boundaries do not begin their lines: after a byte-order mark, and where files were
-// joined of which the first had no newline at its end.
-var pemBoundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
-
-func boundariesOnLines(data []byte) []byte { return pemBoundary.ReplaceAll(data, []byte("\n$0")) }
-
 func readPair(certFile, keyFile string) (tls.Certificate, error) {
-	chain, err := os.ReadFile(certFile)
+	chain, err := textfile.Read(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := os.ReadFile(keyFile)
+	key, err := textfile.Read(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(boundariesOnLines(chain), boundariesOnLines(key))
+	return tls.X509KeyPair(textfile.PEM(chain), textfile.PEM(key))
 }
 
 // poolOf takes all certificates of a file or none: nodes of an authority that is left out
 // would be refused as strangers.
 func poolOf(data []byte) (*x509.CertPool, error) {
+	data = textfile.PEM(data)
 	pool, good := x509.NewCertPool(), 0
-	for block, rest := pem.Decode(boundariesOnLines(data)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			continue
 		}

@@ -152,3 +152,11 @@ func writePEM(t testing.TB, path, kind string, der []byte) {
 
 // withTLS is an option of lab.start.
 func withTLS(o *TLSOptions) func(*Options) { return func(opts *Options) { opts.TLS = o } }
+
+// TestEndlessCertificate: readPair also runs when the files of a running node change.
+func TestEndlessCertificate(t *testing.T) {
+	_, err := readPair("/dev/zero", "/dev/zero")
+	if err == nil || err.Error() != "read /dev/zero: the file is larger than 4 MiB" {
+		t.Error(err)
+	}
+}

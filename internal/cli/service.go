@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 const (
@@ -38,7 +39,7 @@ func reportStart(c call) (started func()) {
 
 // serviceAdvice explains why no server matches cfg, if that has the settings of the systemd service. Otherwise it returns "".
 func serviceAdvice(cfg config.Config) string {
-	data, err := os.ReadFile(installedEnvFile)
+	data, err := textfile.Read(installedEnvFile)
 	if err != nil {
 		return ""
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // Variable is one assignment.
@@ -70,17 +70,19 @@ func Parse(data []byte) (File, error) {
 }
 
 type parser struct {
-	rest string
-	line int // of the beginning of rest
-	file File
+	rest   string
+	line   int  // of the beginning of rest
+	marked bool // the file began with the mark of UTF-8, which systemd takes for part of a name
+	file   File
 }
 
 func (p *parser) decode(data []byte) {
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		data, _ = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Bytes(data) // it replaces what is invalid
+	if textfile.IsUTF16(data) {
 		p.warn(Warning{1, "systemd cannot read UTF-16. Save the file as UTF-8", true})
 	}
-	p.rest = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data))
+
+	p.marked = bytes.HasPrefix(data, []byte(byteOrderMark))
+	p.rest = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(data)))
 }
 
 func (p *parser) warn(w Warning) { p.file.Warnings = append(p.file.Warnings, w) }
@@ -127,7 +129,7 @@ func (p *parser) assignment() error {
 		return fmt.Errorf("line %d: the value of %s is not UTF-8. Save the file as UTF-8", first, plain)
 	case exported.MatchString(name):
 		p.warn(Warning{first, `systemd ignores ` + plain + `. Remove "export"`, true})
-	case strings.HasPrefix(line, byteOrderMark):
+	case first == 1 && p.marked, strings.HasPrefix(line, byteOrderMark):
 		p.warn(Warning{first, "systemd ignores " + plain + ". Save the file without a byte-order mark", true})
 	}
 	for _, m := range mistakes {

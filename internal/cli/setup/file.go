@@ -12,6 +12,8 @@ import (
 	"os/user"
 	"strconv"
 	"syscall"
+
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // Header begins a new file.
@@ -39,7 +41,7 @@ func ReadFile(path string) (File, error) {
 		return f, fmt.Errorf("%s is not a regular file; --print writes the settings to standard output", path)
 	}
 
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
@@ -72,7 +74,7 @@ func (f File) Add(text string) error {
 
 // checkUnchanged refuses a file that was edited while the command waited for answers, because write would cut the edit off.
 func (f File) checkUnchanged() error {
-	data, err := os.ReadFile(f.Path)
+	data, err := textfile.Read(f.Path)
 	if err == nil && !bytes.Equal(data, f.data) {
 		err = fmt.Errorf("%s has changed meanwhile, so nothing was added. Run the command again", f.Path)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // Machine is what a plan depends on besides the request.
@@ -48,7 +49,7 @@ func ThisMachine(forService, root bool) Machine {
 		LowPorts:   forService || root,
 		NoIPv6:     lacksIPv6(),
 		Nginx:      os.DirFS(nginxFolder),
-		ReadFile:   os.ReadFile,
+		ReadFile:   textfile.Read,
 		LookupIPv4: config.OS().LookupIPv4,
 	}
 }

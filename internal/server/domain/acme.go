@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // order is one request for a certificate, validated by one type of challenge.
@@ -52,12 +52,12 @@ type acmeCA struct {
 func newACME(cfg config.Config) (*acmeCA, error) {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, IdleConnTimeout: askLimit, TLSHandshakeTimeout: askLimit}
 	if path := cfg.ACME.CACertPath; path != "" {
-		roots, err := os.ReadFile(path)
+		roots, err := textfile.Read(path)
 		if err != nil {
 			return nil, fmt.Errorf("FJ_ACME_CA_CERT_PATH: %w", err)
 		}
 		transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
-		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(roots)
+		transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(textfile.PEM(roots))
 	}
 	return &acmeCA{directory: cfg.ACME.Directory, transport: transport}, nil
 }

@@ -3,7 +3,6 @@ package domain
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"log/slog"
@@ -17,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/lazy"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -96,7 +96,10 @@ func hasPublicCertificate(cfg config.Config) bool {
 	if cfg.ACME.Used() {
 		return cfg.ACME.CACertPath == "" || cfg.MediaFollowsDomain()
 	}
-	pair, err := tls.LoadX509KeyPair(cfg.SSLCertPath, cfg.SSLKeyPath)
+
+	certFile, _ := textfile.Read(cfg.SSLCertPath) // KeyPair refuses what could not be read
+	keyFile, _ := textfile.Read(cfg.SSLKeyPath)
+	pair, err := config.KeyPair(certFile, keyFile)
 	if err != nil {
 		return false
 	}

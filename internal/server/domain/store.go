@@ -13,6 +13,7 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // store keeps a key and its chain in one file, so that no crash can separate them. The path
@@ -26,7 +27,7 @@ func newStore(cfg config.Config) store {
 
 // load returns nil if nothing is stored.
 func (s store) load() (*tls.Certificate, []byte, error) {
-	file, err := os.ReadFile(s.path)
+	file, err := textfile.Read(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // certificateEvery is how often the files of a certificate are looked at, at
@@ -89,11 +90,11 @@ func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 }
 
 func (c *Certificate) read() (tls.Certificate, error) {
-	chain, err := os.ReadFile(c.certPath)
+	chain, err := textfile.Read(c.certPath)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := os.ReadFile(c.keyPath)
+	key, err := textfile.Read(c.keyPath)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

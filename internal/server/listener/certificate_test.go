@@ -55,6 +55,15 @@ func TestCertificateIsReadAgain(t *testing.T) {
 		if serial(true) != 2 {
 			t.Error("the old pair is gone")
 		}
+
+		write(9)
+		if err := os.Truncate(paths[0], 4<<20+1); err != nil {
+			t.Fatal(err)
+		}
+		if serial(true) != 2 {
+			t.Error("a file above 4 MiB was taken")
+		}
+
 		write(3)
 		if serial(true) != 3 {
 			t.Error("the next pair was not taken")

@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 // keyName is the file, below the root, with the key of a node that has none configured.
@@ -34,10 +34,10 @@ func (k *keyring) current() ([]byte, error) {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	key, err := os.ReadFile(k.file)
+	key, err := textfile.Read(k.file)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = k.create(); err == nil {
-			key, err = os.ReadFile(k.file)
+			key, err = textfile.Read(k.file)
 		}
 	}
 	if err != nil {
@@ -66,7 +66,7 @@ func (k *keyring) seal(text []byte, label string) ([]byte, error) {
 
 // open tries every key. stale reports that the key was not the current one.
 func (k *keyring) open(sealed []byte, label string) (text []byte, stale bool, err error) {
-	stored, _ := os.ReadFile(k.file)
+	stored, _ := textfile.Read(k.file)
 	keys := [][]byte{k.key, stored}
 	if len(k.key) == 0 {
 		keys = keys[1:]
