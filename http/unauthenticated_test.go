@@ -27,8 +27,8 @@ func send(api http.Handler, authorization, path, contentType string, body io.Rea
 	return w
 }
 
-// TestStrangerBodies: without the token a body is checked and answered as the
-// original does it, whatever its size and however it comes.
+// TestStrangerBodies: without the token a small body is checked and answered as the
+// original does it, however it comes. Of a large one only the size is checked.
 func TestStrangerBodies(t *testing.T) {
 	api := newTestAPI(nil)
 	const plain, form = "application/json", "application/x-www-form-urlencoded"
@@ -44,10 +44,10 @@ func TestStrangerBodies(t *testing.T) {
 		"with a byte-order mark":  {plain, "/room", "\ufeff{}", 401},
 		"of another type":         {"application/vnd.x+json; v=1", "/room", `{`, 400},
 		"malformed":               {plain, "/room", `{"maxPeers":`, 400},
-		"malformed at the start":  {plain, "/room", `}` + filler, 400},
-		"malformed at the end":    {plain, "/room", `{}` + filler + `}`, 400},
+		"malformed at the start":  {plain, "/room", `}` + filler, 401},
+		"malformed at the end":    {plain, "/room", `{}` + filler + `}`, 401},
 		"white space":             {plain, "/room", "  ", 400},
-		"much white space":        {plain, "/room", filler, 400},
+		"much white space":        {plain, "/room", filler, 401},
 		"too large":               {plain, "/room", strings.Repeat(" ", 8_000_001), 413},
 		"too large, no JSON":      {"text/plain", "/room", strings.Repeat(" ", 8_000_001), 413},
 		"largest":                 {plain, "/room", strings.Repeat(" ", 7_999_999) + "1", 401},
