@@ -31,6 +31,7 @@ func pages() []page {
 		{"/docs/swagger-ui-bundle.js", "swagger/swagger-ui-bundle.js.gz", script},
 		{"/dashboard", "dashboard/index.html", html},
 		{"/dashboard/hls.js", "hls/hls.light.min.js.gz", script},
+		{"/dashboard/uqr.js", "qr/uqr.js", script},
 		{"/client.js", "client/fjord.js", script},
 		{"/call", "call/index.html", html},
 	}
@@ -48,7 +49,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "backlogs", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "localrecordings", "nodes", "older",
-		"pager", "paths", "peers", "peertable", "poll", "qr", "rates", "recordings", "reports", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
+		"pager", "paths", "peers", "peertable", "poll", "rates", "recordings", "reports", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
 	} {
 		list = append(list, page{"/dashboard/" + module + ".js", "dashboard/" + module + ".js", script})
 	}

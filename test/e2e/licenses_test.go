@@ -21,7 +21,7 @@ func TestLicensesOfTheImage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wanted := []string{"gnu lesser general public license", "======== go/license", "======== http/assets/swagger/notice"}
+	wanted := []string{"gnu lesser general public license", "======== go/license", "======== http/assets/swagger/notice", "======== http/assets/qr/license"}
 	for line := range strings.Lines(string(modules)) {
 		switch fields := strings.Fields(line); {
 		case len(fields) < 3:

@@ -2,8 +2,8 @@
 import { ask } from "./api.js";
 import { $, copy } from "./dom.js";
 import { short } from "./format.js";
-import { qr } from "./qr.js";
 import { request } from "./session.js";
+import { encode } from "./uqr.js";
 import { guarded } from "./view.js";
 
 const usualLifetime = "86400"; // seconds; "" is the room's
@@ -73,7 +73,7 @@ function showLinks({ url, expiresAt }, host) {
   $("link-for-host").href = host?.url ?? "";
   $("copy-link").onclick = copier(url, "link", $("copied"));
   $("copy-host-link").onclick = copier(host?.url, "link", $("copied"));
-  draw($("qr"), qr(url));
+  draw($("qr"), encode(url, { border: 4 }).data); // readers want that margin
 }
 
 // copier returns a click handler that copies a text, and reports the result in an element of the dialog.
@@ -114,15 +114,12 @@ export const makeStreamKey = (path, room) => guarded(async () => {
   $("encoder").showModal();
 });
 
-// draw paints a pixel for each module, and the margin that readers want.
+// draw paints a pixel for each module.
 function draw(canvas, rows) {
-  canvas.hidden = !rows; // the link is too long
-  if (!rows) return;
-  const margin = 4;
-  canvas.width = canvas.height = rows.length + 2 * margin;
+  canvas.width = canvas.height = rows.length;
   const g = canvas.getContext("2d");
   g.fillStyle = "#fff";
   g.fillRect(0, 0, canvas.width, canvas.height);
   g.fillStyle = "#000";
-  rows.forEach((row, y) => row.forEach((dark, x) => dark && g.fillRect(x + margin, y + margin, 1, 1)));
+  rows.forEach((row, y) => row.forEach((dark, x) => dark && g.fillRect(x, y, 1, 1)));
 }
