@@ -174,9 +174,9 @@ func (a *arrival) notify(m Message) {
 	})
 }
 
-// deliver is for a message that the log cannot replay, because its node or the peer's last one has none.
+// deliver is for a session that has no inbox from its last node. Any other gets the message from the log.
 func (a *arrival) deliver(m Message) {
-	if !a.session.inbox.replays(m) {
+	if !a.session.inbox.moved {
 		a.session.deliver(m)
 	}
 }

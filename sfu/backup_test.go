@@ -23,10 +23,9 @@ type backupLab struct {
 	track   *sfu.Track // on node b
 }
 
-func newBackupLab(t *testing.T, older bool, rids ...string) *backupLab {
+func newBackupLab(t *testing.T, rids ...string) *backupLab {
 	l := &backupLab{t: t, backup: &sfupeer.Source{ID: "backup", Kind: "video", Codec: "VP8", RIDs: rids, Packets: 1}}
 	l.a, l.b, _ = movingRoom(t)
-	l.b.lacksBackups.Store(older)
 	observer := newComponent("observer")
 	member := addMember(t, l.b.room, observer, observer)
 	l.ana, l.capable = joinLiveKit(t, l.a, "ana", true, "VP9"), joinLiveKit(t, l.b, "capable", true, "VP9")
@@ -94,7 +93,7 @@ func (l *backupLab) whep(at *relayed) (leave func()) {
 
 func TestEverySubscriberGetsTheBackupWhileItNeedsIt(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
-		l := newBackupLab(t, false, "q", "h", "f")
+		l := newBackupLab(t, "q", "h", "f")
 		liveKit := func(at *relayed, id string, oneConnection bool) func() {
 			c := joinLiveKit(t, at, id, oneConnection)
 			c.plays(t, "VP8")
@@ -134,7 +133,7 @@ func TestEverySubscriberGetsTheBackupWhileItNeedsIt(t *testing.T) {
 
 func TestTheBackupFollowsItsTrack(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
-		l := newBackupLab(t, false)
+		l := newBackupLab(t)
 		c := joinLiveKit(t, l.b, "ben", false)
 		c.plays(t, "VP8")
 		silent := func(why string) {
@@ -172,7 +171,7 @@ func TestTheBackupFollowsItsTrack(t *testing.T) {
 
 func TestTheBackupOutlastsMoves(t *testing.T) {
 	sfupeer.Simulate(t, func(t *testing.T) {
-		l := newBackupLab(t, false, "q", "h", "f")
+		l := newBackupLab(t, "q", "h", "f")
 		l.ana.move(l.b, "a", "b") // before the backup has an m-line
 		one, two := joinLiveKit(t, l.a, "one", true), joinLiveKit(t, l.b, "two", false)
 		flows := func() {
@@ -201,23 +200,6 @@ func TestTheBackupOutlastsMoves(t *testing.T) {
 			t.Error("a move has restarted the backup")
 		}
 		joinLiveKit(t, l.b, "late", true).plays(t, "VP8")
-	})
-}
-
-func TestANodeWithoutBackupsForwardsTheMainCodec(t *testing.T) {
-	sfupeer.Simulate(t, func(t *testing.T) {
-		l := newBackupLab(t, true)
-		c := joinLiveKit(t, l.a, "ben", true)
-		c.plays(t, "VP8")
-		c.move(l.b, "a", "b")
-		wait.For(t, "the older node refuses the track", func() bool { return c.refused.Load() > 0 })
-		l.stopped()
-		joinLiveKit(t, l.a, "cy", true).plays(t, "VP8")
-		l.ana.move(l.b, "a", "b")
-		l.capable.plays(t, "VP9")
-		if n := l.tracksOfAna(l.b); n != 1 || c.garbled.Load() > 0 {
-			t.Errorf("%d tracks, and %d packets of another codec", n, c.garbled.Load())
-		}
 	})
 }
 

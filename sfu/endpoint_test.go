@@ -32,7 +32,7 @@ func newComponent(id string) *component {
 }
 
 func (c *component) Info() sfu.EndpointInfo {
-	return sfu.EndpointInfo{ID: c.id, Type: sfu.TypeFile, Metadata: "a file"}
+	return sfu.EndpointInfo{ID: c.id, Type: "file", Metadata: "a file"}
 }
 func (c *component) Notify(n sfu.Notice)  { c.notices <- n }
 func (c *component) Evicted(reason error) { c.evicted <- reason }

@@ -95,7 +95,7 @@ func (f *Feed) end(withheld bool) {
 func (f *Feed) Restart() { f.output.Load().writer.Restart() }
 
 // Write publishes a packet, unless the track is muted. Those of a video frame are forwarded together,
-// with the last one, which has the marker (RFC 3551 §4.1). Error: ErrPacketSize.
+// with the last one, which has the marker (RFC 3551 §4.1). Error: forward.ErrPacketSize.
 func (f *Feed) Write(payload []byte, timestamp uint32, marker bool) error {
 	o := f.output.Load()
 	if o.withheld || o.track.MutedBy() != "" {

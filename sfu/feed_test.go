@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/sfu"
+	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
 // TestFeed: what one component publishes, another one and a browser's peer receive, also
@@ -31,7 +32,7 @@ func TestFeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := feed.Write(make([]byte, 1600), 0, false); !errors.Is(err, sfu.ErrPacketSize) {
+	if err := feed.Write(make([]byte, 1600), 0, false); !errors.Is(err, forward.ErrPacketSize) {
 		t.Errorf("too large: %v", err)
 	}
 	_, _ = screen.next(t).(sfu.Joined)

@@ -13,7 +13,7 @@ import (
 type inbox struct {
 	since  time.Time // earlier messages are not for this client
 	cursor messagelog.Cursor
-	moved  bool // both come from the previous node
+	moved  bool // both come from the previous node, so the log has what the client has missed
 }
 
 func (i *inbox) save() *relay.SavedInbox {
@@ -48,11 +48,10 @@ func (r *Room) replayMessages(s *session) {
 		p.log.Warn("the peer may have missed messages: the room has had more than it keeps")
 	}
 	missed = slices.DeleteFunc(missed, func(e messagelog.Entry) bool {
-		m := messageOf(e)
-		if s.moves.arrived && !s.inbox.replays(m) { // see arrival.deliver
+		if s.moves.arrived && !s.inbox.moved { // see arrival.deliver
 			return true
 		}
-		return !m.isFor(p.id) || !m.numbered() && m.at.Before(p.sessionlessAt)
+		return !messageOf(e).isFor(p.id)
 	})
 	if len(missed) > 0 {
 		s.post(func() {
@@ -63,15 +62,12 @@ func (r *Room) replayMessages(s *session) {
 	}
 }
 
-// replays reports whether a session that has moved here gets a message from the log.
-func (i *inbox) replays(m Message) bool { return i.moved && m.numbered() }
-
 // deliver gives the client a message of the room, unless it has it.
 func (s *session) deliver(m Message) {
 	if m.To != "" && m.From != "" && s.peer.rules.Identity.Hidden { // the sender's node may not know that
 		return
 	}
-	if m.numbered() && (m.at.Before(s.inbox.since) || !s.inbox.cursor.Advance(m.position)) {
+	if m.at.Before(s.inbox.since) || !s.inbox.cursor.Advance(m.position) {
 		return
 	}
 	if s.moves.isNew(m.id) {

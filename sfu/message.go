@@ -33,9 +33,6 @@ func (m Message) entry() messagelog.Entry {
 	return messagelog.Entry{From: m.From, To: m.To, JSON: bytes.ToValidUTF8(m.JSON, []byte("\uFFFD")), ID: m.id, At: m.at}
 }
 
-// numbered is false for a message from a node of release 915440e2 or earlier.
-func (m Message) numbered() bool { return m.position[0] != 0 }
-
 func (m Message) isFor(id string) bool { return m.To == id || m.To == "" && m.From != id }
 
 // Send delivers a message. It reports false when its one receiver is not in the room, or when too many
@@ -83,10 +80,6 @@ func (r *Room) awaits(e messagelog.Entry) bool {
 func (r *Room) receive(m Message) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !m.numbered() {
-		m.at = time.Now()
-		r.engine.messageStore.With(func(l *messagelog.Log) { l.Keep(r.id, m.entry()) })
-	}
 	r.deliver(m)
 }
 

@@ -24,8 +24,7 @@ type relayed struct {
 	mail  chan []byte
 	trunk atomic.Value // its id
 
-	partitioned  atomic.Bool // its mail is discarded
-	lacksBackups atomic.Bool // it ignores the fields about them, as release 24202af3 does
+	partitioned atomic.Bool // its mail is discarded
 }
 
 // shareRoom shares a room between two engines, a and b, over a trunk that takes the path.
@@ -57,9 +56,6 @@ func (r *relayed) readMail(t testing.TB, from string) {
 		case m := <-r.mail:
 			if r.partitioned.Load() {
 				continue
-			}
-			if r.lacksBackups.Load() {
-				m = bytes.ReplaceAll(m, []byte(`"Backup`), []byte(`"Unknown`))
 			}
 			if len(m) < 8<<10 { // offers and answers are small, and decoding large packets twice is slow under the race detector
 				var head struct{ Trunk string }

@@ -123,7 +123,7 @@ func serverEvents() []Message {
 		OfferData{Types: TrackTypes{Audio: 1}, Turns: []Turn{{Addr: "127.0.0.1", Port: 50000, Transport: "udp", Password: "pw", Username: "1:p"}}},
 		SDPAnswer{Type: "answer", SDP: "v=0\r\n", MidTracks: map[string]string{"0": "t"}},
 		ServerCandidate{Candidate: "candidate:1"},
-		EncodingSwitched{EndpointID: "q", TrackID: "t", Encoding: "h", Reason: ReasonOther},
+		EncodingSwitched{EndpointID: "q", TrackID: "t", Encoding: "h", Reason: "other"},
 		VADNotification{TrackID: "t", Status: "speech"},
 		BandwidthEstimation{Estimation: 300000},
 	}

@@ -86,7 +86,6 @@ type connection struct {
 	sources []*mediaclient.Source
 	offers  int
 	servers string // the TURN servers of the last round
-	offer   object // the last sdpOffer event
 	answer  string
 
 	mu      sync.Mutex
@@ -275,7 +274,11 @@ func (c *client) await(name string) event {
 // follows the effects of everything before the ping. Neither is recorded.
 func (c *client) flush() {
 	c.t.Helper()
-	if c.socket != nil {
+	switch {
+	case c.socket == nil:
+	case c.oneOffer:
+		c.flushHTTP()
+	default:
 		c.transmit(encode(c.t, object{"type": "ping", "data": object{"received": c.received}}))
 		c.await("pong")
 	}
@@ -363,11 +366,7 @@ func (c *client) sendOffer() {
 	restart := m.offers > 0 && (!c.extensions || m.servers != string(asked.IntegratedTurnServers))
 	m.servers = string(asked.IntegratedTurnServers)
 	m.offers++
-	offer, err := m.pc.CreateOffer(&webrtc.OfferOptions{ICERestart: restart})
-	check(c.t, err)
-	check(c.t, m.pc.SetLocalDescription(offer))
-	// An ICE restart gathers from CreateOffer on, and GatheringCompletePromise can then miss the end.
-	wait.For(c.t, c.id+" gathers candidates", func() bool { return m.pc.ICEGatheringState() == webrtc.ICEGatheringStateComplete })
+	offer := c.createOffer(restart)
 
 	mids, metadata, bitrates, devices := object{}, object{}, object{}, object{}
 	for _, s := range m.sources {
@@ -381,16 +380,26 @@ func (c *client) sendOffer() {
 	}
 	// The server recognizes libwebrtc by this origin, and makes checkpoints only for that.
 	sdp := strings.Replace(offer.SDP, "IN IP4 0.0.0.0", "IN IP4 127.0.0.1", 1)
-	m.offer = object{"sdpOffer": object{"type": "offer", "sdp": sdp}, "midToTrackId": mids, "trackIdToTrackMetadata": object{}}
-	if !c.oneOffer {
-		m.offer["trackIdToTrackMetadata"] = metadata
-		m.offer["trackIdToTrackBitrates"] = bitrates
+	event := object{
+		"sdpOffer": object{"type": "offer", "sdp": sdp}, "midToTrackId": mids,
+		"trackIdToTrackMetadata": metadata, "trackIdToTrackBitrates": bitrates,
 	}
 	if c.extensions {
-		m.offer["trackIdToSource"] = devices
-		m.offer["offerNumber"] = m.offers
+		event["trackIdToSource"] = devices
+		event["offerNumber"] = m.offers
 	}
-	c.sayCustom("sdpOffer", m.offer)
+	c.sayCustom("sdpOffer", event)
+}
+
+func (c *client) createOffer(restart bool) webrtc.SessionDescription {
+	c.t.Helper()
+	m := c.media
+	offer, err := m.pc.CreateOffer(&webrtc.OfferOptions{ICERestart: restart})
+	check(c.t, err)
+	check(c.t, m.pc.SetLocalDescription(offer))
+	// An ICE restart gathers from CreateOffer on, and GatheringCompletePromise can then miss the end.
+	wait.For(c.t, c.id+" gathers candidates", func() bool { return m.pc.ICEGatheringState() == webrtc.ICEGatheringStateComplete })
+	return offer
 }
 
 func (c *client) addReceivers(media webrtc.RTPCodecType, count int) {

@@ -1,7 +1,6 @@
 package transcript_test
 
 import (
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -259,36 +258,6 @@ func TestPoolClient(t *testing.T) {
 	s.compare("pool.txt")
 }
 
-// addHTTPPeer adds the peer of a WHIP encoder, or of a WHEP player if source is not empty. The channel
-// is closed when the server reports the client as lost.
-func (s *scenario) addHTTPPeer(c *client, source string) <-chan struct{} {
-	lost := make(chan struct{})
-	s.addPeer(c, sfu.PeerOptions{OneOffer: &sfu.OneOffer{
-		Takes: func(owner string) bool { return owner == source },
-		Lost: func() {
-			s.report("Lost " + c.id)
-			close(lost)
-		},
-	}})
-	return lost
-}
-
-// post says what the HTTP handler does for a POST. accepted is the event that follows connect.
-func post(c *client, accepted string, sources ...*mediaclient.Source) {
-	c.connect()
-	c.await(accepted)
-	c.publish(sources...)
-	c.await("offerData")
-	c.negotiate()
-}
-
-// patch sends the last offer with new ICE credentials, as the HTTP handler does for an ICE restart.
-func patch(c *client) {
-	description := c.media.offer["sdpOffer"].(object)
-	description["sdp"] = regexp.MustCompile(`a=ice-ufrag:\S+`).ReplaceAllString(description["sdp"].(string), "a=ice-ufrag:restarted")
-	c.sayCustom("sdpOffer", c.media.offer)
-}
-
 func TestWHIP(t *testing.T) {
 	t.Parallel()
 	s := newScenario(t)
@@ -297,7 +266,7 @@ func TestWHIP(t *testing.T) {
 	s.step("bob joins", func() { s.join(bob) })
 	s.step("an encoder publishes simulcast with rids of its own", func() {
 		lost = s.addHTTPPeer(whip, "")
-		post(whip, "connected", microphone("audio"), camera("video", "0", "1", "2"))
+		whip.post(microphone("audio"), camera("video", "0", "1", "2"))
 	}, flows(bob, "0", "1"))
 	s.step("cy joins late", func() { s.join(cy) }, flows(cy, "0", "1"))
 	s.step("bob publishes, and the encoder is not asked for an offer", func() { bob.publish(microphone("voice")) }, flows(cy, "2"))
@@ -307,10 +276,10 @@ func TestWHIP(t *testing.T) {
 	s.step("the encoder loses the permission for video", func() { whip.setRules(func(r *sfu.Rules) { r.Permissions.PublishVideo = false }) })
 	s.step("the encoder regains it", func() { whip.setRules(func(r *sfu.Rules) { r.Permissions.PublishVideo = true }) }, flows(bob, "1"))
 	s.step("the encoder posts again, without simulcast", func() {
-		post(whip, sfu.EventSuccessor, microphone("audio-2"), camera("video-2"))
-		whip.await(sfu.EventReplaced)
+		whip.post(microphone("audio-2"), camera("video-2"))
+		whip.awaitReplacement()
 	})
-	s.step("the encoder restarts ICE", func() { patch(whip) })
+	s.step("the encoder restarts ICE", func() { whip.patch() })
 	s.step("the encoder stops, and is lost after ten seconds", func() {
 		whip.media.close()
 		wait.Receive(t, "the encoder is lost", lost)
@@ -332,10 +301,10 @@ func TestWHEP(t *testing.T) {
 		bob.await("offerData")
 		bob.publish(microphone("voice"))
 	}, flows(bob, "1", "2"), flows(ana, "2"))
-	s.step("a player watches ana, and gets the high layer", func() {
+	s.step("a player watches ana", func() {
 		s.addHTTPPeer(whep, "ana")
-		post(whep, "connected")
-	}, flows(whep, "0", "1"), notified(whep, "encodingSwitched", `"trackId":"cam","encoding":"h"`))
+		whep.post()
+	}, flows(whep, "0", "1"))
 	s.step("bob disconnects", func() { bob.say("disconnect", nil) })
 	s.step("ana changes metadata", func() {
 		ana.say("updateEndpointMetadata", object{"metadata": object{"name": "Ana"}})
@@ -354,8 +323,8 @@ func TestWHEP(t *testing.T) {
 		ana.publish(microphone("mic"), camera("cam-2"))
 	}, flows(whep, "0", "1"))
 	s.step("the player posts again", func() {
-		post(whep, sfu.EventSuccessor)
-		whep.await(sfu.EventReplaced)
+		whep.post()
+		whep.awaitReplacement()
 	}, flows(whep, "0", "1"))
 	s.step("the player's resource is deleted", func() { s.remove(whep) }, receives("endpointRemoved", ana))
 	s.compare("whep.txt")

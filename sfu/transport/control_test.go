@@ -25,7 +25,7 @@ func TestMovesKeepTheSRTCPReplayWindow(t *testing.T) {
 		client, err := psrtp.CreateContext(k.Key, k.Salt, profile)
 		check(err)
 		keys := append(binary.BigEndian.AppendUint16(nil, uint16(profile)), material...)
-		wire := []byte(`{"Indexes":{}}`) // as from release 915440e2
+		wire := []byte(`{"Indexes":{}}`) // no SRTCP has arrived yet
 		var sent [][]byte
 		for node, packets := range []int{3, 0, 2} {
 			session, err := listen(t, Options{}).NewSession("peer", silent{})

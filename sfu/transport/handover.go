@@ -16,7 +16,7 @@ import (
 type Inherited struct {
 	Fingerprint string            // by which the client knows the server
 	Indexes     map[uint32]uint64 // the highest that has arrived, by SSRC
-	// ControlIndexes is the same for SRTCP. Release 915440e2 neither sends nor reads it.
+	// ControlIndexes is the same for SRTCP.
 	ControlIndexes map[uint32]uint32 `json:",omitempty"`
 	// GCM says that the client has negotiated AES-GCM. Unlike the keys, it is part of a checkpoint.
 	GCM bool `json:",omitzero"`

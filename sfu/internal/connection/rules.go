@@ -95,7 +95,7 @@ func (p *Publisher) mutes(u *publication, muted []string) bool {
 	info := u.Config().TrackInfo
 	source := MutedSource(info)
 	byID, bySource := slices.Contains(muted, info.ID), slices.Contains(muted, source)
-	// An owner node of release 1528153 unmutes a track by removing only its id.
+	// A track that was muted by its id is unmuted by removing that id, even if its source stays listed.
 	u.exempt = bySource && (u.exempt || byID)
 	if bySource && info.Source == "" && !u.mutedByServer() {
 		for _, other := range p.tracks { // a track beside the muted one does not replace it

@@ -5,10 +5,6 @@ import (
 	"time"
 )
 
-// unknownSource has the messages from a node that did not record their sources. They go before all
-// other reliable ones, which keeps the order of each source.
-const unknownSource = "\x00"
-
 // backlog is the messages that wait for a channel to open, or for room in the flight. Its flows get
 // equal shares of the bytes (weighted fair queueing), so a short message does not wait for a file.
 type backlog struct {
@@ -76,13 +72,9 @@ func (q *backlog) pop(f *flow) waiting {
 
 // next removes the message whose turn it is, among the flows that are ready. Without one, the flow is nil.
 func (q *backlog) next(ready func(*flow) bool) (first *flow, m waiting) {
-	var inherited []string // labels; put adds such a flow before the others
 	for _, f := range q.flows {
-		if (first == nil || f.finish() < first.finish()) && (f.lossy || !slices.Contains(inherited, f.label)) && ready(f) {
+		if (first == nil || f.finish() < first.finish()) && ready(f) {
 			first = f
-		}
-		if f.source == unknownSource {
-			inherited = append(inherited, f.label)
 		}
 	}
 	if first == nil {
@@ -120,11 +112,7 @@ func (q *backlog) take() (messages map[string][][]byte, sources map[string][]str
 func (q *backlog) put(messages map[string][][]byte, sources map[string][]string) {
 	for label, list := range messages {
 		for i, payload := range list {
-			id := flowID{label: label, source: unknownSource}
-			if i < len(sources[label]) {
-				id.source = sources[label][i]
-			}
-			q.push(id, waiting{payload: payload})
+			q.push(flowID{label: label, source: sources[label][i]}, waiting{payload: payload})
 		}
 	}
 }

@@ -35,7 +35,7 @@ type State struct {
 type snapshot struct {
 	Association *association
 	Backlog     map[string][][]byte
-	Sources     map[string][]string // of each message in Backlog; release 24202af3 has none
+	Sources     map[string][]string // of each message in Backlog
 }
 
 // Pause stops calling Receive. The client's messages wait, for Resume or in the State, and sending

@@ -1,8 +1,6 @@
 package datachannel
 
 import (
-	"bytes"
-	"encoding/gob"
 	"slices"
 	"sync"
 	"testing"
@@ -113,33 +111,6 @@ func TestSourcesTakeTurns(t *testing.T) {
 		if want := int64(400*(15_000+entryCost) + 60*(100+entryCost)); taken < want || taken > want+60*(100+entryCost) {
 			t.Errorf("the backlog and the taken bytes add up to %d", taken)
 		}
-	})
-}
-
-// Release 24202af3 has one queue, without sources.
-func TestBacklogOfAnOlderNodeGoesFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, 0, fast)
-		c := w.connect()
-		w.dial(0, "reliable")
-		time.Sleep(time.Second)
-		var old snapshot
-		check(t, gob.NewDecoder(bytes.NewReader(c.Stop().Sealed)).Decode(&old))
-		old.Backlog = map[string][][]byte{}
-		c = w.node(nil)
-		for n := range 40 {
-			if n < 20 {
-				old.Backlog["reliable"] = append(old.Backlog["reliable"], numbered(n))
-			} else {
-				check(t, c.Send(reliably("reliable", numbered(n))))
-			}
-		}
-		var plain bytes.Buffer
-		check(t, gob.NewEncoder(&plain).Encode(old))
-		check(t, c.restore(w, State{Sealed: plain.Bytes()}))
-		state := c.Stop()
-		check(t, w.node(nil).restore(w, state))
-		w.expect(0, 40)
 	})
 }
 

@@ -39,8 +39,8 @@
 // A dialect that embeds NoContinuity and has no Mover cannot resume or move. To support moves, implement
 // both interfaces and add a TestMoveForgetsNoField.
 //
-// Frames may go from the signaling node to another media node, and an older release would take them for
-// Fishjam's. Each node therefore advertises Engine.Dialects. A node that lacks a dialect gets no room
+// Frames may go from the signaling node to another media node, which must know their dialect.
+// Each node therefore advertises Engine.Dialects. A node that lacks a dialect gets no room
 // that is created with it, and does not become the media node or standby of its clients. If such a node
 // has a room that does not span nodes, a join fails with admit.ErrNoDialect. Package whip needs none of
 // this, because the node that gets its request is always the media node.

@@ -149,7 +149,7 @@ const (
 // MaxMessage is the size of the largest message, in bytes of JSON.
 const MaxMessage = signal.MaxMessage
 
-// These values are the same in every dialect. Releases have published them in package signal.
+// These values are the same in every dialect.
 type (
 	// Permissions says what a peer may do.
 	Permissions = signal.Permissions

@@ -95,7 +95,7 @@ func TestMoveRepairsUplinkLoss(t *testing.T) {
 	}
 }
 
-// Older nodes do not respond, and a publisher may not have the packet any more.
+// A publisher may not have the packet any more.
 func TestBackfillFallsBackToAKeyFrame(t *testing.T) {
 	m := beforeMove(t, 0, 1)
 	m.move(3)

@@ -21,7 +21,7 @@ type Description struct {
 	Encrypted bool      `json:",omitzero"`
 	Audience  *Audience `json:",omitzero"`
 
-	// Backup is nested, so that a node of release 24202af3 sees one track.
+	// Backup is the same track in another codec.
 	Backup *Description `json:",omitzero"`
 }
 

@@ -25,19 +25,19 @@ type Demand struct {
 	Label     uint32
 	Variants  uint32
 	KeyFrames uint32 `json:",omitzero"`
-	// Joining says that KeyFrames are for joining subscribers. Older nodes omit and ignore it.
+	// Joining says that KeyFrames are for joining subscribers.
 	Joining bool `json:",omitzero"`
-	// Highest is the highest layer that a subscriber targets, for dynacast. Older nodes omit it.
+	// Highest is the highest layer that a subscriber targets, for dynacast.
 	Highest string `json:",omitzero"`
-	// Cache asks for the keyframe cache of each variant that starts. Older nodes cannot use it.
+	// Cache asks for the keyframe cache of each variant that starts.
 	Cache bool `json:",omitzero"`
 	// From is, for each variant, the oldest packet that a subscriber is missing; 0: none.
 	From [MaxVariants]uint64 `json:",omitzero"`
-	// Missing has single packets of each variant, see backfill.go. Older nodes omit and ignore it.
+	// Missing has single packets of each variant, see backfill.go.
 	Missing map[int][]uint64 `json:",omitzero"`
 	// Contested says that the track competes for audio slots, so its level must be measured.
 	Contested bool `json:",omitzero"`
-	// FEC says that subscribers lose audio that only the publisher can protect. Older nodes omit and ignore it.
+	// FEC says that subscribers lose audio that only the publisher can protect.
 	FEC bool `json:",omitzero"`
 	// Needed says that a backup has subscribers. They choose no variant before its publisher sends one.
 	Needed bool `json:",omitzero"`

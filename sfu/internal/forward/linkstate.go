@@ -21,7 +21,7 @@ type Reception struct {
 	TransportNumber, SendTime uint8
 	Lines                     []lineState
 	Sources                   []sourceState
-	// BackupSources are apart because release 24202af3 refuses an SSRC whose m-line it does not know.
+	// BackupSources are those of backup codecs.
 	BackupSources []sourceState `json:",omitzero"`
 }
 

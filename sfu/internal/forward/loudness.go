@@ -22,8 +22,7 @@ const (
 // loudness ranks an audio track among the speakers of its room, by the time at which its score from a
 // voice.Meter runs out.
 type loudness struct {
-	measured atomic.Bool   // until is kept up to date, which nodes of release 1528153 do not do
-	byPeak   atomic.Bool   // until follows the peak level, as on nodes of release 915440e2
+	measured atomic.Bool   // until is kept up to date
 	until    atomic.Int64  // monotonic nanoseconds
 	onset    atomic.Uint64 // extended number of the packet that leads into the newest onset
 	onsetAt  atomic.Int64
@@ -104,15 +103,12 @@ func AudibleUntil(t *Track, now int64) int64 {
 	switch {
 	case t.MutedBy() != "":
 		return 0
-	case speech && (t.loudness.byPeak.Load() || !t.loudness.measured.Load()):
+	case speech && !t.loudness.measured.Load():
 		return now + voice.Fluent
 	case t.loudness.measured.Load():
 		return max(t.loudness.until.Load(), 1)
-	case !t.shadow || t.variants[0].Measured() == 0:
-		return 1
 	}
-	// A node of release 1528153 sends only voice activity, which misses quiet speakers.
-	return now + voice.Steady(assumedLevel)
+	return 1
 }
 
 // lead is the packet with which a slot should begin, or 0 if there is no recent onset after since.
@@ -128,7 +124,7 @@ type loudnessFacts struct {
 	Audible  int64  `json:",omitzero"`
 	Onset    uint64 `json:",omitzero"`
 	OnsetAge int64  `json:",omitzero"`
-	BySpeech bool   `json:",omitzero"` // see loudness.byPeak
+	BySpeech bool   `json:",omitzero"` // a flag that is always set and never read: release 0.8.0 ranks by voice activity without it
 	NoLevels bool   `json:",omitzero"` // see loudness.reported
 	Peak     uint8  `json:",omitzero"`
 }
@@ -147,12 +143,10 @@ func (l *loudness) facts(now int64) *loudnessFacts {
 
 func (l *loudness) takeFacts(f *loudnessFacts, now int64) {
 	if f == nil {
-		l.changed() // its packets may have begun
 		return
 	}
 	l.reported.Store(!f.NoLevels) // before measured, for LacksLevels
 	l.measured.Store(true)
-	l.byPeak.Store(!f.BySpeech)
 	l.mu.Lock()
 	l.peak = peak{decibels: min(f.Peak, voice.Silence), at: now}
 	l.mu.Unlock()

@@ -40,9 +40,6 @@ func Level(t *Track) float32 {
 		now = t.socket.Now()
 	}
 	decibels := t.loudness.peakAt(now)
-	if speech, _ := t.Speech(); speech && decibels == 0 { // nodes of release 915440e2 send no peak
-		decibels = voice.Silence - assumedLevel
-	}
 	if decibels == 0 || t.MutedBy() != "" {
 		return 0
 	}

@@ -144,9 +144,6 @@ func (l *Log) Append(room string, e Entry, awaited func(Entry) bool, done func(c
 	return e, true
 }
 
-// Keep stores a message without a position. It is not copied to other nodes.
-func (l *Log) Keep(room string, e Entry) { l.add(l.room(room, e.At), e) }
-
 // Since lists a room's messages from a time on. complete is false if some were dropped for space.
 func (l *Log) Since(room string, since time.Time) (entries []Entry, complete bool) {
 	r := l.rooms[room]

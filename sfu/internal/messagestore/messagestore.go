@@ -16,8 +16,8 @@ import (
 type Relay interface {
 	// Later wakes the relay's goroutine, which then runs a function unless that is nil.
 	Later(fn func())
-	// PassOn is called only by such a function.
-	PassOn(room string, e messagelog.Entry)
+	// ShareMessages is called only by such a function.
+	ShareMessages(room string)
 }
 
 // Store gives the engine's message log a lock and a clock.
@@ -78,7 +78,7 @@ func (s *Store) Accept(room string, m messagelog.Entry, awaited func(messagelog.
 	m.ID, m.At = random.ID(), time.Now()
 	s.With(func(l *messagelog.Log) { e, ok = l.Append(room, m, awaited, done) })
 	if relay := s.relay.Load(); relay != nil && ok {
-		(*relay).Later(func() { (*relay).PassOn(room, e) })
+		(*relay).Later(func() { (*relay).ShareMessages(room) })
 	}
 	return e, ok
 }

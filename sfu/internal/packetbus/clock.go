@@ -21,11 +21,8 @@ func (c *clock) read(now time.Time) time.Duration {
 	return now.Sub(c.start).Truncate(time.Millisecond)
 }
 
-// delay takes the other node's reading, which is 0 if it is of release 24202af3.
+// delay takes the other node's reading.
 func (c *clock) delay(sent time.Duration, now time.Time) time.Duration {
-	if sent == 0 {
-		return 0
-	}
 	difference := c.read(now) - sent
 	if c.periodAt.IsZero() {
 		c.least[0] = difference

@@ -151,17 +151,6 @@ func TestBackendIsRefusedOnlyForAFullReceiver(t *testing.T) {
 	}
 }
 
-// Release 24202af3 sends no credits and ignores them.
-func TestNodeWithoutCredits(t *testing.T) {
-	w := distant(t)
-	w.pipe("b", "a").old = true
-	sender, slow := w.join("sender", "a"), w.joinSlow("slow", "b", 250_000)
-	w.run(time.Second)
-	sender.send(667, chunk, true)
-	w.await(8*time.Second, sender)
-	w.await(40*time.Second, slow)
-}
-
 func TestLossyPacketsPassATransfer(t *testing.T) {
 	for rate, arrive := range map[int]int{10_000_000: 490, 100_000: 50} {
 		w := newWorld(t, 1, pipe{delay: 120 * time.Millisecond, rate: rate}, "a", "b")

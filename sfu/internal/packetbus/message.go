@@ -40,10 +40,9 @@ type Message struct {
 	// Clock is the time since the sender made its link.
 	Clock time.Duration `json:",omitzero"`
 	// Part begins or continues the first payload of the next batch.
-	Part  []byte `json:",omitzero"`
-	Batch *batch `json:",omitzero"`
-	Acks  []ack  `json:",omitzero"`
-	// Release 24202af3 neither sends nor reads Credits.
+	Part    []byte    `json:",omitzero"`
+	Batch   *batch    `json:",omitzero"`
+	Acks    []ack     `json:",omitzero"`
 	Credits []credits `json:",omitzero"`
 }
 

@@ -30,7 +30,6 @@ type pipe struct {
 	rate         int     // bytes per second; 0: unlimited
 	loss         float64 // of messages, as in a reconnection
 	cut          bool
-	old          bool // it drops credits
 	freeAt       time.Time
 	longestQueue time.Duration
 	messages     int
@@ -246,9 +245,7 @@ func (w *world) transmit(from string, m Message) {
 		p.freeAt = p.freeAt.Add(time.Duration(size) * time.Second / time.Duration(p.rate))
 	}
 	p.longestQueue = max(p.longestQueue, p.freeAt.Sub(w.now))
-	if m.Node = from; p.old {
-		m.Credits = nil
-	}
+	m.Node = from
 	w.after(p.freeAt.Sub(w.now)+p.delay, func() { w.nodes[to].Receive(m, w.now) })
 }
 

@@ -33,7 +33,7 @@ type Report = withDialect[ReportParts]
 // ReportParts are the fields of a report that no dialect owns.
 type ReportParts struct {
 	Messages    []uint64         // delivered since the move began
-	Inbox       *SavedInbox      `json:",omitzero"` // nil in a checkpoint, and from release 915440e2
+	Inbox       *SavedInbox      `json:",omitzero"` // nil in a checkpoint
 	Packets     *packetbus.Saved `json:"PacketPort,omitzero"`
 	Metadata    json.RawMessage
 	Permissions dialect.Permissions

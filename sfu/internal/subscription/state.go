@@ -65,7 +65,7 @@ func (b *table) Stop() State { return b.stop(b.Save()) }
 func (p *pool) Save() State {
 	state := p.table.Save()
 	state.Pool = &poolState{p.size, p.formats, p.shown, p.ready}
-	for i, l := range p.slots { // as in release 915440e2: a pool's slot may take a track as soon as it has an m-line
+	for i, l := range p.slots { // a pool's slot may take a track as soon as it has an m-line
 		state.Slots[i].Idle = l.mid != ""
 	}
 	return state

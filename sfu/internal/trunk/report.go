@@ -7,14 +7,11 @@ import (
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 
-// Names of RTCP APP packets. A poll replaces the ping toward a node that has announced reports.
+// Names of RTCP APP packets.
 const (
-	pingName   = "ping"
-	pongName   = "pong"
 	pollName   = "poll"
 	reportName = "rprt"
 
-	pingSize   = 8
 	pollSize   = 16
 	reportSize = 40
 )

@@ -4,8 +4,7 @@ import "github.com/pion/rtcp"
 
 const secretName = "keys"
 
-// SendSecret sends bytes that fit into a datagram, encrypted as SRTCP. They may be lost. Nodes of
-// release 1528153 ignore them, unless there are eight.
+// SendSecret sends bytes that fit into a datagram, encrypted as SRTCP. They may be lost.
 func (t *Trunk) SendSecret(secret []byte) {
 	t.control(&rtcp.ApplicationDefined{Name: secretName, Data: secret})
 }

@@ -65,7 +65,6 @@ type Trunk struct {
 	failure    atomic.Pointer[error]
 	takeSecret atomic.Pointer[func([]byte)]
 	idle       atomic.Bool
-	polls      atomic.Bool
 	need       atomic.Int32
 	budget     atomic.Int64
 	mediaBytes atomic.Int64 // sent, with headers
@@ -114,9 +113,6 @@ func (t *Trunk) Err() error {
 	}
 	return nil
 }
-
-// EnableReports says that the other end responds to polls. Without them there is no budget.
-func (t *Trunk) EnableReports() { t.polls.Store(true) }
 
 // Budget is the bitrate that media may take, in bit/s; 0: unlimited.
 func (t *Trunk) Budget() int { return int(t.budget.Load()) }
@@ -181,11 +177,7 @@ func (t *Trunk) Tick(now int64) {
 func (t *Trunk) sentBytes() int64 { return t.mediaBytes.Load() + t.extraBytes }
 
 func (t *Trunk) ping(now int64) {
-	if t.polls.Load() {
-		t.control(&rtcp.ApplicationDefined{Name: pollName, Data: appendWords(nil, now, t.sentBytes())})
-	} else {
-		t.control(&rtcp.ApplicationDefined{Name: pingName, Data: appendWords(nil, now)})
-	}
+	t.control(&rtcp.ApplicationDefined{Name: pollName, Data: appendWords(nil, now, t.sentBytes())})
 }
 
 // RTCP implements transport.Handler.
@@ -206,10 +198,6 @@ func (t *Trunk) takeControl(name string, data []byte, arrival int64) {
 	switch take := t.takeSecret.Load(); {
 	case name == secretName && take != nil:
 		(*take)(data)
-	case name == pingName:
-		t.control(&rtcp.ApplicationDefined{Name: pongName, Data: data})
-	case name == pongName && len(data) == pingSize:
-		t.noteRoundTrip(arrival - word(data, 0))
 	case name == pollName && len(data) == pollSize:
 		t.control(&rtcp.ApplicationDefined{Name: reportName, Data: t.reception.respond(data, arrival)})
 	case name == reportName && len(data) == reportSize:

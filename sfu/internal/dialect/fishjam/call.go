@@ -12,31 +12,14 @@ import (
 
 // call is the signaling of one session.
 type call struct {
-	socket     *socket
-	session    dialect.Session
-	features   features
-	negotiator negotiator
+	socket   *socket
+	session  dialect.Session
+	features features
+	rounds   *rounds
 }
 
-// negotiator decides when the client offers.
-type negotiator interface {
-	// needed says that the server wants other m-lines.
-	needed()
-	// requested takes renegotiateTracks.
-	requested()
-	// offered takes sdpOffer. An error ends the session.
-	offered(signal.SDPOffer) error
-	// applied takes answerApplied.
-	applied()
-	// arrived follows a move to this node.
-	arrived()
-	connection(connection.Event)
-	busy() bool
-	mover() dialect.Mover
-}
-
-func (c *call) Negotiating() bool    { return c.negotiator.busy() }
-func (c *call) Mover() dialect.Mover { return c.negotiator.mover() }
+func (c *call) Negotiating() bool    { return c.rounds.busy() }
+func (c *call) Mover() dialect.Mover { return mover{c.rounds} }
 
 // tell sends an event that changes what the client knows.
 func (c *call) tell(m signal.Message) {
@@ -57,13 +40,13 @@ func (c *call) handle(e signal.Event) {
 	publisher := c.session.Connection().Publisher()
 	switch e := e.(type) {
 	case signal.RenegotiateTracks:
-		c.negotiator.requested()
+		c.rounds.requested()
 	case signal.SDPOffer:
-		if err := c.negotiator.offered(e); err != nil {
+		if err := c.rounds.offered(e); err != nil {
 			c.session.Fail(err)
 		}
 	case signal.AnswerApplied:
-		c.negotiator.applied()
+		c.rounds.applied()
 	case signal.NegotiationFailed:
 		c.socket.peer.CountFailure(e.Cause, cmp.Or(e.Detail, "none"))
 	case signal.UpdateEndpointMetadata:

@@ -31,8 +31,6 @@ type report struct {
 // mover implements dialect.Mover.
 type mover struct{ r *rounds }
 
-func (r *rounds) mover() dialect.Mover { return mover{r} }
-
 func (m mover) BeginMove(servers []connection.Server, held func(*connection.Negotiation)) {
 	r := m.r
 	if !r.status().Open { // it has no candidates to gather

@@ -143,19 +143,3 @@ func TestInvalidOfferEndsTheSession(t *testing.T) {
 		t.Errorf("got %v and %q", c.Session.Err, c.Failures)
 	}
 }
-
-func TestOneOfferIsNeverAskedAgain(t *testing.T) {
-	c := newClient(t)
-	c.Given.Takes = func(string) bool { return false }
-	c.Given.Lost = func() {}
-	c.say("connect", fishjamSDK)
-	c.sayCustom("renegotiateTracks", "{}")
-	c.got("connected", "offerData")
-	c.offer("mic", 0)
-	c.answered("mic")
-	c.Client().Subscription(subscription.NegotiationNeeded{})
-	c.Session.Pass(time.Minute)
-	c.got()
-	c.say("connect", fishjamSDK)
-	c.got(EventSuccessor)
-}

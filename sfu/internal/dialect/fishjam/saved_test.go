@@ -20,7 +20,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"id":       "Report.ResumeID",
 		"sent":     "Report.Acknowledged Report.Events",
 	}, saved.Transient{"they belong to a websocket of this node": "uncounted next"})
-	saved.Check[call, state](t, saved.As{"features": "Snapshot", "negotiator": "Report"}, saved.Transient{"they belong to this node": "socket session"})
+	saved.Check[call, state](t, saved.As{"features": "Snapshot", "rounds": "Report"}, saved.Transient{"they belong to this node": "socket session"})
 	saved.Check[rounds, state](t, saved.As{"again": "Report.Again", "wanted": "Report.Wanted"}, saved.Transient{
 		"they belong to this node":                  "call move timers",
 		"a move ends the round":                     "state crossed retries requests deferred since answeredAt",

@@ -113,7 +113,7 @@ func TestOnlyASilentPublisherIsLost(t *testing.T) {
 func TestDependentParticipantsAreNotCounted(t *testing.T) {
 	c := newClient(t, everything())
 	for id, attributes := range map[string]dialect.Identity{
-		"ana": {}, "bot": {Attributes: `{"fjordAuxiliary":true}`}, "agent of release 24202af3": {Attributes: `{"livekitKind":"agent"}`},
+		"ana": {}, "bot": {Attributes: `{"fjordAuxiliary":true}`}, "agent": {Attributes: `{"livekitKind":"agent"}`},
 	} {
 		c.room(&dialect.EndpointAdded{Endpoint: dialect.EndpointInfo{ID: id, Type: "webrtc", Identity: attributes}})
 	}

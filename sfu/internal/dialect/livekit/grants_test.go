@@ -92,8 +92,7 @@ func TestRecordOutranksTheTokenAndCommands(t *testing.T) {
 	}
 }
 
-// Release 24202af3 reads and writes only Granted and Recorder.
-func TestMoveKeepsTheGrantsBetweenReleases(t *testing.T) {
+func TestMoveKeepsTheGrants(t *testing.T) {
 	may := &lkpb.ParticipantPermission{CanPublish: true, CanPublishSources: []lkpb.TrackSource{lkpb.TrackSource_SCREEN_SHARE_AUDIO}, Recorder: true}
 	from, to := newClient(t, may), newClient(t, everything())
 	snapshot, _ := json.Marshal(from.call().move.Snapshot())
@@ -101,13 +100,11 @@ func TestMoveKeepsTheGrantsBetweenReleases(t *testing.T) {
 	if !bytes.Contains(snapshot, []byte(`"Recorder":true`)) {
 		t.Errorf("%s", snapshot)
 	}
-	for _, text := range [][]byte{report, bytes.Replace(report, []byte(`"Further"`), []byte(`"Unknown"`), 1)} {
-		if err := to.call().move.Continue(text, false); err != nil {
-			t.Fatal(err)
-		}
-		if to.room(dialect.PermissionsChanged{Permissions: lk.Permissions(may)}); !proto.Equal(to.call().self.Profile.Permission, may) {
-			t.Errorf("%v after %s", to.call().self.Profile.Permission, text)
-		}
+	if err := to.call().move.Continue(report, false); err != nil {
+		t.Fatal(err)
+	}
+	if to.room(dialect.PermissionsChanged{Permissions: lk.Permissions(may)}); !proto.Equal(to.call().self.Profile.Permission, may) {
+		t.Errorf("%v after %s", to.call().self.Profile.Permission, report)
 	}
 }
 

@@ -1,7 +1,6 @@
 package livekit
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"time"
@@ -166,19 +165,13 @@ func (m *move) CancelMove() {
 // wrapped has a state, whose fields would otherwise share an object with those of the connection.
 type wrapped[T any] struct{ LiveKit T }
 
-// snapshot and movedSelf have copies of the grants, which release 24202af3 keeps only in the session.
 type snapshot struct {
 	features
 	Recorder bool
 }
 
-type movedSelf struct {
-	*self
-	Granted *lkpb.ParticipantPermission
-}
-
 type report struct {
-	Self         movedSelf
+	Self         *self
 	Roster       *roster
 	Publications *publications
 	Reception    *reception
@@ -198,7 +191,7 @@ func (m *move) Report() any { return m.report() }
 func (m *move) report() wrapped[report] {
 	c := m.call
 	return wrapped[report]{LiveKit: report{
-		Self: movedSelf{&c.self, c.self.Profile.Permission}, Roster: c.roster.save(), Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
+		Self: &c.self, Roster: c.roster.save(), Publications: &c.publications, Reception: &c.reception, Negotiation: &c.negotiation, Speakers: &c.speakers,
 		Handled: c.socket.handled, Continues: c.socket.send != nil, Sequence: c.data.sequence.save(),
 	}}
 }
@@ -218,12 +211,10 @@ func (s *socket) Restore(text json.RawMessage) (dialect.Join, error) {
 
 func (m *move) Continue(text json.RawMessage, _ bool) error {
 	c, state := m.call, m.report() // its pointers lead to the parts of the call
-	state.LiveKit.Self.Granted, c.self.Further = nil, 0
 	if err := json.Unmarshal(text, &state); err != nil {
 		return err
 	}
 	c.roster.restore()
-	c.self.Further = cmp.Or(c.self.Further, lk.Further(state.LiveKit.Self.Granted))
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
 	c.data.sequence.restore(state.LiveKit.Sequence)
 	if !c.socket.continues {

@@ -2,7 +2,7 @@ package livekit
 
 import "encoding/json"
 
-// savedParticipant is a participant in the report of a move, which nodes of other releases read too.
+// savedParticipant is a participant in the report of a move.
 type savedParticipant struct {
 	Endpoint endpoint
 	SID      string
@@ -23,7 +23,7 @@ func (p *participant) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// save leaves out what a node of an earlier release does not expect.
+// save keeps only the last departure of each identity.
 func (r *roster) save() *roster {
 	r.Departed = r.lastDepartures()
 	return r

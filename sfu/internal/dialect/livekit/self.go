@@ -22,8 +22,7 @@ type self struct {
 
 	Profile     lk.Profile
 	Permissions dialect.Permissions
-	// Further follow the room's record. The token and commands set them only if a node of release
-	// 24202af3 has kept them from the record.
+	// Further begin as those of the token, and then follow the room's record.
 	Further  grant.Set
 	Identity dialect.Identity
 }
@@ -103,9 +102,6 @@ func (s *self) setPermissions(p dialect.Permissions, further grant.Set) {
 // command takes UpdateParticipant of the backend.
 func (s *self) command(c lk.Command) {
 	r := c.Update
-	if r.Permission != nil && !c.Recorded {
-		s.Further = lk.Further(r.Permission)
-	}
 	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
 	if err != nil {
 		s.call.socket.log.Warn("the backend's update of a participant is refused", "error", err)
