@@ -71,8 +71,8 @@ export function hasConfiguration(connection: RTCPeerConnection, wanted: RTCConfi
 }
 
 /**
- * Candidates for the TURN addresses that an answer lacks. Releases before 0.4.0 name only one
- * address there, and a proxy may have rewritten only those of `offerData`.
+ * Candidates for the TURN addresses that an answer lacks. A proxy may have rewritten only those of
+ * `offerData`.
  */
 export function missingCandidates(servers: TurnServer[], answer: string): RTCIceCandidateInit[] {
   return servers

@@ -53,10 +53,7 @@ export class MessageCursor {
   }
 
   note(position?: [stream: number, number: number]): void {
-    if (!position) {
-      this.since &&= performance.now(); // an older node has sent it, and a newer one would repeat it
-      return;
-    }
+    if (!position) return;
     this.last.delete(position[0]);
     this.last.set(...position);
     for (const stream of this.last.keys()) if (this.last.size > MAX_STREAMS) this.last.delete(stream);

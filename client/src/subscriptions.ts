@@ -80,7 +80,7 @@ export class Subscriptions<P, T> {
     this.listed = undefined;
     this.sent = this.declared;
     if (data.publications) this.list(data.publications);
-    else if (this.sent) console.warn("Fjord: this server is too old for selective subscription, and sends all tracks.");
+    else if (this.sent) console.warn("Fjord: this server has no selective subscription, and sends all tracks.");
     if (this.sent || this.endpoints.size || this.tracks.size) this.flush();
   }
 

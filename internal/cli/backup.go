@@ -132,7 +132,7 @@ func syncIfFile(out io.Writer) error {
 	return durable.SyncFile(file)
 }
 
-// verifyBackup is needed because release 0.4.0 sends a damaged file as it is. effect is what a damaged copy means for the target.
+// verifyBackup keeps a damaged copy from replacing a good one. effect is what a damaged copy means for the target.
 func verifyBackup(draft, effect string) error {
 	switch err := statestore.Verify(draft); {
 	case err == nil, errors.Is(err, statestore.ErrNewer): // a later release has verified its copy

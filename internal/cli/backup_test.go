@@ -12,7 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/powerloss"
 )
 
-// The sample is what release 0.4.0 sends.
+// The sample is a state file of version 1.
 func TestBackupReplacesAFileOnlyWithAnIntactCopy(t *testing.T) {
 	good, err := os.ReadFile("../../testdata/formats/events-1/backup.db")
 	path := filepath.Join(t.TempDir(), "nightly.db")

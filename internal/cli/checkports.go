@@ -155,7 +155,7 @@ func callAt(ctx context.Context, method string, base *url.URL, path, token, body
 	case status == http.StatusPermanentRedirect && base.Scheme == "http":
 		return nil, fmt.Errorf("The server at %s redirects HTTP. Write its address with https://.", base.Host)
 	case status == http.StatusNotFound:
-		return nil, fmt.Errorf("The server at %s doesn't know %s: it is an older Fjord node, or another program.", base.Host, path)
+		return nil, fmt.Errorf("The server at %s doesn't know %s: it is not a Fjord node.", base.Host, path)
 	case status >= http.StatusMultipleChoices:
 		return nil, fmt.Errorf("The server at %s answers %s with status %d: %s", base.Host, path, status, answer)
 	}

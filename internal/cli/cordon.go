@@ -139,11 +139,8 @@ func askCordon(cfg config.Config, method, node string) (httpapi.CordonStatus, er
 	if !errors.As(err, &refused) {
 		return s, err
 	}
-	switch text := refused.message(); {
-	case text != "":
+	if text := refused.message(); text != "" {
 		return s, errors.New(text)
-	case refused.status == http.StatusNotFound:
-		return s, errors.New("the server has no cordons: run this command beside a Fjord node of this release")
 	}
 	return s, err
 }

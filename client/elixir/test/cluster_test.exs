@@ -69,8 +69,6 @@ defmodule Fjord.ClusterTest do
     assert {:error, :room_not_found} = Fjord.create_invitation("unknown")
   end
 
-  # An older node lacks the newer functions.
-  @tag :same_release
   test "every read without arguments succeeds" do
     {:ok, operations} = :file.consult("priv/operations.term")
 
@@ -80,11 +78,10 @@ defmodule Fjord.ClusterTest do
     end
   end
 
-  test "the list of stored streams works with every release" do
+  test "the stored streams of all nodes" do
     assert Fjord.get_recordings() == {:ok, []}
   end
 
-  @tag :same_release
   test "the stored streams of one node" do
     assert Fjord.get_recordings(node: hd(Node.list(:connected))) == {:ok, []}
     assert Fjord.get_recordings(node: :self) == {:ok, []}

@@ -218,12 +218,10 @@ defmodule FjordTest do
     assert log =~ "--sname"
   end
 
-  test "a node without an event log is recognized by its code, or by the text of 0.4.0" do
+  test "a node without an event log is recognized by its code" do
     lacks? = &Fjord.Log.lacks?(%Fjord.Log{missing: [Map.put(&1, :node, "f@h")]}, :f@h)
-    text = "the node's release has no event log"
     assert lacks?.(%{code: :unsupported, reason: "other words"})
-    assert lacks?.(%{reason: text})
-    refute lacks?.(%{code: :unreachable, reason: text})
+    refute lacks?.(%{code: :unreachable, reason: "other words"})
   end
 
   @tag :fake

@@ -47,7 +47,6 @@ export function explain(error) {
   let text = error.message;
   if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone.";
   if (error instanceof FjordError) text = textOf(error);
-  else if (status === 404 && text === "Not Found") text = "A server of this call is too old for that.";
   else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
   if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);
   logged.add(error);

@@ -121,8 +121,7 @@ export async function requireValidLink() {
 }
 
 /**
- * A guest who reloads after the invitation has expired may still have a valid peer token: in the waiting
- * room, or at a node of release 0.4.0.
+ * A guest who reloads after the invitation has expired may still have a valid peer token in the waiting room.
  * @param {{status?: number}} error of loadInfo
  */
 export function resumeExpired(error) {

@@ -101,10 +101,10 @@ async function poll() {
       [trouble, outdated] = ["", running || Boolean(recordings?.some(({ state }) => state !== "finished"))];
     } catch (error) {
       trouble = `The list of recordings may be outdated. ${explain(error)}`;
-      const { status, message } = /** @type {Error & {status?: number}} */ (error);
+      const { status } = /** @type {Error & {status?: number}} */ (error);
       outdated = true;
-      // The room or the session has ended. "Not Found" is from a node of release 0.4.0.
-      if (!inCall() && (status === 410 || (status === 404 && message !== "Not Found"))) [outdated, info.recording] = [false, false];
+      // The room or the session has ended.
+      if (!inCall() && (status === 410 || status === 404)) [outdated, info.recording] = [false, false];
     }
     drawRecordings();
   }

@@ -28,7 +28,7 @@ const tolerant = (refresh, trouble) => async () => {
   let said = "";
   const least = await refresh().catch((e) => {
     if (!e.silent && !e.status) throw e; // a fault of this page
-    if (e.status) said = e.status === 404 ? "The node that answers runs a release that doesn't tell this." : e.message;
+    if (e.status) said = e.message;
   });
   $(trouble).textContent = said;
   return least;

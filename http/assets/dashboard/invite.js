@@ -62,7 +62,7 @@ async function showRecordingAdvice(path, host) {
   $("recording-advice").textContent = recordingAdvice;
 }
 
-// host is missing where a node is too old for host links.
+// host is missing for a room on a Fishjam node, which has no host links.
 function showLinks({ url, expiresAt }, host) {
   const link = $("link-to-call");
   link.href = link.textContent = url;

@@ -23,9 +23,9 @@ function node(n, troubles, refresh) {
     reasons.length ? unfold(`why ${n.node}`, "Why", ...Array.from(new Set(reasons), (r) => el("p", {}, r))) : "");
 }
 
-// cordonButton is omitted without a cluster, and when an older release answers, which sends no `cordoned`.
+// cordonButton is omitted without a cluster.
 function cordonButton({ node, kind, state, cordoned }, refresh) {
-  if (!node || cordoned === undefined || (!cordoned && (kind === "other" || state !== "up"))) return "";
+  if (!node || (!cordoned && (kind === "other" || state !== "up"))) return "";
   const label = cordoned ? "Undo cordon" : "Cordon";
   const button = action(`cordon ${node}`, label, () => guarded(async () => {
     const status = await request(cordoned ? "DELETE" : "POST", `/cluster/nodes/${encodeURIComponent(node)}/cordon`);

@@ -125,15 +125,15 @@ func (c *client) tlsConfig() *tls.Config {
 }
 
 // identify asks the server at the URL for its instance. The random value bypasses caches.
-func (c *client) identify(ctx context.Context) (unconfirmed bool, f *Failure) {
+func (c *client) identify(ctx context.Context) *Failure {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base.JoinPath("livez").String()+"?instance="+rand.Text(), nil)
 	if err != nil {
-		return false, c.explain(err)
+		return c.explain(err)
 	}
 
 	response, err := c.http.Do(request)
 	if err != nil {
-		return false, c.explain(err)
+		return c.explain(err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse)) // a part of it is no "ok"
@@ -142,20 +142,18 @@ func (c *client) identify(ctx context.Context) (unconfirmed bool, f *Failure) {
 	isFjord := response.StatusCode == http.StatusOK && string(body) == "ok"
 	switch {
 	case isFjord && slices.Contains(c.target.Instances, instance):
-		return instance == "", nil
-	case isFjord && c.target.Incomplete:
-		return true, nil
+		return nil
 	case isFjord:
-		return false, failure(DNS, "Check the DNS records and the proxy's target. Stop the other server if it is an earlier installation.",
+		return failure(DNS, "Check the DNS records and the proxy's target. Stop the other server if it is an earlier installation.",
 			"Another Fjord server responds, which is not connected to this one.")
 	case response.StatusCode >= http.StatusMultipleChoices && response.StatusCode < http.StatusBadRequest:
-		return false, failure(Proxy, "Websockets follow no redirect, so set FJ_HOST to the address that serves Fjord.",
+		return failure(Proxy, "Websockets follow no redirect, so set FJ_HOST to the address that serves Fjord.",
 			"It redirects to %.200q.", response.Header.Get("Location"))
 	case response.StatusCode >= http.StatusBadGateway:
-		return false, failure(Proxy, "Check that the proxy passes requests to this server's address and port.",
+		return failure(Proxy, "Check that the proxy passes requests to this server's address and port.",
 			"A proxy responds with status %d.", response.StatusCode)
 	}
-	return false, failure(Proxy, "Check that the name leads to this machine, and that its proxy passes all paths to Fjord.",
+	return failure(Proxy, "Check that the name leads to this machine, and that its proxy passes all paths to Fjord.",
 		"Another program responds: GET /livez has status %d, and is not Fjord's response.", response.StatusCode)
 }
 

@@ -50,11 +50,8 @@ type Target struct {
 	Host      string   // host[:port][/path]
 	Schemes   []string // "https" or "http"; both if the settings do not say whether a proxy adds TLS
 	AnyIssuer bool     // the certificate needs no trusted issuer
-	// Instances identify the running nodes of the cluster. An empty one stands for a node that does not
-	// report its instance, as up to release 0.7.0.
+	// Instances identify the running nodes of the cluster.
 	Instances []string
-	// Incomplete says that such a node has listed the others, and so has left out their instances too.
-	Incomplete bool
 
 	resolver *net.Resolver // nil, which is the default one, except in tests
 }
@@ -63,8 +60,6 @@ type Target struct {
 type Result struct {
 	URL     string
 	Failure *Failure // nil: a node of the cluster has responded, also to a websocket
-	// Unconfirmed says that a Fjord server responds, but that an older node keeps it from being identified.
-	Unconfirmed bool
 }
 
 // Try returns the result of the scheme that gets furthest.
@@ -105,7 +100,7 @@ func tryScheme(ctx context.Context, t Target, scheme string) Result {
 	}
 
 	c := newClient(t, base)
-	result.Unconfirmed, result.Failure = c.identify(ctx)
+	result.Failure = c.identify(ctx)
 	if result.Failure == nil {
 		result.Failure = c.openWebsocket(ctx)
 	}

@@ -71,11 +71,8 @@ func serve(t *testing.T, h http.Handler, certifiedName string) string {
 }
 
 func describe(r Result) string {
-	switch {
-	case r.Failure != nil:
+	if r.Failure != nil {
 		return r.Failure.Step.String() + ": " + r.Failure.Text
-	case r.Unconfirmed:
-		return "unconfirmed"
 	}
 	return "works over " + strings.Split(r.URL, ":")[0] + "."
 }
@@ -94,29 +91,25 @@ func TestFailingStepIsNamed(t *testing.T) {
 		target Target
 		want   string
 	}{
-		"this server":                 {Target{Host: serve(t, node("a"), ""), Schemes: plain}, "works over http."},
-		"another node":                {Target{Host: serve(t, node("b"), ""), Schemes: plain}, "works over http."},
-		"a path":                      {Target{Host: serve(t, http.StripPrefix("/media", node("a")), "") + "/media", Schemes: plain}, "works over http."},
-		"self-signed":                 {Target{Host: serve(t, node("a"), "localhost"), Schemes: secure, AnyIssuer: true}, "works over https."},
-		"either scheme, plain":        {Target{Host: serve(t, node("a"), ""), Schemes: both}, "works over http."},
-		"either scheme, TLS":          {Target{Host: serve(t, node("a"), "localhost"), Schemes: both, AnyIssuer: true}, "works over https."},
-		"either scheme, failing":      {Target{Host: serve(t, withoutUpgrade(node("a")), ""), Schemes: both}, "websocket: "},
-		"an older node":               {Target{Host: serve(t, node(""), ""), Schemes: plain, Instances: []string{""}}, "unconfirmed"},
-		"an older node's peer":        {Target{Host: serve(t, node("c"), ""), Schemes: plain, Incomplete: true}, "unconfirmed"},
-		"an older stranger":           {Target{Host: serve(t, node(""), ""), Schemes: plain}, "DNS: Another Fjord server"},
-		"a stranger":                  {Target{Host: serve(t, node("c"), ""), Schemes: plain}, "DNS: Another Fjord server"},
-		"a closed port":               {Target{Host: "127.0.0.1:" + testkit.FreePortText(t), Schemes: secure}, "port: Nothing listens at 127.0.0.1:"},
-		"an untrusted issuer":         {Target{Host: serve(t, node("a"), "localhost"), Schemes: secure}, "certificate: This machine does not trust"},
-		"another name":                {Target{Host: serve(t, node("a"), "www.test"), Schemes: secure, AnyIssuer: true}, `certificate: The certificate is not for localhost, but for "www.test"`},
-		"no TLS":                      {Target{Host: serve(t, node("a"), ""), Schemes: secure}, "certificate: The port does not speak TLS"},
-		"a silent handshake":          {Target{Host: silent.Addr().String(), Schemes: secure}, "port: The connection was accepted, but the TLS handshake has timed out"},
-		"a silent program":            {Target{Host: silent.Addr().String(), Schemes: plain}, "proxy: The connection was accepted"},
-		"another site":                {Target{Host: serve(t, page, ""), Schemes: plain}, "proxy: Another program responds"},
-		"a site beside an older node": {Target{Host: serve(t, page, ""), Schemes: plain, Instances: []string{""}, Incomplete: true}, "proxy: Another program responds"},
-		"no such path":                {Target{Host: serve(t, status(http.StatusNotFound), ""), Schemes: plain}, "proxy: Another program responds"},
-		"a wrong upstream":            {Target{Host: serve(t, status(http.StatusBadGateway), ""), Schemes: plain}, "proxy: A proxy responds with status 502"},
-		"a redirect":                  {Target{Host: serve(t, http.RedirectHandler("/login", http.StatusFound), ""), Schemes: plain}, `proxy: It redirects to "/login"`},
-		"no websockets":               {Target{Host: serve(t, withoutUpgrade(node("a")), ""), Schemes: plain}, "websocket: HTTP works, but a websocket gets status 426"},
+		"this server":            {Target{Host: serve(t, node("a"), ""), Schemes: plain}, "works over http."},
+		"another node":           {Target{Host: serve(t, node("b"), ""), Schemes: plain}, "works over http."},
+		"a path":                 {Target{Host: serve(t, http.StripPrefix("/media", node("a")), "") + "/media", Schemes: plain}, "works over http."},
+		"self-signed":            {Target{Host: serve(t, node("a"), "localhost"), Schemes: secure, AnyIssuer: true}, "works over https."},
+		"either scheme, plain":   {Target{Host: serve(t, node("a"), ""), Schemes: both}, "works over http."},
+		"either scheme, TLS":     {Target{Host: serve(t, node("a"), "localhost"), Schemes: both, AnyIssuer: true}, "works over https."},
+		"either scheme, failing": {Target{Host: serve(t, withoutUpgrade(node("a")), ""), Schemes: both}, "websocket: "},
+		"a stranger":             {Target{Host: serve(t, node("c"), ""), Schemes: plain}, "DNS: Another Fjord server"},
+		"a closed port":          {Target{Host: "127.0.0.1:" + testkit.FreePortText(t), Schemes: secure}, "port: Nothing listens at 127.0.0.1:"},
+		"an untrusted issuer":    {Target{Host: serve(t, node("a"), "localhost"), Schemes: secure}, "certificate: This machine does not trust"},
+		"another name":           {Target{Host: serve(t, node("a"), "www.test"), Schemes: secure, AnyIssuer: true}, `certificate: The certificate is not for localhost, but for "www.test"`},
+		"no TLS":                 {Target{Host: serve(t, node("a"), ""), Schemes: secure}, "certificate: The port does not speak TLS"},
+		"a silent handshake":     {Target{Host: silent.Addr().String(), Schemes: secure}, "port: The connection was accepted, but the TLS handshake has timed out"},
+		"a silent program":       {Target{Host: silent.Addr().String(), Schemes: plain}, "proxy: The connection was accepted"},
+		"another site":           {Target{Host: serve(t, page, ""), Schemes: plain}, "proxy: Another program responds"},
+		"no such path":           {Target{Host: serve(t, status(http.StatusNotFound), ""), Schemes: plain}, "proxy: Another program responds"},
+		"a wrong upstream":       {Target{Host: serve(t, status(http.StatusBadGateway), ""), Schemes: plain}, "proxy: A proxy responds with status 502"},
+		"a redirect":             {Target{Host: serve(t, http.RedirectHandler("/login", http.StatusFound), ""), Schemes: plain}, `proxy: It redirects to "/login"`},
+		"no websockets":          {Target{Host: serve(t, withoutUpgrade(node("a")), ""), Schemes: plain}, "websocket: HTTP works, but a websocket gets status 426"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,4 @@
 // Package setup writes the settings that we recommend for a new server, for fjord init.
 //
-// The result is an ordinary environment file. The server knows nothing of this package, and its own
-// defaults stay those of earlier releases.
+// The result is an ordinary environment file. The server knows nothing of this package.
 package setup

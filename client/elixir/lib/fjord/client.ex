@@ -2,7 +2,7 @@ defmodule Fjord.Client do
   @moduledoc false
   # Calls with retries and failover. They run in the caller, so no process serializes them.
 
-  alias Fjord.{Input, Nodes, Result, Telemetry}
+  alias Fjord.{Input, Nodes, Telemetry}
 
   # Longer than a node waits for the room's owner, so that the node's own error arrives first.
   @attempt_timeout 7_000
@@ -134,9 +134,7 @@ defmodule Fjord.Client do
 
   defp send_request(%{node: node} = attempt, function, args) do
     if node in Node.list(:connected),
-      do:
-        :erpc.call(node, Fjord, function, args, min(remaining(attempt), @attempt_timeout))
-        |> Result.complete(function),
+      do: :erpc.call(node, Fjord, function, args, min(remaining(attempt), @attempt_timeout)),
       else: {:skipped, :no_nodes}
   catch
     :error, {:erpc, :system_limit} ->

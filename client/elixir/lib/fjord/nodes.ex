@@ -170,7 +170,7 @@ defmodule Fjord.Nodes do
     end
   end
 
-  defp explain(:other_node), do: "is still starting, runs an older release, or is not Fjord."
+  defp explain(:other_node), do: "is still starting, or is not Fjord."
   defp explain(_reason), do: "cannot be reached; check its name, the cookie and the firewall."
 
   defp now, do: System.monotonic_time(:millisecond)
