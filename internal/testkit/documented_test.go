@@ -23,7 +23,6 @@ var notRun = []struct {
 }{
 	{regexp.MustCompile(`^((FJORD_\w+=\S+ )*(make (test|verify|interop)|go test .*)|go run \./internal/testkit/suites .*)$`), "runs the tests themselves"},
 	{regexp.MustCompile(`^(make bench(-quality|-latency)?|.*/run\.sh)( .*)?$`), "prints figures, and takes minutes of a quiet machine"},
-	{regexp.MustCompile(`(?s)mv \*\.db\.version-1 \*\.db`), "goes back to release 0.4.0, which no test builds"},
 	{regexp.MustCompile(`^eval .*/otp/trees\.sh `), "fetches other releases of OTP"},
 }
 
