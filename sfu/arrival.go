@@ -13,8 +13,8 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/handover"
 	"github.com/fjord-media/fjord/sfu/internal/packetbus"
 	"github.com/fjord-media/fjord/sfu/internal/relay"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/transport"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // arrivalGrace is how long a client that has moved keeps the endpoints and tracks that this node

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/relay"
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // The published SDKs cannot resume, but they follow an ICE restart to another node, with a new DTLS

@@ -11,7 +11,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/messagelog"
 	"github.com/fjord-media/fjord/sfu/internal/relay"
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // Relay joins rooms of this engine with those of the same id on other nodes. Each endpoint there

@@ -12,7 +12,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/packethub"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // session is a connected peer: the Endpoint that joins a dialect's client, a connection and a

@@ -8,7 +8,7 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/relay"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // snapshot calls done on any goroutine. held is the offer with which the client moves, or nil.

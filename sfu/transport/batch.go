@@ -3,7 +3,7 @@ package transport
 import (
 	"sync"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 )
 
 // rtcpOverhead is the SRTCP index and the largest tag.

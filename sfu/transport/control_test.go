@@ -8,7 +8,7 @@ import (
 
 	psrtp "github.com/pion/srtp/v3"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 )
 
 func TestMovesKeepTheSRTCPReplayWindow(t *testing.T) {

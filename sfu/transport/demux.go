@@ -3,8 +3,8 @@ package transport
 import (
 	"github.com/pion/stun/v4"
 
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // Kinds of packets by their first byte (RFC 7983 §7).

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/tally"
 )
 

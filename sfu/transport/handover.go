@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 )
 
 // A connection can continue on another node, because DTLS ends after the handshake. The order is

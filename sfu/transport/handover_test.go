@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 )
 
 // handedOver is a connection whose two directions have different keys.

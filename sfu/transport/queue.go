@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 const (

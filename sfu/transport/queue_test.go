@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // TestQueue: of what waits too long, whole pictures go first, then sound, and

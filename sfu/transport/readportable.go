@@ -6,8 +6,8 @@ import (
 	"net"
 	"net/netip"
 
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // readPortable reads single datagrams until the socket is closed: those to the private address, if it is given.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 // Route is one way to a client: its UDP address, or its TURN allocation over

@@ -16,9 +16,9 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // Options configures the media socket.

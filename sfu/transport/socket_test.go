@@ -17,8 +17,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 func TestMain(m *testing.M) {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/rawio"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 const (

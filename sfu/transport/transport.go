@@ -3,8 +3,8 @@ package transport
 import (
 	"errors"
 
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 )
 
 // Errors of transports.

@@ -18,9 +18,9 @@ import (
 	"github.com/pion/transport/v4/deadline"
 	pturn "github.com/pion/turn/v5"
 
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // wireLimit bounds each step of TestWire.

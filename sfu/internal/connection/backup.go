@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // withBackup gives a new track the backup that its client has named, unless that has the track's own codec.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // Excluded names video codecs that a client offers, but that do not work on it, separated by spaces.

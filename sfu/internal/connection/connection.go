@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/random"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/transport"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // Profile says what a client supports and expects. The zero value suits the simplest client.

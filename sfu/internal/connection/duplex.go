@@ -3,7 +3,7 @@ package connection
 import (
 	"slices"
 
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // Receiving returns an offer in which every m-line that can carry a subscription is RecvOnly.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/fjord-media/fjord/sfu/internal/datachannel"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/transport"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // A connection moves in two steps. The Snapshot lets the other node receive while this one still

@@ -12,8 +12,8 @@ import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 	"github.com/fjord-media/fjord/sfu/internal/lowpriority"
 	"github.com/fjord-media/fjord/sfu/internal/random"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 	"github.com/fjord-media/fjord/sfu/transport"
-	"github.com/fjord-media/fjord/sfu/turn"
 )
 
 // Node holds what all connections of one engine share.

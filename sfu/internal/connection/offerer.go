@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
-	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/sfu/turn"
+	"github.com/fjord-media/fjord/sfu/internal/turn"
 )
 
 func TestPrivateAddressesAreHiddenOnlyFromOutside(t *testing.T) {

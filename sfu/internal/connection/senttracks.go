@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // MaxTracks bounds what one endpoint may publish.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // A video may have a backup: the same content in a second codec, for subscribers that cannot decode the

@@ -7,12 +7,12 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/allocator"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/pacer"
 	"github.com/fjord-media/fjord/sfu/internal/red"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 )
 
 const (

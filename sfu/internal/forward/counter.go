@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 )
 
 // Flow counts packets of media; bytes are those of whole SRTP packets without

@@ -6,7 +6,7 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 )
 
 const (

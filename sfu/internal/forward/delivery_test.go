@@ -5,8 +5,8 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/arrivals"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 )
 
 // The publisher sends a packet every 10 ms for 4 s, and the subscriber reports every 100 ms.

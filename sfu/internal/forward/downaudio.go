@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/sfu/internal/red"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	prtp "github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )

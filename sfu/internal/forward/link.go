@@ -3,7 +3,7 @@ package forward
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/random"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"

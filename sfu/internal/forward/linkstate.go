@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/feedback"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 

@@ -1,7 +1,7 @@
 package forward
 
 import (
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 

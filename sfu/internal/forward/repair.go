@@ -7,8 +7,8 @@ import (
 
 	"github.com/pion/rtcp"
 
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/red"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/transport"

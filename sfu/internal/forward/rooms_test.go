@@ -15,9 +15,9 @@ import (
 	"github.com/pion/stun/v4"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/rtp"
-	"github.com/fjord-media/fjord/sfu/srtp"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"
 )

@@ -7,7 +7,7 @@ import (
 	prtp "github.com/pion/rtp"
 	"pgregory.net/rapid"
 
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
 

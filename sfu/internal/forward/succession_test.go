@@ -7,7 +7,7 @@ import (
 
 	prtp "github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/sfu/srtp"
+	"github.com/fjord-media/fjord/sfu/internal/srtp"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

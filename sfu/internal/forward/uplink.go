@@ -7,11 +7,11 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/feedback"
 	"github.com/fjord-media/fjord/sfu/internal/arrivals"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/red"
-	"github.com/fjord-media/fjord/sfu/jsep"
 	"github.com/fjord-media/fjord/sfu/rtp"
 	"github.com/fjord-media/fjord/sfu/tally"
 	"github.com/fjord-media/fjord/sfu/transport"

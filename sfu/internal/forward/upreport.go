@@ -6,8 +6,8 @@ import (
 
 	"github.com/pion/rtcp"
 
-	"github.com/fjord-media/fjord/sfu/bwe"
 	"github.com/fjord-media/fjord/sfu/internal/arrivals"
+	"github.com/fjord-media/fjord/sfu/internal/bwe"
 )
 
 const reportPeriod = int64(time.Second)

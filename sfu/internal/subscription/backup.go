@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // A slot always names a main track. Its negotiated codec says whether the client gets that track's backup.

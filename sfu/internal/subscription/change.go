@@ -2,7 +2,7 @@ package subscription
 
 import (
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // Change is one of the types below. A policy ignores those that do not concern it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // Limits of a client's offer. What is larger ends the client: its socket takes no

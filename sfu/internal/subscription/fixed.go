@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // fixed is for a client that negotiates once. When a track that it receives ends, the slot keeps the

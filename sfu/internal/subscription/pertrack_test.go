@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 func TestStreamStartsWhenTheAnswerIsApplied(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/random"
-	"github.com/fjord-media/fjord/sfu/jsep"
 )
 
 // PoolSize is how many m-lines a pool has. It crosses between nodes as JSON.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
-	"github.com/fjord-media/fjord/sfu/jsep"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 )
 
 // phase is where a slot is in its life.

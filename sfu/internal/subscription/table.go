@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/random"
-	"github.com/fjord-media/fjord/sfu/jsep"
 )
 
 // maxUsedSSRCs bounds what a client can make the server remember by subscribing repeatedly.

@@ -119,9 +119,9 @@ func (l *lab) panicForUnauthenticatedClients(n *spanlab.Node) {
 // panicForClients tries the parsers of what a client sends in a call.
 func (l *lab) panicForClients(n *spanlab.Node) {
 	for _, function := range []string{
-		"sfu/signal.DecodeRaw", "sfu/jsep.ParseOffer", "sfu/internal/dialect/livekit.socket.Receive",
+		"sfu/signal.DecodeRaw", "sfu/internal/jsep.ParseOffer", "sfu/internal/dialect/livekit.socket.Receive",
 		"sfu/transport.Socket.established", "sfu/transport.Socket.demux", "sfu/transport.dtlsEnd.verify",
-		"sfu/srtp.Opener.Open", "sfu/rtp.Packet.Parse", "sfu/codec.ParseVP8",
+		"sfu/internal/srtp.Opener.Open", "sfu/rtp.Packet.Parse", "sfu/codec.ParseVP8",
 	} {
 		l.whilePanicking(n, function, func() {
 			ctx, cancel := context.WithTimeout(l.t.Context(), spanlab.Limit)

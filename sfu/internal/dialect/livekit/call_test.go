@@ -17,9 +17,9 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/subscription"
 	"github.com/fjord-media/fjord/sfu/internal/testpeer"
-	"github.com/fjord-media/fjord/sfu/jsep"
 )
 
 func TestAnUpdatePrecedesItsOffer(t *testing.T) {

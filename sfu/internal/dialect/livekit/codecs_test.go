@@ -12,8 +12,8 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
+	"github.com/fjord-media/fjord/sfu/internal/jsep"
 	"github.com/fjord-media/fjord/sfu/internal/testpeer"
-	"github.com/fjord-media/fjord/sfu/jsep"
 )
 
 // offerCodecs is offer for video m-lines with several codecs each, such as "sendonly H264 VP8". It returns the answer's.
