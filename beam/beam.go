@@ -50,7 +50,6 @@ import (
 
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/global"
@@ -116,7 +115,7 @@ func Start(ctx context.Context, opts Options) (*Node, error) {
 			return nil, errors.Join(err, n.Node.Stop(ctx))
 		}
 	}
-	run.OnFailure(unexported.Of[*run.Group](n.Node).Context(), func(error) {
+	run.OnFailure(run.GroupOf(n.Node).Context(), func(error) {
 		_ = n.Stop(context.Background()) // ends the services and subscriptions; Failed has the cause
 	})
 	if err := n.KeepConnected(peers...); err != nil {

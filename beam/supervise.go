@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -67,12 +66,12 @@ func (n *Node) Supervise(ctx context.Context, name string, init func(*Service) [
 func (n *Node) isEnding() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.stopped || n.shuttingDown.Load() || unexported.Of[*run.Group](n.Node).Context().Err() != nil
+	return n.stopped || n.shuttingDown.Load() || run.GroupOf(n.Node).Context().Err() != nil
 }
 
 // failure is what Failed delivers, or nil. It leaves that channel to the program.
 func (n *Node) failure() error {
-	cause := context.Cause(unexported.Of[*run.Group](n.Node).Context())
+	cause := context.Cause(run.GroupOf(n.Node).Context())
 	if cause == nil || errors.Is(cause, context.Canceled) {
 		return nil
 	}

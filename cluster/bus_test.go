@@ -74,7 +74,7 @@ func TestOtherNodesHearThatAPeerWithoutIdentityWasRemoved(t *testing.T) {
 	all := newLab(t).fjords(t, 2)
 	hearEach(t, all)
 	from, to := all[0], all[1]
-	wait.For(t, "the other node has said what it reads", func() bool { return from.pubsub.ReadsIdentities(to.name) })
+	wait.For(t, "the other node has said what it reads", func() bool { return from.pubsub.IsFjord(to.name) })
 
 	heard := make(chan room.PeerDeleted, 1)
 	to.bus.Subscribe(func(n Notification) {

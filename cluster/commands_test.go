@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/room"
@@ -37,15 +38,11 @@ func TestRegisteredActionReachesTheOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	member, _ := all[0].Member(all[1].name)
-	for _, rooms := range []any{all[0].Service(), all[0].Anywhere(), member} {
-		err := room.Moderate(t.Context(), rooms, created.Room.ID, echoAction{Text: "hello"})
+	for _, rooms := range []localrooms.Recreating{all[0].Service(), all[0].Anywhere(), member} {
+		err := rooms.Moderate(t.Context(), created.Room.ID, echoAction{Text: "hello"})
 		if want := "hello from f1@localhost, limited: true: " + room.ErrPeerLimit.Error(); !errors.Is(err, room.ErrPeerLimit) || err.Error() != want {
 			t.Errorf("%T: %v, want %s", rooms, err, want)
 		}
-	}
-	withoutCommands(t, all)
-	if err := room.Moderate(t.Context(), all[0].Service(), created.Room.ID, echoAction{}); !errors.Is(err, room.ErrUnsupported) {
-		t.Errorf("on a released node: %v", err)
 	}
 }
 
@@ -67,34 +64,31 @@ func TestErrorKeepsItsCause(t *testing.T) {
 	if own, other := add(all[1]).Error(), add(all[0]).Error(); own != other || !strings.HasSuffix(other, "begin with rtsp:// or rtsps://") {
 		t.Errorf("the owner has %q, and the other node %q", own, other)
 	}
-	withoutCommands(t, all)
-	_ = add(all[0]) // terms keep the kind of the error only
 }
 
 // A request has the same effect and the same result through another node as at the owner.
 func TestPeerOptionsAreRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, RouteTransparent, func(t *testing.T, all []*labNode, ids []room.ID) {
-		add := func(at *labNode, id room.ID) room.Room {
-			rooms, lock := at.Service(), admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}
-			cfg := room.PeerConfig{
-				Type: room.PeerAgent, Identity: room.Identity{Subject: "ann", Attributes: `{"n":1.0}`, Agent: true, Hidden: true}, SampleRate: 24000,
-				Permissions: roomtype.Publishing(false), Subscriptions: room.SubscriptionsOf(nil), Metadata: "m", Entry: admit.Entry{Exempt: true},
-			}
-			err := errors.Join(room.Moderate(t.Context(), rooms, id, room.HostAction{Command: lock}),
-				room.Moderate(t.Context(), rooms, id, room.SetAttributes{Changes: map[string]string{"a": "b"}}))
-			_, added := rooms.AddPeer(t.Context(), id, cfg)
-			_, locked := rooms.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC})
-			r, read := rooms.Get(t.Context(), id)
-			if err = errors.Join(err, added, read); err != nil || !errors.Is(locked, admit.ErrLocked) || len(r.Peers) != 1 {
-				t.Fatalf("%+v, %v; without an exemption: %v", r, err, locked)
-			}
-			r.Peers[0].ID, r.Peers[0].Tracks = "", nil
-			return r
+	all, ids := routingLab(t, RouteTransparent)
+	add := func(at *labNode, id room.ID) room.Room {
+		rooms, lock := at.Service(), admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}
+		cfg := room.PeerConfig{
+			Type: room.PeerAgent, Identity: room.Identity{Subject: "ann", Attributes: `{"n":1.0}`, Agent: true, Hidden: true}, SampleRate: 24000,
+			Permissions: roomtype.Publishing(false), Subscriptions: room.SubscriptionsOf(nil), Metadata: "m", Entry: admit.Entry{Exempt: true},
 		}
-		own, other := add(all[0], ids[0]), add(all[0], ids[1])
-		if !reflect.DeepEqual(own.Peers, other.Peers) || other.Attributes["a"] != "b" || !other.Meeting.On(admit.Locked) {
-			t.Errorf("at the owner: %+v\nthrough another node: %+v", own, other)
+		err := errors.Join(rooms.Moderate(t.Context(), id, room.HostAction{Command: lock}),
+			rooms.Moderate(t.Context(), id, room.SetAttributes{Changes: map[string]string{"a": "b"}}))
+		_, added := rooms.AddPeer(t.Context(), id, cfg)
+		_, locked := rooms.AddPeer(t.Context(), id, room.PeerConfig{Type: room.PeerWebRTC})
+		r, read := rooms.Get(t.Context(), id)
+		if err = errors.Join(err, added, read); err != nil || !errors.Is(locked, admit.ErrLocked) || len(r.Peers) != 1 {
+			t.Fatalf("%+v, %v; without an exemption: %v", r, err, locked)
 		}
-	})
+		r.Peers[0].ID, r.Peers[0].Tracks = "", nil
+		return r
+	}
+	own, other := add(all[0], ids[0]), add(all[0], ids[1])
+	if !reflect.DeepEqual(own.Peers, other.Peers) || other.Attributes["a"] != "b" || !other.Meeting.On(admit.Locked) {
+		t.Errorf("at the owner: %+v\nthrough another node: %+v", own, other)
+	}
 }

@@ -299,8 +299,7 @@ func (n *fakeNode) HandleQuick(module, function string, arity int, fn fishjam.Fu
 
 // fakeLocal is rooms without actors.
 type fakeLocal struct {
-	room.PeerService
-	room.ComponentService
+	Local
 	address string
 
 	mu     sync.Mutex
@@ -382,6 +381,8 @@ func (l *fakeLocal) Usage() room.Usage {
 	return room.Usage{Rooms: len(l.rooms), ForwardedTracks: l.tracks}
 }
 
+func (*fakeLocal) PeerCount() int { return 0 }
+
 func (l *fakeLocal) Draining() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -435,7 +436,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 		t.Fatal(err)
 	}
 	handler.Requests, handler.Ready = c.cordonSync.Handlers(), func() bool { return true }
-	handler.Advertised = fishjam.Info{Version: "test", Address: m.local.address, Lives: true, Identities: true}
+	handler.Advertised = fishjam.Info{Version: "test", Address: m.local.address}
 	server := fishjam.Serve(n, handler, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {
 		if d.Registered() == "" {

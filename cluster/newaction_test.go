@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/span"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -36,7 +38,9 @@ func init() {
 }
 
 // withoutMedia is the Relay and the WebhookSender of spanning rooms that no client joins.
-type withoutMedia struct{}
+type withoutMedia struct {
+	span.Relay // nil: no call moves
+}
 
 func (withoutMedia) Start(string, func(string, []byte))              {}
 func (withoutMedia) Receive(string, []byte)                          {}
@@ -46,7 +50,17 @@ func (withoutMedia) Share(string, []string)                          {}
 func (withoutMedia) Synced(string) bool                              { return true }
 func (withoutMedia) Trunks() []room.Trunk                            { return nil }
 func (withoutMedia) Prepare(string, room.Event) (room.Webhook, bool) { return room.Webhook{}, false }
-func (withoutMedia) Send(context.Context, room.Webhook, func()) bool { return false }
+func (withoutMedia) Expect(string, map[string]bool)                  {}
+func (withoutMedia) TurnServers() string                             { return "" }
+func (withoutMedia) NodesLackingPackets() []string                   { return nil }
+
+func (withoutMedia) PrepareTranslated(room.Event, room.Room, bool) []room.Webhook       { return nil }
+func (withoutMedia) Follow(context.Context, room.Webhook, func(room.WebhookState)) bool { return false }
+func (withoutMedia) Note(room.Webhook, room.WebhookState)                               {}
+func (withoutMedia) Expired([]room.ID)                                                  {}
+func (withoutMedia) Precede(room.Event, time.Time)                                      {}
+func (withoutMedia) Stopped(bool)                                                       {}
+func (withoutMedia) Interrupted()                                                       {}
 
 type actionLayout struct {
 	name    string
@@ -100,10 +114,10 @@ func TestNewActionWorksInEveryLayout(t *testing.T) {
 				}
 				for _, n := range all {
 					wait.For(t, "the room runs", func() bool { _, err := n.Anywhere().Get(t.Context(), id); return err == nil })
-					if err := room.Moderate(t.Context(), n.Anywhere(), id, vote{Option: "tea"}); err != nil {
+					if err := n.Anywhere().Moderate(t.Context(), id, vote{Option: "tea"}); err != nil {
 						t.Fatalf("at %s: %v", n.name, err)
 					}
-					if err := room.Moderate(t.Context(), n.Anywhere(), id, vote{}); !errors.Is(err, room.ErrTooLarge) || !strings.HasSuffix(err.Error(), "needs an option") {
+					if err := n.Anywhere().Moderate(t.Context(), id, vote{}); !errors.Is(err, room.ErrTooLarge) || !strings.HasSuffix(err.Error(), "needs an option") {
 						t.Errorf("at %s: %v", n.name, err)
 					}
 				}
@@ -121,7 +135,7 @@ func TestPanicInARuleEndsOnlyItsRoom(t *testing.T) {
 		all := start(t)
 		owner, rooms := all[len(all)-1], all[0].Anywhere()
 		broken, other := createAt(t, owner), createAt(t, owner)
-		if err := room.Moderate(t.Context(), rooms, broken, vote{Option: "panic"}); !errors.Is(err, room.ErrNotFound) {
+		if err := rooms.Moderate(t.Context(), broken, vote{Option: "panic"}); !errors.Is(err, room.ErrNotFound) {
 			t.Errorf("the request: %v", err)
 		}
 		for _, n := range all {
@@ -129,7 +143,7 @@ func TestPanicInARuleEndsOnlyItsRoom(t *testing.T) {
 			if _, err := n.Anywhere().Get(t.Context(), broken); !errors.Is(err, room.ErrNotFound) {
 				t.Errorf("at %s: %v", n.name, err)
 			}
-			if err := room.Moderate(t.Context(), n.Anywhere(), other, vote{Option: "tea"}); err != nil {
+			if err := n.Anywhere().Moderate(t.Context(), other, vote{Option: "tea"}); err != nil {
 				t.Errorf("another room, at %s: %v", n.name, err)
 			}
 		}

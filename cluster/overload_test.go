@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
@@ -41,7 +40,7 @@ func TestStandaloneLogsOverload(t *testing.T) {
 		local := room.NewLocal(room.LocalOptions{System: sys})
 		var log strings.Builder
 		opts := Options{System: sys, Local: local, Rooms: new(local.SupervisorSpec()), Logger: slog.New(slog.NewTextHandler(&log, nil))}
-		unexported.Set[mediaload.Source](&opts, host)
+		opts.MediaLoad = host
 		c, err := Start(machine.With(t.Context(), host), opts)
 		if err != nil {
 			t.Fatal(err)

@@ -4,19 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
 
 // silentMedia lets sockets join, and does nothing.
-type silentMedia struct{}
+type silentMedia struct{ silentmedia.Room }
 
 func (silentMedia) NewRoom(room.MediaRoomOptions) (room.MediaRoom, error) { return silentMedia{}, nil }
-func (silentMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) { return silentMedia{}, nil }
-func (silentMedia) Attach(func([]byte))                                   {}
-func (silentMedia) Receive([]byte) error                                  { return nil }
-func (silentMedia) Detach()                                               {}
-func (silentMedia) Close()                                                {}
+func (silentMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) {
+	return silentmedia.Peer{}, nil
+}
 
 // closeReason is a socket that keeps the reason of its end.
 type closeReason chan string
@@ -28,16 +27,10 @@ func (c closeReason) Close(_ int, reason string) { c <- reason }
 // it without the reason.
 func TestRemovalReasonIsRouted(t *testing.T) {
 	t.Parallel()
-	inBothFormats(t, RouteTransparent, removalReasonIsRouted)
-}
+	all, ids := routingLab(t, RouteTransparent)
 
-func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
-	last := "Peer removed"
-	if all[0].client.RemoteOf(t.Context(), all[2].name).Commands {
-		last += ": too loud"
-	}
-	all[2].erl.Handle("Elixir.Fishjam.Local.Room", "remove_peer", 3, nil) // as before there were reasons
-	for i, want := range []string{"Peer removed: too loud", "Peer removed: too loud", last} {
+	const want = "Peer removed: too loud"
+	for i := range all {
 		p, err := all[i].rooms.AddPeer(t.Context(), ids[i], room.PeerConfig{Type: room.PeerWebRTC})
 		if err != nil {
 			t.Fatal(err)
@@ -46,7 +39,7 @@ func removalReasonIsRouted(t *testing.T, all []*labNode, ids []room.ID) {
 		if _, err := all[i].rooms.Join(t.Context(), ids[i], p.ID, socket); err != nil {
 			t.Fatal(err)
 		}
-		if err := room.RemovePeer(t.Context(), all[0].Service(), ids[i], p.ID, "too loud"); err != nil {
+		if err := all[0].Service().RemovePeer(t.Context(), ids[i], p.ID, "too loud"); err != nil {
 			t.Errorf("room of node %d: %v", i, err)
 		}
 		select {

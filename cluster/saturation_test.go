@@ -8,7 +8,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 )
 
@@ -26,7 +25,7 @@ func TestNodeWithAFullLinkReportsItselfAsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host, log := fullLinkNode{lateNode{began: time.Now()}}, slog.New(slog.DiscardHandler)
 		var opts Options
-		unexported.Set[mediaload.Source](&opts, host)
+		opts.MediaLoad = host
 		c := &Cluster{log: log, group: run.NewGroup(machine.With(t.Context(), host), "cluster", log)}
 		resources := c.measureResources(opts)
 		for _, step := range []struct {

@@ -85,7 +85,7 @@ func TestEveryTwirpMethodNeedsAGrant(t *testing.T) {
 	s := startSurface(t, nil)
 	newRoom(t, s, room.Config{RoomID: "r"})
 	options := everyRoute(t, s)
-	options.Admission = &httpapi.Admission{Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+	options.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	// The services are not started, because no request may reach them.
 	options.LiveKit = &httpapi.LiveKit{
 		Keys:   []httpapi.LiveKitKey{{Name: "key", Secret: secret}},

@@ -28,17 +28,11 @@ const (
 	emptyRoomSeconds = 300
 )
 
-// AdmissionRooms are the rooms of all nodes.
-type AdmissionRooms interface {
-	room.Service
-	room.PeerService
-}
-
 // Admission turns join tokens into peers.
 type Admission struct {
 	Keys      token.JoinKeys
 	Policy    JoinPolicy
-	Rooms     func() AdmissionRooms
+	Rooms     func() room.Service
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
 	NoPeers   bool // as Options.PeersDisabled
 	// OtherTokens keeps revocations without Keys, for the tokens of another protocol.
@@ -159,7 +153,7 @@ func (a *Admission) ReturnGuest(ctx context.Context, guest token.Peer) error {
 	return err
 }
 
-// Join is room.PeerService's for a peer of Admit, whose room may be on another node.
+// Join is room.Service's for a peer of Admit, whose room may be on another node.
 func (a *Admission) Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	return a.Rooms().Join(ctx, id, peer, sink)
 }

@@ -25,7 +25,7 @@ func advise(w http.ResponseWriter, text string) {
 	exposeHeader(h, "Warning")
 }
 
-// adviseIfAsked is advise for the refusals that earlier releases promise without a warning: a missing room
+// adviseIfAsked is advise for the refusals that are documented without a warning: a missing room
 // or file, and a wrong WHIP token. fjord api and the dashboard ask with this preference (RFC 7240).
 func adviseIfAsked(w http.ResponseWriter, r *http.Request, text string) {
 	if listsToken(r.Header, "Prefer", "advice") {

@@ -67,7 +67,7 @@ func TestLiveKitsKeysAreAdvisedOnlyIfMissing(t *testing.T) {
 	s := startSurface(t, nil)
 	for liveKit, want := range map[*httpapi.LiveKit]string{nil: "FJ_LIVEKIT_KEYS", {}: "no such route"} {
 		api := surfaceAPI(s, func(o *httpapi.Options) {
-			o.LiveKit, o.Admission = liveKit, &httpapi.Admission{Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+			o.LiveKit, o.Admission = liveKit, &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 		})
 		if warning := sendWithHeader(api, http.MethodGet, "/rtc/other", http.Header{}).Get("Warning"); !strings.Contains(warning, want) {
 			t.Errorf("got %s, want %s", warning, want)

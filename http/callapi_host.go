@@ -166,12 +166,12 @@ func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation, peers ..
 	if err != nil || invited.Life == 0 {
 		return r, err
 	}
-	life, err := room.LifeOf(ctx, a.Rooms, id)
+	life, err := a.Rooms.Life(ctx, id)
 	if err != nil || life == invited.Life {
 		return r, err
 	}
 	// The room may have absorbed that of the invitation. Then it lacks only the peer that is looked up.
-	_, err = a.addresses.addPeerAt(ctx, a.Peers, id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true, Life: invited.Life, Step: admit.Find})
+	_, err = a.addresses.addPeerAt(ctx, a.Rooms, id, room.PeerConfig{Type: room.PeerWebRTC, Invited: true, Life: invited.Life, Step: admit.Find})
 	if errors.Is(err, room.ErrPeerNotFound) {
 		err = nil
 	}
@@ -208,12 +208,12 @@ func (a *callAPI) asHost(action string, do func(*gin.Context, room.Room) error) 
 }
 
 func (a *callAPI) removeGuest(c *gin.Context, r room.Room) error {
-	return room.RemovePeer(c.Request.Context(), a.Peers, r.ID, c.Param("id"), "")
+	return a.Rooms.RemovePeer(c.Request.Context(), r.ID, c.Param("id"), "")
 }
 
 func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	return func(c *gin.Context, r room.Room) error {
-		return room.Moderate(c.Request.Context(), a.Peers, r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted})
+		return a.Rooms.Moderate(c.Request.Context(), r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted})
 	}
 }
 
@@ -221,7 +221,7 @@ func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 // A peer with a stream key stays, because its removal would revoke the key. So does one that the
 // backend has added, if it is not connected.
 func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
-	err := room.Moderate(c.Request.Context(), a.Peers, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
+	err := a.Rooms.Moderate(c.Request.Context(), r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
 	if errors.Is(err, admit.ErrNoHostTools) { // the meeting continues, and so must its recording
 		return err
 	}
@@ -244,7 +244,7 @@ func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 			return errHostQuery
 		}
 		for _, action := range actionsOf(command) {
-			if err := room.Moderate(c.Request.Context(), a.Peers, r.ID, action); err != nil {
+			if err := a.Rooms.Moderate(c.Request.Context(), r.ID, action); err != nil {
 				return err
 			}
 		}

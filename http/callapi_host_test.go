@@ -94,7 +94,7 @@ func TestHostActsInItsRoomOnly(t *testing.T) {
 }
 
 // fullDisk refuses every component.
-type fullDisk struct{ room.ComponentService }
+type fullDisk struct{ room.Service }
 
 func (fullDisk) AddComponent(context.Context, room.ID, room.ComponentConfig) (room.Component, error) {
 	return room.Component{}, room.ErrNoDiskSpace
@@ -102,7 +102,7 @@ func (fullDisk) AddComponent(context.Context, room.ID, room.ComponentConfig) (ro
 
 func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
 	s := startSurface(t, nil)
-	enabled := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Components = []string{"recording"}, fullDisk{} })
+	enabled := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Rooms = []string{"recording"}, fullDisk{s.rooms} })
 	h264, anyCodec := newRoom(t, s, room.Config{VideoCodec: new("h264")}), newRoom(t, s, room.Config{})
 	disabled := surfaceAPI(s, nil)
 	host := invitationTo(t, disabled, h264, `{"host":true}`)
@@ -122,12 +122,11 @@ func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
 func TestInvitationOptionsAreRefused(t *testing.T) {
 	s := startSurface(t, nil)
 	path := "/room/" + string(newRoom(t, s, room.Config{})) + "/invitation"
-	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
+	api := surfaceAPI(s, nil)
 	for body, want := range map[string]int{
-		`{"host":1}`: http.StatusBadRequest, `{"chat":"yes"}`: http.StatusBadRequest,
-		`{"host":true}`: http.StatusNotImplemented, `{"chat":true}`: http.StatusNotImplemented, `{"host":false,"chat":null}`: http.StatusNotImplemented,
+		`{"host":1}`: http.StatusBadRequest, `{"chat":"yes"}`: http.StatusBadRequest, `{"host":false,"chat":null}`: http.StatusCreated,
 	} {
-		response := drive(t, besideOlderNode, http.MethodPost, path, body)
+		response := drive(t, api, http.MethodPost, path, body)
 		if _ = response.Body.Close(); response.StatusCode != want {
 			t.Errorf("%s: %d, want %d", body, response.StatusCode, want)
 		}
@@ -193,8 +192,6 @@ func TestPermanentInvitation(t *testing.T) {
 	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
 	const path, permanent = "/room/r/invitation", `{"permanent":true}`
 	expectAnswer(t, api, http.MethodPost, path, `{"permanent":true,"validSeconds":60}`, http.StatusBadRequest, "only one of")
-	besideOlderNode := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
-	expectAnswer(t, besideOlderNode, http.MethodPost, path, permanent, http.StatusNotImplemented, "permanent")
 	expectAnswer(t, api, http.MethodPost, path, permanent, http.StatusCreated, `"expiresAt":null`)
 	expectAnswer(t, api, http.MethodGet, "/room/r", "", http.StatusOK, `"persistent":true`)
 	if i, err := s.tokens.ReadInvitation(invitationTo(t, api, id, permanent), time.Now().AddDate(100, 0, 0)); err != nil || i.Life == 0 {

@@ -54,7 +54,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 	name, _ := paramsOf(c.Request).body["name"].(string)
 	guest := token.Guest{Life: invited.Life, Edition: invited.Edition, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
-	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Peers, room.ID(invited.Room), cfg)
+	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Rooms, room.ID(invited.Room), cfg)
 	if err != nil {
 		a.joinFailed(c, err)
 		return
@@ -105,8 +105,8 @@ var callErrors = []struct {
 	{errNotHost, http.StatusForbidden, "Only a host can do that."},
 	{errHostQuery, http.StatusBadRequest, "Expected a query such as ?locked=true or ?except=PEER_ID."},
 	{admit.ErrLocked, http.StatusLocked, "The host has locked this call."},
-	{admit.ErrNoHostTools, http.StatusNotImplemented, "A server of this call is too old for that."},
-	{room.ErrNoAgents, http.StatusNotImplemented, "A server of this call is too old for viewers."},
+	{admit.ErrNoHostTools, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no host tools."},
+	{room.ErrNoAgents, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no viewers."},
 	{room.ErrCompositionLimit, http.StatusServiceUnavailable, "The server is recording as many calls as it may. Try again later."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording."},
 	{room.ErrComponentsDisabled, http.StatusConflict, recordingIsOff},
@@ -119,7 +119,7 @@ var callErrors = []struct {
 	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
 	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},
 	{room.ErrNoModeration, http.StatusNotImplemented, "The server of this call does not support that."},
-	{room.ErrUnsupported, http.StatusNotImplemented, "A server of this call is too old for that."},
+	{room.ErrUnsupported, http.StatusNotImplemented, "A server of this call does not support that."},
 	{room.ErrNotFound, http.StatusNotFound, "This call has ended."},
 	{room.ErrInvalidID, http.StatusNotFound, "This call has ended."},
 	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error

@@ -13,7 +13,7 @@ import (
 
 func TestCallLinkThatIsOpenedEarly(t *testing.T) {
 	s := startSurface(t, nil)
-	admission := &httpapi.Admission{Keys: token.JoinKeys{[]byte(testkit.JoinKey)}, Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+	admission := &httpapi.Admission{Keys: token.JoinKeys{[]byte(testkit.JoinKey)}, Rooms: func() room.Service { return s.rooms }}
 	api := surfaceAPI(s, func(o *httpapi.Options) { o.Admission = admission })
 	link := func(claims map[string]any) string { return testkit.JoinToken(testkit.JoinKey, "visit", "ana", claims) }
 

@@ -59,7 +59,7 @@ func (e errorWriter) roomFailed(c *gin.Context, id room.ID, err error) {
 		{room.ErrSuspended, fmt.Sprintf("Room %s is suspended while its node starts, stops or is drained; retry the request", id)},
 		{room.ErrUnconfirmed, fmt.Sprintf("No other node has confirmed the change of room %s; retry the request", id)},
 		{room.ErrUnreachable, fmt.Sprintf("Unable to reach Fishjam instance holding room %s", id)},
-		{room.ErrUnsupported, fmt.Sprintf("A node that serves room %s is too old for this request", id)},
+		{room.ErrUnsupported, fmt.Sprintf("A node that serves room %s does not support this request", id)},
 	}
 	switch {
 	case refuseTooLarge(c, err), refuseNotStored(c, id, err):

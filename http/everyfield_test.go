@@ -40,7 +40,7 @@ type fieldLab struct {
 func newFieldLab(t *testing.T) fieldLab {
 	s := startSurface(t, nil)
 	o := everyRoute(t, s)
-	o.Components, o.ComponentsUsed = obedientComponents{}, []string{"hls", "rtsp", "file", "sip", "recording", "rtmp"}
+	o.Rooms, o.ComponentsUsed = obedientComponents{echoedComponents{s.rooms}}, []string{"hls", "rtsp", "file", "sip", "recording", "rtmp"}
 	return fieldLab{t, s, o, httpapi.New(o)}
 }
 

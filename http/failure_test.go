@@ -132,7 +132,8 @@ func TestRequestIDMade(t *testing.T) {
 
 type stats struct{}
 
-func (stats) Usage() room.Usage { return room.Usage{Rooms: 3, ForwardedTracks: 7} }
+func (stats) Usage() room.Usage       { return room.Usage{Rooms: 3, ForwardedTracks: 7} }
+func (stats) ReplacesJellyfish() bool { return false }
 func (stats) Links() []httpapi.LinkStats {
 	return []httpapi.LinkStats{{Peer: "b@h", BytesIn: 1, BytesOut: 2, MessagesIn: 3, MessagesOut: 4}}
 }

@@ -10,6 +10,8 @@ import (
 
 // fakeRooms is a room.Service in memory; err, when set, is what every call answers.
 type fakeRooms struct {
+	room.Service // nil: it has no peers and no components
+
 	mu    sync.Mutex
 	rooms map[room.ID]room.Room
 	err   error
@@ -46,6 +48,13 @@ func (f *fakeRooms) Get(_ context.Context, id room.ID) (room.Room, error) {
 	}
 	return r, nil
 }
+
+func (f *fakeRooms) Life(ctx context.Context, id room.ID) (int64, error) {
+	_, err := f.Get(ctx, id)
+	return 0, err
+}
+
+func (*fakeRooms) Moderate(context.Context, room.ID, room.Action) error { return room.ErrNoModeration }
 
 func (f *fakeRooms) orNotFound() error {
 	if f.err != nil {

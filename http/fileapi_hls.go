@@ -24,6 +24,9 @@ type Streams interface {
 	// Open finds a file of a room's stream, or waits for it if it is about to come. nil: the
 	// status of HTTP says why not (400, 404 or 503).
 	Open(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
+	// OpenStored and OpenAnywhere also serve the streams of other nodes. The status 0 declines a request.
+	OpenStored(ctx context.Context, room, name string) (StreamFile, int)
+	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
 }
 
 // PastStreams is what viewers get of a room's earlier streams.
@@ -37,12 +40,6 @@ type PastStreams interface {
 	Appends(room string) bool
 	// OpenEarlier returns a file of that recording as it was before, or nil.
 	OpenEarlier(room, name string) StreamFile
-}
-
-// clusterStreams are Streams that also serve those of other nodes. The status 0 declines a request.
-type clusterStreams interface {
-	OpenStored(ctx context.Context, room, name string) (StreamFile, int)
-	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
 }
 
 // StreamFile is a file of a stream.
@@ -135,11 +132,10 @@ func (a *fileAPI) hlsFile(c *gin.Context) {
 
 // clusterFile reports whether it has responded.
 func (a *fileAPI) clusterFile(c *gin.Context, v viewer, id, name string) bool {
-	streams, ok := a.Streams.(clusterStreams)
-	if !ok {
+	if a.Streams == nil {
 		return false
 	}
-	file, status := streams.OpenAnywhere(c.Request.Context(), id, name, c.Request.URL.Query())
+	file, status := a.Streams.OpenAnywhere(c.Request.Context(), id, name, c.Request.URL.Query())
 	if status != 0 {
 		writeStreamFile(c, v, name, file, status)
 	}

@@ -173,12 +173,11 @@ func (a *fileAPI) recordingFile(c *gin.Context) {
 // storedStreamFile serves a recording from this node's disk, or else from another node.
 func (a *fileAPI) storedStreamFile(c *gin.Context, id, name string) {
 	folder := filepath.Join(a.recordings(), id)
-	streams, clustered := a.Streams.(clusterStreams)
-	if _, err := os.Lstat(filepath.Join(folder, name)); err == nil || !clustered {
+	if _, err := os.Lstat(filepath.Join(folder, name)); err == nil || a.Streams == nil {
 		serveFile(c, folder, name)
 		return
 	}
-	switch file, status := streams.OpenStored(c.Request.Context(), id, name); {
+	switch file, status := a.Streams.OpenStored(c.Request.Context(), id, name); {
 	case file != nil:
 		defer file.Close()
 		serveContent(c, name, file.ModTime(), file)

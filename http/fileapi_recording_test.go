@@ -20,6 +20,14 @@ type liveStreams map[string]bool
 
 func (l liveStreams) Live(room string) bool { return l[room] }
 
+func (liveStreams) OpenStored(context.Context, string, string) (httpapi.StreamFile, int) {
+	return nil, 0
+}
+
+func (liveStreams) OpenAnywhere(context.Context, string, string, url.Values) (httpapi.StreamFile, int) {
+	return nil, 0
+}
+
 func (liveStreams) Open(_ context.Context, _, name string, query url.Values) (httpapi.StreamFile, int) {
 	return streamFile{strings.NewReader(name + query.Encode())}, http.StatusOK
 }

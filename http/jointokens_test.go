@@ -32,7 +32,7 @@ type admitting struct {
 
 func startAdmitting(t *testing.T) *admitting {
 	a := &admitting{t: t, Admission: &httpapi.Admission{Keys: token.JoinKeys{[]byte(testkit.JoinKey)}}}
-	a.Rooms = func() httpapi.AdmissionRooms { return a.rooms }
+	a.Rooms = func() room.Service { return a.rooms }
 	a.surface = startSurface(t, func(o *httpapi.SocketOptions) { o.Admitter = a.Admission })
 	newRoom(t, a.surface, room.Config{RoomID: "r"})
 	return a
@@ -181,7 +181,7 @@ func TestRefusedJoinChangesNoConnectedPeer(t *testing.T) {
 // resumingSocket belongs to a client that replaces its own earlier socket.
 type resumingSocket struct{ silentSocket }
 
-func (resumingSocket) ClientID() string { return "client" }
+func (resumingSocket) Client() room.Client { return room.Client{ID: "client"} }
 
 func TestOnlyAValidTokenThatHasJoinedChangesItsPeer(t *testing.T) {
 	a := startAdmitting(t)

@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
@@ -16,7 +16,6 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/base/logx"
-	"github.com/fjord-media/fjord/room"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
@@ -60,8 +59,7 @@ type LiveKit struct {
 	Agents      *LiveKitAgents  // nil: none
 	Egress      *LiveKitEgress  // nil: none
 	Ingress     *LiveKitIngress // nil: none
-
-	liveKitJoins //nolint:unused // package unexported reaches it through an interface
+	Joining     *atomic.Int64   // see rtc.Handler.Joining
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -98,8 +96,7 @@ func (a *api) liveKitRights(r *http.Request) (auth.Claims, error) {
 func (a *api) liveKitEgress() egress.API {
 	all := a.Admission.liveKitRooms()
 	all.Persistent = a.LiveKit.StoresRooms
-	components, _ := all.Service.(room.ComponentService) // a.Components may not reach the rooms of other nodes
-	return egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Components: cmp.Or(components, a.Components), Keys: a.LiveKit.Keys}
+	return egress.API{Tracker: a.LiveKit.Egress, Rooms: all, Keys: a.LiveKit.Keys}
 }
 
 // isTwirp allows for a base URL that ends with a slash.

@@ -2,15 +2,10 @@ package httpapi
 
 import (
 	"errors"
-	"sync/atomic"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/room"
 )
-
-// liveKitJoins is how package server passes rtc.Handler.Joining.
-type liveKitJoins = unexported.Value[*atomic.Int64] //nolint:unused // LiveKit embeds it
 
 // liveKitClients is the handler of the paths below /rtc, or nil.
 func (a *api) liveKitClients() *rtc.Handler {
@@ -21,7 +16,7 @@ func (a *api) liveKitClients() *rtc.Handler {
 	all := a.Admission.liveKitRooms()
 	all.Egress = a.liveKitEgress()
 	return &rtc.Handler{
-		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: unexported.Of[*atomic.Int64](a.LiveKit),
+		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: a.LiveKit.Joining,
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
 			Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate,

@@ -11,8 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/fjord-media/fjord/room"
 )
 
 // TestMetricNames compares names, labels, types and help of the original's
@@ -64,5 +65,6 @@ func (emptyRooms) Get(context.Context, room.ID) (room.Room, error) {
 
 type noStats struct{}
 
-func (noStats) Usage() room.Usage  { return room.Usage{Rooms: 2} }
-func (noStats) Links() []LinkStats { return nil }
+func (noStats) Usage() room.Usage       { return room.Usage{Rooms: 2} }
+func (noStats) ReplacesJellyfish() bool { return false }
+func (noStats) Links() []LinkStats      { return nil }

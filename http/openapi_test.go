@@ -259,6 +259,8 @@ func (lonely) Ports(context.Context) httpapi.PortReport {
 	return httpapi.PortReport{Ports: []httpapi.Port{{Name: "api", For: httpapi.ForClients, Protocol: "tcp", Port: 8080}}}
 }
 func (lonely) Drain(time.Duration) error        { return nil }
+func (lonely) CanMoveCalls() bool               { return false }
+func (lonely) MoveCalls()                       {}
 func (lonely) Undrain() error                   { return nil }
 func (lonely) DrainAndStay(time.Duration) error { return httpapi.ErrNotUndone }
 
@@ -321,6 +323,10 @@ func (o otherNode) Calls() bool                                   { return o.nam
 func (o otherNode) Sign(_ context.Context, c token.Claims) string { return "signed by " + o.name }
 func (o otherNode) SignInvitation(context.Context, string, time.Time) string {
 	return "signed-by-" + o.name
+}
+
+func (otherNode) Invite(context.Context, token.Invitation) (string, error) {
+	return "", httpapi.ErrNoInvitationOptions
 }
 
 type level struct{}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"time"
 
@@ -23,31 +24,34 @@ type ClusterView interface {
 	Drain(wait time.Duration) error
 	// Undrain takes that back. ErrNotUndone when the node is already ending.
 	Undrain() error
-}
-
-// Forgetter is a ClusterView that can dismiss a lost node.
-type Forgetter interface {
-	// Forget has nobody miss a node that will not be back. ErrUnknownNode,
-	// ErrLinkedNode.
-	Forget(node string) error
-}
-
-// Stayer is a ClusterView whose node can stay up after a drain.
-type Stayer interface {
-	// DrainAndStay begins to drain this node as Drain does, but the node does not end:
-	// it stays up without rooms until Undrain. ErrNotUndone when it is already ending.
+	// DrainAndStay is Drain for a node that stays up without rooms until Undrain. ErrNotUndone when it
+	// is already ending.
 	DrainAndStay(wait time.Duration) error
-}
-
-// Mover is a ClusterView whose node may move calls to other nodes.
-type Mover interface {
 	// CanMoveCalls reports whether rooms span nodes.
 	CanMoveCalls() bool
 	// MoveCalls follows the start of a drain, and holds until Undrain.
 	MoveCalls()
+
+	// Remove begins a drain after which no data is lost but what the options give up. Its error,
+	// unless that is ErrNotUndone, says why the node has not begun.
+	Remove(ctx context.Context, wait time.Duration, o overview.RemovalOptions) error
+	Removal(ctx context.Context) (overview.Removal, error)
+	// HoldUntilEnd writes the last Removal to a connection, which closes when the process ends. It
+	// returns when the connection has closed.
+	HoldUntilEnd(conn net.Conn)
+
+	// Cordon stops the placement of rooms on a node. A *CordonError of these three is sent to the client.
+	Cordon(ctx context.Context, node string) (CordonStatus, error)
+	Uncordon(ctx context.Context, node string) (CordonStatus, error)
+	CordonStatus(ctx context.Context, node string) (CordonStatus, error)
+
+	// Forget has nobody miss a node that will not be back. ErrUnknownNode, ErrLinkedNode.
+	Forget(node string) error
+	// Ports lists the ports that are open now.
+	Ports(ctx context.Context) PortReport
 }
 
-// Errors of Forgetter.
+// Errors of ClusterView.Forget.
 var (
 	ErrUnknownNode = errors.New("no such node is known")
 	ErrLinkedNode  = errors.New("the node is linked") // words:ok: a REST error
@@ -135,23 +139,17 @@ func (a *operatorAPI) drain(c *gin.Context) {
 			writeError(c.Writer, http.StatusBadRequest, "Expected stay to be a boolean, got: "+inspect(v))
 			return
 		}
-		view, can := a.Cluster.(Stayer)
-		if stay && !can {
-			writeError(c.Writer, http.StatusBadRequest, "This node cannot stay up after a drain")
-			return
-		}
 		if stay {
-			begin = view.DrainAndStay
+			begin = a.Cluster.DrainAndStay
 		}
 	}
 	v, _ := params.get("move")
 	move, isBool := room.ReadBoolean(v)
-	mover, can := a.Cluster.(Mover)
 	switch {
 	case v != nil && !isBool:
 		writeError(c.Writer, http.StatusBadRequest, "Expected move to be a boolean, got: "+inspect(v))
 		return
-	case move && (!can || !mover.CanMoveCalls()):
+	case move && !a.Cluster.CanMoveCalls():
 		writeError(c.Writer, http.StatusBadRequest, "Calls can move only between nodes with FJ_ROOM_ROUTING=spanning")
 		return
 	}
@@ -168,7 +166,7 @@ func (a *operatorAPI) drain(c *gin.Context) {
 		a.errors.internalError(c, err)
 	default:
 		if move {
-			mover.MoveCalls()
+			a.Cluster.MoveCalls()
 		}
 		c.Status(http.StatusAccepted)
 		c.Writer.WriteHeaderNow()
@@ -193,12 +191,7 @@ func (a *operatorAPI) undrain(c *gin.Context) {
 // forgetNode is DELETE /cluster/nodes/{node}.
 func (a *operatorAPI) forgetNode(c *gin.Context) {
 	name := c.Param("node")
-	view, ok := a.Cluster.(Forgetter)
-	err := ErrUnknownNode
-	if ok {
-		err = view.Forget(name)
-	}
-	switch {
+	switch err := a.Cluster.Forget(name); {
 	case errors.Is(err, ErrUnknownNode):
 		advise(c.Writer, nodeNameAdvice)
 		writeError(c.Writer, http.StatusNotFound, "Node "+name+" is not known")

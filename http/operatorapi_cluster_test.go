@@ -13,6 +13,7 @@ import (
 
 // fakeCluster notes what it is told.
 type fakeCluster struct {
+	ClusterView
 	report  ClusterReport
 	asked   bool
 	drained []time.Duration

@@ -8,15 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
-// Cordoner is a ClusterView that can stop the placement of rooms on a node. A *CordonError is
-// sent to the client.
-type Cordoner interface {
-	Cordon(ctx context.Context, node string) (CordonStatus, error)
-	Uncordon(ctx context.Context, node string) (CordonStatus, error)
-	CordonStatus(ctx context.Context, node string) (CordonStatus, error)
-}
-
-// CordonError is a request that a Cordoner refuses.
+// CordonError is a request about a cordon that the cluster refuses.
 type CordonError struct {
 	UnknownNode bool // else the state of the cluster forbids it
 	Text        string
@@ -39,14 +31,10 @@ type CordonStatus struct {
 }
 
 func (a *operatorAPI) cordonRoutes(auth gin.IRoutes) {
-	view, ok := a.Cluster.(Cordoner)
-	if !ok {
-		return
-	}
 	const path = "/cluster/nodes/:node/cordon"
-	auth.GET(path, a.cordonHandler(view.CordonStatus))
-	auth.POST(path, a.cordonHandler(view.Cordon))
-	auth.DELETE(path, a.cordonHandler(view.Uncordon))
+	auth.GET(path, a.cordonHandler(a.Cluster.CordonStatus))
+	auth.POST(path, a.cordonHandler(a.Cluster.Cordon))
+	auth.DELETE(path, a.cordonHandler(a.Cluster.Uncordon))
 }
 
 func (a *operatorAPI) cordonHandler(do func(context.Context, string) (CordonStatus, error)) gin.HandlerFunc {

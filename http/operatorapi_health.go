@@ -57,7 +57,7 @@ func (a *operatorAPI) health(c *gin.Context) {
 // livez is GET /livez: this process answers. It depends on nothing else.
 //
 // With ?balancer it is a check for HAProxy, which has no other way to keep the websockets of a
-// draining node and close those of a failed one. Older releases ignore the parameter.
+// draining node and close those of a failed one.
 //
 // With ?instance it names this process, so that fjord check can recognize its server at a public URL without a secret.
 func (a *operatorAPI) livez(c *gin.Context) {

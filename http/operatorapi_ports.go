@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -43,18 +42,7 @@ type PortReport struct {
 	Ports []Port `json:"ports"`
 }
 
-// PortLister is a ClusterView that knows the ports of its node.
-type PortLister interface {
-	// Ports lists the ports that are open now.
-	Ports(ctx context.Context) PortReport
-}
-
 // listPorts is GET /cluster/ports.
 func (a *operatorAPI) listPorts(c *gin.Context) {
-	view, ok := a.Cluster.(PortLister)
-	if !ok {
-		notFound(c)
-		return
-	}
-	writeJSON(c.Writer, http.StatusOK, data{view.Ports(c.Request.Context())})
+	writeJSON(c.Writer, http.StatusOK, data{a.Cluster.Ports(c.Request.Context())})
 }

@@ -1,9 +1,6 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
-	"net"
 	"net/http"
 	"time"
 
@@ -12,17 +9,6 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/room"
 )
-
-// remover is a ClusterView whose node can leave the cluster for good.
-type remover interface {
-	// Remove begins a drain after which no data is lost but what the options give up. Its error,
-	// unless that is ErrNotUndone, says why the node has not begun.
-	Remove(ctx context.Context, wait time.Duration, o overview.RemovalOptions) error
-	Removal(ctx context.Context) (overview.Removal, error)
-	// HoldUntilEnd writes the last Removal to a connection, which closes when the process ends. It
-	// returns when the connection has closed.
-	HoldUntilEnd(conn net.Conn)
-}
 
 // removalOf reads the fields of POST /drain that concern a removal. If they are invalid, it responds
 // and returns false for ok.
@@ -54,11 +40,7 @@ func removalOf(c *gin.Context) (remove bool, o overview.RemovalOptions, ok bool)
 
 // remove is POST /drain with the field remove.
 func (a *operatorAPI) remove(c *gin.Context, wait time.Duration, o overview.RemovalOptions) {
-	err := errors.New("this node cannot be removed")
-	if view, can := a.Cluster.(remover); can {
-		err = view.Remove(c.Request.Context(), wait, o)
-	}
-	if err != nil {
+	if err := a.Cluster.Remove(c.Request.Context(), wait, o); err != nil {
 		writeError(c.Writer, http.StatusConflict, err.Error())
 		return
 	}
@@ -68,12 +50,7 @@ func (a *operatorAPI) remove(c *gin.Context, wait time.Duration, o overview.Remo
 
 // showRemoval is GET /drain.
 func (a *operatorAPI) showRemoval(c *gin.Context) {
-	view, can := a.Cluster.(remover)
-	if !can {
-		notFound(c)
-		return
-	}
-	removal, err := view.Removal(c.Request.Context())
+	removal, err := a.Cluster.Removal(c.Request.Context())
 	if err != nil {
 		writeError(c.Writer, http.StatusServiceUnavailable, err.Error())
 		return
@@ -84,9 +61,8 @@ func (a *operatorAPI) showRemoval(c *gin.Context) {
 // awaitEnd is GET /drain/end. It takes the connection from the listener, which closes before the
 // node has handed over its events.
 func (a *operatorAPI) awaitEnd(c *gin.Context) {
-	view, can := a.Cluster.(remover)
 	inner, wraps := c.Writer.(interface{ Unwrap() http.ResponseWriter })
-	if !can || !wraps {
+	if !wraps {
 		notFound(c)
 		return
 	}
@@ -102,6 +78,6 @@ func (a *operatorAPI) awaitEnd(c *gin.Context) {
 		return
 	}
 	if conn, _, err := control.Hijack(); err == nil {
-		view.HoldUntilEnd(conn)
+		a.Cluster.HoldUntilEnd(conn)
 	}
 }

@@ -14,13 +14,13 @@ type roomAddresses struct {
 	NodeOfRoom  func(context.Context, room.ID) (name, address string, found bool)
 }
 
-// PeerPlacer is what a room.PeerService may have besides: it adds a peer and says where that
+// PeerPlacer is what a room.Service may have besides: it adds a peer and says where that
 // connects, so that the room's node is looked for once.
 type PeerPlacer interface {
 	AddPeerAt(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error)
 }
 
-func (a roomAddresses) addPeerAt(ctx context.Context, peers room.PeerService, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
+func (a roomAddresses) addPeerAt(ctx context.Context, peers room.Service, id room.ID, cfg room.PeerConfig) (room.AddedPeer, error) {
 	if placer, ok := peers.(PeerPlacer); ok {
 		added, err := placer.AddPeerAt(ctx, id, cfg)
 		added.Address = cmp.Or(added.Address, a.Host)

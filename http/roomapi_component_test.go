@@ -11,7 +11,7 @@ import (
 )
 
 // echoedComponents adds nothing, and shows a component's options as its properties.
-type echoedComponents struct{ room.ComponentService }
+type echoedComponents struct{ room.Service }
 
 func (echoedComponents) AddComponent(_ context.Context, _ room.ID, cfg room.ComponentConfig) (room.Component, error) {
 	return room.Component{ID: "c", Type: cfg.Type, Properties: cfg.Options}, nil
@@ -19,7 +19,7 @@ func (echoedComponents) AddComponent(_ context.Context, _ room.ID, cfg room.Comp
 
 func TestCameraJoinsARoomWithoutACodec(t *testing.T) {
 	s := startSurface(t, nil)
-	api := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Components = []string{"rtsp"}, echoedComponents{} })
+	api := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Rooms = []string{"rtsp"}, echoedComponents{s.rooms} })
 	newRoom(t, s, room.Config{RoomID: "any"})
 	newRoom(t, s, room.Config{RoomID: "vp8", VideoCodec: new("vp8")})
 	for _, c := range []struct {

@@ -55,6 +55,6 @@ func refuseIdentity(c *gin.Context, err error) {
 	}
 }
 
-func tooOldForIdentities(id room.ID) string {
-	return fmt.Sprintf("The node that holds room %s is too old for identities and join tokens", id)
+func noIdentitiesText(id room.ID) string {
+	return fmt.Sprintf("The node that holds room %s runs Fishjam, which has no identities and join tokens", id)
 }

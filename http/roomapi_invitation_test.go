@@ -195,7 +195,7 @@ func TestJoinRefused(t *testing.T) {
 		err    error
 		status int
 	}{{room.ErrPeersDisabled, 501}, {room.ErrUnreachable, 503}, {context.DeadlineExceeded, 500}} {
-		api := surfaceAPI(s, func(o *httpapi.Options) { o.Peers = refusing{err: c.err} })
+		api := surfaceAPI(s, func(o *httpapi.Options) { o.Rooms = refusing{s.rooms, c.err} })
 		if status, body := exchange(api, sign(id, now.Add(time.Hour))); status != c.status {
 			t.Errorf("%v: %d %s", c.err, status, body)
 		}
@@ -204,7 +204,7 @@ func TestJoinRefused(t *testing.T) {
 
 // refusing adds no peers.
 type refusing struct {
-	room.PeerService
+	room.Service
 	err error
 }
 
@@ -223,7 +223,7 @@ func FuzzJoinCall(f *testing.F) {
 	f.Add([]byte(invitationBody(good[1:])))
 	f.Add([]byte(`{"invitation":["` + good + `"]}`))
 	f.Add([]byte(invitationBody(signer.Sign(token.Claims{Room: "r", Peer: "p"}, time.Now()))))
-	api := newTestAPI(func(o *httpapi.Options) { o.Tokens, o.Peers = signer, refusing{err: room.ErrPeerLimit} })
+	api := newTestAPI(func(o *httpapi.Options) { o.Tokens, o.Rooms = signer, refusing{o.Rooms, room.ErrPeerLimit} })
 	f.Fuzz(func(t *testing.T, body []byte) {
 		status, answer := exchange(api, string(body))
 		if status == http.StatusConflict && !bytes.Contains(body, []byte(good[20:30])) && !bytes.Contains(body, []byte(`\u`)) {
@@ -249,7 +249,7 @@ func FuzzInvitationRequest(f *testing.F) {
 	if _, err := rooms.Create(context.Background(), room.Config{RoomID: "r"}); err != nil {
 		f.Fatal(err)
 	}
-	api := newTestAPI(func(o *httpapi.Options) { o.Rooms, o.Tokens, o.Peers = rooms, signer, refusing{} })
+	api := newTestAPI(func(o *httpapi.Options) { o.Rooms, o.Tokens = rooms, signer })
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := httptest.NewRequest(http.MethodPost, "/room/r/invitation", bytes.NewReader(body))
 		r.Header.Set("Authorization", "Bearer token")
@@ -272,7 +272,6 @@ func FuzzInvitationRequest(f *testing.F) {
 func TestInvitationEndsWithItsRoom(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, nil)
-	mixed := surfaceAPI(s, func(o *httpapi.Options) { o.BindsInvitations = func() bool { return false } })
 	issue := func(api http.Handler) string {
 		link, _ := invite(t, api, "standup", "")
 		_, invitation, _ := strings.Cut(link, "#")
@@ -287,7 +286,6 @@ func TestInvitationEndsWithItsRoom(t *testing.T) {
 	newRoom(t, s, room.Config{RoomID: "standup"})
 	first, unbound := issue(api), s.tokens.Invite(token.Invitation{Room: "standup", Until: time.Now().Add(time.Hour)})
 	expect("first room", first, http.StatusCreated)
-	expectAnswer(t, mixed, http.MethodPost, "/room/standup/invitation", "", http.StatusNotImplemented, "too old")
 	if err := s.rooms.Delete(t.Context(), "standup"); err != nil {
 		t.Fatal(err)
 	}

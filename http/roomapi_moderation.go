@@ -41,7 +41,7 @@ func (a *roomAPI) apply(c *gin.Context, actions ...room.Action) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
 	var err error
 	for i := 0; i < len(actions) && err == nil; i++ {
-		err = room.Moderate(c.Request.Context(), a.Peers, id, actions[i])
+		err = a.Rooms.Moderate(c.Request.Context(), id, actions[i])
 	}
 	operations.NoteCause(c.Request.Context(), err)
 	switch {

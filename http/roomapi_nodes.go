@@ -28,31 +28,24 @@ type NodeRooms struct {
 	Err     error // why they are not known
 }
 
-// Node is another media server. Its methods are those of room.Service and
-// room.PeerService.
+// Node is another media server. Its first methods are those of room.Service.
 type Node interface {
 	Get(ctx context.Context, id room.ID) (room.Room, error)
 	Delete(ctx context.Context, id room.ID) error
 	AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error)
-	DeletePeer(ctx context.Context, id room.ID, peer string) error
+	RemovePeer(ctx context.Context, id room.ID, peer, reason string) error
+	Moderate(ctx context.Context, id room.ID, action room.Action) error
+	AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error)
+	DeleteComponent(ctx context.Context, id room.ID, component string) error
+
 	Address(ctx context.Context) string
 	// Calls says whether the node has the page that invitations lead to.
 	Calls() bool
 	// Sign and SignInvitation make what the node lets people in with.
 	Sign(ctx context.Context, c token.Claims) string
 	SignInvitation(ctx context.Context, id string, until time.Time) string
-}
-
-// NodeInviter is a Node that signs invitations with options.
-type NodeInviter interface {
-	// Invite binds the invitation to the life of its room. ErrNoInvitationOptions.
+	// Invite signs an invitation with options, and binds it to the life of its room. ErrNoInvitationOptions.
 	Invite(ctx context.Context, i token.Invitation) (string, error)
-}
-
-// NodeComponents is a Node that can add and remove components.
-type NodeComponents interface {
-	AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error)
-	DeleteComponent(ctx context.Context, id room.ID, component string) error
 }
 
 // nodeRoomsJSON is an entry of the answer to GET /cluster/room.
@@ -96,7 +89,7 @@ func (a *roomAPI) nodeRoutes(auth gin.IRoutes) {
 	auth.POST(path+"/component", a.onNode((*roomAPI).addComponent))
 	auth.DELETE(path+"/component/:id", a.onNode((*roomAPI).deleteComponent))
 	auth.POST(path+"/invitation", a.onNode(func(a *roomAPI, c *gin.Context) {
-		if e, ok := a.Rooms.(remoteRooms); ok && !e.node.Calls() {
+		if e, ok := a.Rooms.(remoteRooms); ok && !e.Calls() {
 			writeError(c.Writer, http.StatusBadRequest, "Node "+c.Param("node")+" has no page for calls")
 			return
 		}
@@ -115,11 +108,10 @@ func (a *roomAPI) onNode(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 			writeError(c.Writer, http.StatusNotFound, "Node "+c.Param("node")+" is not linked")
 			return
 		}
-		rooms := remoteRooms{node: node}
 		b := *a
 		b.tokens = nodeSigner{ctx, node}
-		b.Rooms, b.Peers, b.PeersDisabled = rooms, rooms, false // the node knows
-		b.Components, b.ComponentsUsed = rooms, nil             // likewise
+		b.Rooms = remoteRooms{Node: node}
+		b.PeersDisabled, b.ComponentsUsed = false, nil // the node knows
 		b.addresses.PeerAddress = func(room.ID) string { return node.Address(ctx) }
 		b.addresses.NodeOfRoom = nil // the path names the node, so an error must not name another
 		b.errors.addresses = b.addresses
@@ -129,49 +121,16 @@ func (a *roomAPI) onNode(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 
 // remoteRooms is what the handlers above need of the rooms of another node.
 type remoteRooms struct {
-	room.Service
-	room.PeerService
-	room.ComponentService
-	node Node
+	Node
+	unrouted
 }
 
-func (e remoteRooms) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
-	if c, ok := e.node.(NodeComponents); ok {
-		return c.AddComponent(ctx, id, cfg)
-	}
-	return room.Component{}, room.ErrComponentsDisabled
-}
+// unrouted stands for the methods that no route of nodeRoutes calls. It is nested, so that those of
+// Node take precedence.
+type unrouted struct{ room.Service }
 
-func (e remoteRooms) DeleteComponent(ctx context.Context, id room.ID, component string) error {
-	if c, ok := e.node.(NodeComponents); ok {
-		return c.DeleteComponent(ctx, id, component)
-	}
-	return room.ErrComponentNotFound
-}
-
-func (e remoteRooms) Get(ctx context.Context, id room.ID) (room.Room, error) {
-	return e.node.Get(ctx, id)
-}
-func (e remoteRooms) Delete(ctx context.Context, id room.ID) error { return e.node.Delete(ctx, id) }
-func (e remoteRooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
-	return e.node.AddPeer(ctx, id, cfg)
-}
-func (e remoteRooms) DeletePeer(ctx context.Context, id room.ID, peer string) error {
-	return e.node.DeletePeer(ctx, id, peer)
-}
-
-// RemovePeer implements room.PeerRemover.
-func (e remoteRooms) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
-	if r, ok := e.node.(room.PeerRemover); ok {
-		return r.RemovePeer(ctx, id, peer, reason)
-	}
-	return e.node.DeletePeer(ctx, id, peer)
-}
-
-// Moderate implements room.Moderator.
-func (e remoteRooms) Moderate(ctx context.Context, id room.ID, action room.Action) error {
-	return room.Moderate(ctx, e.node, id, action)
-}
+// Life is 0, because the node binds its invitations itself.
+func (remoteRooms) Life(context.Context, room.ID) (int64, error) { return 0, nil }
 
 // signer makes peer tokens and invitations; *token.Signer does.
 type signer interface {

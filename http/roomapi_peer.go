@@ -83,7 +83,7 @@ func (a *roomAPI) addPeer(c *gin.Context) {
 		return
 	}
 
-	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Peers, id, cfg)
+	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Rooms, id, cfg)
 	if err != nil {
 		a.peerFailed(c, id, "", err)
 		return
@@ -150,7 +150,7 @@ func (a *roomAPI) deletePeer(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, explainInput(err).Error())
 		return
 	}
-	if err := room.RemovePeer(c.Request.Context(), a.Peers, id, peer, reason); err != nil {
+	if err := a.Rooms.RemovePeer(c.Request.Context(), id, peer, reason); err != nil {
 		a.peerFailed(c, id, peer, err)
 		return
 	}
@@ -163,12 +163,12 @@ func (a *roomAPI) peerFailed(c *gin.Context, id room.ID, peer string, err error)
 		a.errors.warn(c, "unset FJ_WEBRTC_USED on the room's node, and restart it")
 	}
 	texts := errorTexts{
-		{room.ErrNoModeration, fmt.Sprintf("The node that holds room %s is too old for permissions, muting and messages", id)},
-		{admit.ErrNoHostTools, fmt.Sprintf("A node that serves room %s is too old for host tools", id)},
+		{room.ErrNoModeration, fmt.Sprintf("The node that holds room %s runs Fishjam, which has no permissions, muting and messages", id)},
+		{admit.ErrNoHostTools, fmt.Sprintf("The node that holds room %s runs Fishjam, which has no host tools", id)},
 		{admit.ErrLocked, fmt.Sprintf("Room %s is locked; unlock it, or add the peer with exempt: true", id)},
 		{admit.ErrDenied, fmt.Sprintf("A host has denied this identity entry to room %s; admit it, or add the peer with exempt: true", id)},
-		{room.ErrNoIdentities, tooOldForIdentities(id)},
-		{room.ErrNoAgents, fmt.Sprintf("A node that serves room %s is too old for agents, hidden viewers and manual subscriptions", id)},
+		{room.ErrNoIdentities, noIdentitiesText(id)},
+		{room.ErrNoAgents, fmt.Sprintf("The node that holds room %s runs Fishjam, which has no agents, hidden viewers and manual subscriptions", id)},
 		{room.ErrHiddenViewer, fmt.Sprintf("Peer %s is a hidden viewer, which cannot publish", peer)},
 		{room.ErrNotManual, fmt.Sprintf("Peer %s was not added with subscribeMode manual", peer)},
 		{room.ErrSourceNotFound, fmt.Sprintf("Room %s has no such publisher or track", id)},

@@ -8,10 +8,10 @@ import (
 	"github.com/fjord-media/fjord/room"
 )
 
-// retain makes a room persistent before an invitation or a stream key for it is handed out. The room
-// of an earlier release or of Fishjam still gets one, which ends with that node.
+// retain makes a room persistent before an invitation or a stream key for it is handed out. A room
+// on Fishjam still gets one, which ends with that node.
 func (a *roomAPI) retain(c *gin.Context, id room.ID, action room.Retain) error {
-	err := room.Moderate(c.Request.Context(), a.Peers, id, action)
+	err := a.Rooms.Moderate(c.Request.Context(), id, action)
 	if errors.Is(err, room.ErrNoModeration) {
 		return nil
 	}

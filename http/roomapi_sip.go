@@ -30,7 +30,7 @@ func (a *roomAPI) dial(c *gin.Context) {
 		return
 	}
 
-	if err := a.Components.Dial(c.Request.Context(), id, component, inspect(number)); err != nil {
+	if err := a.Rooms.Dial(c.Request.Context(), id, component, inspect(number)); err != nil {
 		texts := errorTexts{
 			{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
 			{room.ErrPhoneNumber, "Invalid phone number: " + cmp.Or(inspect(number), "it is empty")},
@@ -48,7 +48,7 @@ func (a *roomAPI) dial(c *gin.Context) {
 // endCall is DELETE /sip/:room_id/:component_id/call.
 func (a *roomAPI) endCall(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
-	if err := a.Components.EndCall(c.Request.Context(), id, component); errors.Is(err, room.ErrComponentType) {
+	if err := a.Rooms.EndCall(c.Request.Context(), id, component); errors.Is(err, room.ErrComponentType) {
 		writeError(c.Writer, roomerr.Status(room.ErrComponentType), fmt.Sprintf("Component %s is not SIP component", component))
 		return
 	} else if err != nil {
@@ -61,7 +61,7 @@ func (a *roomAPI) endCall(c *gin.Context) {
 // getCall is GET /sip/:room_id/:component_id/call.
 func (a *roomAPI) getCall(c *gin.Context) {
 	id, component := room.ID(c.Param("room_id")), c.Param("component_id")
-	status, err := room.PhonesOf(a.Components).Call(c.Request.Context(), id, component)
+	status, err := a.Rooms.Call(c.Request.Context(), id, component)
 	if err != nil {
 		a.callFailed(c, id, component, err)
 		return
@@ -76,7 +76,7 @@ func (a *roomAPI) sendDTMF(c *gin.Context) {
 	digits, _ := given.(string)
 	err := room.ErrDTMF
 	if digits != "" {
-		err = room.PhonesOf(a.Components).SendDTMF(c.Request.Context(), id, component, digits)
+		err = a.Rooms.SendDTMF(c.Request.Context(), id, component, digits)
 	}
 	if err != nil {
 		a.callFailed(c, id, component, err)
@@ -91,7 +91,7 @@ func (a *roomAPI) callFailed(c *gin.Context, id room.ID, component string, err e
 		{room.ErrDTMF, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", room.MaxDTMF)},
 		{room.ErrNoCallAudio, fmt.Sprintf("The call of component %s is not connected, or is on hold", component)},
 		{room.ErrDTMFQueue, fmt.Sprintf("At most %d DTMF digits can wait to be sent", room.MaxDTMF)},
-		{room.ErrNoPhones, fmt.Sprintf("The node that holds room %s is too old for call states and DTMF", id)},
+		{room.ErrNoPhones, fmt.Sprintf("The node that holds room %s runs Fishjam, which has no call states and DTMF", id)},
 	}
 	if !texts.refuse(c.Writer, err) {
 		a.noComponent(c, http.StatusNotFound, id, component, err)

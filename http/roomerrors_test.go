@@ -17,7 +17,7 @@ func TestErrorsWithoutATextOfTheRoute(t *testing.T) {
 		err  error
 		want string
 	}{
-		{room.ErrUnsupported, `501 {"errors":"A node that serves room r is too old for this request"}`},
+		{room.ErrUnsupported, `501 {"errors":"A node that serves room r does not support this request"}`},
 		{&roomerr.Error{Code: "later", Status: http.StatusConflict, Text: "the poll has ended"}, `409 {"errors":"the poll has ended"}`},
 	} {
 		w := httptest.NewRecorder()

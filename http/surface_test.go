@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/testkit/rest"
+	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/room"
 )
@@ -65,18 +66,12 @@ func startSurface(t *testing.T, change func(*httpapi.SocketOptions)) *surface {
 }
 
 // muteMedia accepts peers and says nothing.
-type muteMedia struct{}
+type muteMedia struct{ silentmedia.Room }
 
 func (muteMedia) NewRoom(room.MediaRoomOptions) (room.MediaRoom, error) { return muteMedia{}, nil }
-func (muteMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) { return mutePeer{}, nil }
-func (muteMedia) Close()                                                {}
-
-type mutePeer struct{}
-
-func (mutePeer) Attach(func([]byte))  {}
-func (mutePeer) Receive([]byte) error { return nil }
-func (mutePeer) Detach()              {}
-func (mutePeer) Close()               {}
+func (muteMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) {
+	return silentmedia.Peer{}, nil
+}
 
 // person is a room with a peer in it.
 func (s *surface) person(t *testing.T) (id room.ID, peer string) {

@@ -152,7 +152,7 @@ func TestWrongInvitations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := newTestAPI(func(o *httpapi.Options) { o.Tokens, o.Peers = signer, refusing{err: room.ErrPeerLimit} })
+	api := newTestAPI(func(o *httpapi.Options) { o.Tokens, o.Rooms = signer, refusing{o.Rooms, room.ErrPeerLimit} })
 	try := func(from, invitation string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(http.MethodPost, "/call/join", strings.NewReader(invitationBody(invitation)))
 		r.Header.Set("Content-Type", "application/json")

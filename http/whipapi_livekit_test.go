@@ -8,13 +8,14 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/room"
 )
 
 func TestLiveKitsWHIPRefusesMethodsThatDoNotFitThePath(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, func(o *httpapi.Options) {
 		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
-		o.Admission = &httpapi.Admission{Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+		o.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	})
 	jwt := testkit.SignJWT("secret", `{"alg":"HS256"}`, `{"iss":"key","sub":"ana","exp":4e9,"video":{"roomJoin":true,"room":"r"}}`)
 
@@ -37,7 +38,7 @@ func TestStreamKeyOfARoomNamedV1IsNotForLiveKit(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, func(o *httpapi.Options) {
 		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
-		o.Admission = &httpapi.Admission{Rooms: func() httpapi.AdmissionRooms { return s.rooms }}
+		o.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	})
 	key := s.tokens.StreamKey(token.Claims{Room: "v1", Peer: "p"})
 

@@ -14,7 +14,7 @@ import (
 var iceCredential = lazyregexp.New(`^[\w+/=#-]{1,256}$`)
 
 // patchOffer takes trickled candidates, which an ICE lite server does not need, or an ICE restart
-// (RFC 9725 §4.3). If-Match is optional, because earlier releases sent no ETag.
+// (RFC 9725 §4.3). If-Match is optional, because some clients do not send it.
 func (a *whipAPI) patchOffer(ctx context.Context, w http.ResponseWriter, r *http.Request, request offerRequest) {
 	fragment, ok := readOfferBody(w, r, fragmentType)
 	if !ok {

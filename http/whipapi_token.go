@@ -152,7 +152,7 @@ func joinRefusal(id room.ID, err error) (status int, text string) {
 	case errors.Is(err, room.ErrPeerLimit):
 		return http.StatusServiceUnavailable, fmt.Sprintf("Reached webrtc peers limit in room %s", id)
 	case errors.Is(err, room.ErrNoIdentities):
-		return http.StatusNotImplemented, tooOldForIdentities(id)
+		return http.StatusNotImplemented, noIdentitiesText(id)
 	}
 	return http.StatusServiceUnavailable, fmt.Sprintf("The peer cannot join: %.200v", err)
 }

@@ -45,15 +45,9 @@ type ran struct{ err error }
 
 // Init finds the room's media.
 func (a *componentActor) Init(*actor.Self) error {
-	media, err := a.member.room.mediaRoom()
-	if err != nil {
-		return err
-	}
-	var ok bool
-	if a.seats, ok = media.(component.Room); !ok {
-		return ErrNoMedia
-	}
-	return nil
+	var err error
+	a.seats, err = a.member.room.mediaRoom()
+	return err
 }
 
 // run runs the component on a goroutine of its own.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // counter reports what each run restores and how it ends. It saves 1 more at its start, and 10 more at its end.
@@ -71,10 +72,11 @@ func TestComponentContinues(t *testing.T) {
 
 	// The previous run has ended by itself, so no other follows.
 	late, _ := withCounter(t)
-	finished := make(chan ID, 1)
-	late.OnComponentFinished(func(id ID) { finished <- id })
 	must(t, late.RestoreComponent(ctx, "r", saved[0], release))
-	<-finished
+	wait.For(t, "the component has finished", func() bool {
+		r, err := late.Get(ctx, "r")
+		return err == nil && len(r.Components) == 0
+	})
 }
 
 func TestEgressReplacesARecordingThatYields(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 )
 
-// AddComponent implements ComponentService.
+// AddComponent implements Service.
 func (l *Local) AddComponent(ctx context.Context, id ID, cfg ComponentConfig) (Component, error) {
 	r, err := l.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
@@ -56,12 +56,12 @@ func (l *Local) checkComponent(room Config, cfg ComponentConfig) (request addCom
 	return request, err
 }
 
-// DeleteComponent implements ComponentService.
+// DeleteComponent implements Service.
 func (l *Local) DeleteComponent(ctx context.Context, id ID, component string) error {
 	return l.askComponent(ctx, id, component, deleteComponent{component})
 }
 
-// Subscribe implements ComponentService.
+// Subscribe implements Service.
 func (l *Local) Subscribe(ctx context.Context, id ID, component string, origins []string) error {
 	if err := CheckOrigins(origins); err != nil {
 		return err
@@ -69,12 +69,12 @@ func (l *Local) Subscribe(ctx context.Context, id ID, component string, origins 
 	return l.askComponent(ctx, id, component, subscribeComponent{component, origins})
 }
 
-// Dial implements ComponentService.
+// Dial implements Service.
 func (l *Local) Dial(ctx context.Context, id ID, component, phoneNumber string) error {
 	return l.askComponent(ctx, id, component, callComponent{id: component, number: phoneNumber})
 }
 
-// EndCall implements ComponentService.
+// EndCall implements Service.
 func (l *Local) EndCall(ctx context.Context, id ID, component string) error {
 	return l.askComponent(ctx, id, component, callComponent{id: component, hangUp: true})
 }

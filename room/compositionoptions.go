@@ -51,8 +51,7 @@ func meetingOptions() []option {
 	)
 }
 
-// completeMeetingOptions refuses options that contradict each other. It sets compose, so that a node
-// of release 0.4.0 which continues the recording still writes the file of its part.
+// completeMeetingOptions refuses options that contradict each other. It sets compose, which a meeting file implies.
 func completeMeetingOptions(o map[string]any) error {
 	if o["meetingFile"] != true {
 		for _, m := range meetingOptions() {

@@ -9,7 +9,7 @@ import (
 // sameClient is a socket that replaces the previous one of its client.
 type sameClient struct{ *fakeSocket }
 
-func (sameClient) ClientID() string { return "client" }
+func (sameClient) Client() Client { return Client{ID: "client"} }
 
 func TestEachConnectionIsReportedOnce(t *testing.T) {
 	p := startPeople(t, Config{})

@@ -7,7 +7,7 @@ var (
 	ErrIdentityTaken = roomtype.ErrIdentityTaken
 	// ErrTokenRevoked refuses a join token that is older than its peer's removal.
 	ErrTokenRevoked = roomtype.ErrTokenRevoked
-	// ErrNoIdentities says that the room's node is of a release without identities.
+	// ErrNoIdentities says that the room's node runs Fishjam, which has no identities.
 	ErrNoIdentities = roomtype.ErrNoIdentities
 )
 
@@ -109,7 +109,7 @@ var (
 var (
 	// ErrPeerType says that an agent has used the websocket of WebRTC peers, or the reverse.
 	ErrPeerType = roomtype.ErrPeerType
-	// ErrNoAgents says that a node is of a release without agents, hidden viewers and manual subscriptions.
+	// ErrNoAgents says that the room's node runs Fishjam, which has no agents, hidden viewers and manual subscriptions.
 	ErrNoAgents = roomtype.ErrNoAgents
 )
 

@@ -124,7 +124,7 @@ const (
 	Crashed        = roomtype.Crashed
 	// Moved ends only the report of a connection, which continues on another node.
 	Moved = roomtype.Moved
-	// UnknownReason is for a connection that passed through a node of release 1528153.
+	// UnknownReason is for a connection whose end came without a reason.
 	UnknownReason = roomtype.UnknownReason
 )
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 )
 
 // fakeMedia is a media plane that does what the events it receives say.
@@ -18,6 +20,7 @@ type fakeMedia struct {
 }
 
 type fakeMediaRoom struct {
+	silentmedia.Room
 	media *fakeMedia
 	MediaRoomOptions
 	mu    sync.Mutex
@@ -27,6 +30,7 @@ type fakeMediaRoom struct {
 }
 
 type fakeMediaPeer struct {
+	silentmedia.Peer
 	room *fakeMediaRoom
 	MediaPeerOptions
 	send   func([]byte)
@@ -90,7 +94,6 @@ func (r *fakeMediaRoom) count() int {
 }
 
 func (p *fakeMediaPeer) Attach(send func([]byte)) { p.send = send }
-func (p *fakeMediaPeer) Detach()                  {}
 
 // Receive obeys: "echo …", "track <id>", "untrack <id>", "retrack <id>",
 // "name <metadata>", "panic", "fail", "crash <reason>".

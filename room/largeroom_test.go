@@ -161,7 +161,7 @@ func TestCostsInALargeRoom(t *testing.T) {
 				}
 				session.Gone(nil)
 				synctest.Wait()
-				if count := n.peerCount(); count != stored {
+				if count := n.PeerCount(); count != stored {
 					t.Fatalf("it counts %d peers of %d", count, stored)
 				}
 			}

@@ -6,22 +6,7 @@ import (
 	"time"
 )
 
-// Lives is what a Service may have besides. A life is a number that distinguishes a room from
-// earlier and later rooms with its id.
-type Lives interface {
-	// Life is that of the room, or 0 if its node does not know lives. ErrNotFound.
-	Life(ctx context.Context, id ID) (int64, error)
-}
-
-// LifeOf asks a service for the life of a room; 0 if the service has no Lives.
-func LifeOf(ctx context.Context, service any, id ID) (int64, error) {
-	if l, ok := service.(Lives); ok {
-		return l.Life(ctx, id)
-	}
-	return 0, nil
-}
-
-// Life implements Lives.
+// Life implements Service.
 func (l *Local) Life(_ context.Context, id ID) (int64, error) {
 	e, _, err := l.running(id)
 	if err != nil {

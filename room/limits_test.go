@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/sfu"
+	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 )
 
 // idle is a component that does nothing.
@@ -24,13 +24,11 @@ func (idle) Run(ctx context.Context, _ *component.Seat, _ component.Options) err
 }
 
 // seatsOnly is media that accepts components.
-type seatsOnly struct{ MediaRoom }
+type seatsOnly struct{ silentmedia.Room }
 
 func (seatsOnly) NewRoom(MediaRoomOptions) (MediaRoom, error) { return seatsOnly{}, nil }
 
-func (seatsOnly) AddEndpoint(sfu.Endpoint) error { return nil }
-
-func (seatsOnly) Close() {}
+func (seatsOnly) AddPeer(MediaPeerOptions) (MediaPeer, error) { return nil, ErrNoMedia }
 
 func TestComponentLimits(t *testing.T) {
 	n := start(t)

@@ -66,7 +66,7 @@ func (s *stay) silentSince() time.Time {
 }
 
 // watch probes the client whenever it is silent, until the session or its websocket ends. It uses
-// Prober, which also reaches a websocket on another node, of any release.
+// Prober, which also reaches a websocket on another node.
 func (s *session) watch() {
 	s.stay.liveness.note(time.Now())
 	if s.client.OneOffer == nil { // WHIP and WHEP have only their packets

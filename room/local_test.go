@@ -201,7 +201,7 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 	n := start(t)
 	for i := range 1000 {
 		n.create(t, Config{RoomID: ID(fmt.Sprint("r", i)), PeerlessPurgeTimeout: ptr(600)})
-		n.AddForwardedTracks(ID(fmt.Sprint("r", i)), 2)
+		n.addForwardedTracks(ID(fmt.Sprint("r", i)), 2)
 	}
 	left, victim := 1000, 500
 	for name, way := range ways {
@@ -228,7 +228,7 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 			}
 			n.create(t, Config{RoomID: id}) // the id is free
 			left++
-			n.AddForwardedTracks(id, 2)
+			n.addForwardedTracks(id, 2)
 			kinds := fmt.Sprintf("%T", n.seen(id))
 			if len(n.seen(id)) != 3 {
 				t.Errorf("events %s %v", kinds, n.seen(id))
@@ -237,13 +237,20 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 	}
 }
 
+// addForwardedTracks stands for the media of a room.
+func (l *Local) addForwardedTracks(id ID, delta int) {
+	if e, ok := l.rooms.get(id); ok {
+		e.addTracks(delta)
+	}
+}
+
 func TestForwardedTracks(t *testing.T) {
 	n := start(t)
 	a, b := n.create(t, Config{}), n.create(t, Config{})
-	n.AddForwardedTracks(a, 5)
-	n.AddForwardedTracks(b, 3)
-	n.AddForwardedTracks(a, -1)
-	n.AddForwardedTracks("nobody", 100)
+	n.addForwardedTracks(a, 5)
+	n.addForwardedTracks(b, 3)
+	n.addForwardedTracks(a, -1)
+	n.addForwardedTracks("nobody", 100)
 	if u := n.Usage(); u != (Usage{ForwardedTracks: 7, Rooms: 2}) {
 		t.Errorf("%+v", u)
 	}

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // Media is the media plane as rooms need it: AdaptSFU makes one of a node's
@@ -27,6 +28,15 @@ type MediaRoomOptions struct {
 // MediaRoom is the media of one room.
 type MediaRoom interface {
 	AddPeer(MediaPeerOptions) (MediaPeer, error)
+
+	// These are the methods of sfu.Room.
+	AddEndpoint(sfu.Endpoint) error
+	Send(sfu.Message) bool
+	SendPacket(to []string, reliable, control bool, payload []byte) error
+	Speaking() []*sfu.Track
+	MutedSource(endpoint, track string) string
+	SetVideoCodec(codec string)
+
 	// Close ends all media of the room. It may be called again.
 	Close()
 }
@@ -63,6 +73,8 @@ type MediaPeer interface {
 	Attach(send func(mediaEvent []byte))
 	// Receive takes a media event of the client. Its errors are logged.
 	Receive(mediaEvent []byte) error
+	// SetRules enforces the peer's permissions and mutes.
+	SetRules(sfu.Rules)
 	// Detach says that the socket is gone.
 	Detach()
 	// Close ends the peer's media. It may be called again.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
-	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
 // mediaRoom is the room's media, begun when it is first wanted: a room nobody
@@ -49,13 +48,8 @@ func (e *entry) videoCodec() string {
 // editOptions runs a rule that may replace the room's options. The media remain after the last peer
 // has left, so they need the new video codec.
 func (r *roomActor) editOptions(self *actor.Self, run rule) error {
-	err := r.edit(self, func(e *roomrecord.Edit) error {
-		media := r.entry.startedMedia()
-		_, changeable := media.(codecRoom)
-		e.FixedCodec = media != nil && !changeable
-		return run(e)
-	})
-	if media, ok := r.entry.startedMedia().(codecRoom); ok {
+	err := r.edit(self, run)
+	if media := r.entry.startedMedia(); media != nil {
 		media.SetVideoCodec(r.entry.videoCodec())
 	}
 	return err

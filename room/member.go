@@ -100,8 +100,8 @@ func (m *member) setRules(rules sfu.Rules) {
 
 // enforceRules is called with m.mu held, so that the newest rules arrive last.
 func (m *member) enforceRules() {
-	if media, ok := m.media.(moderatedPeer); ok {
-		media.SetRules(m.rules)
+	if m.media != nil {
+		m.media.SetRules(m.rules)
 	}
 }
 

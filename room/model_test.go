@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"pgregory.net/rapid"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestModel compares the rooms with a map, over random operations.
@@ -37,7 +38,7 @@ func TestModel(t *testing.T) {
 					delete(tracks, id)
 				}
 			case 4:
-				n.AddForwardedTracks(id, 3)
+				n.addForwardedTracks(id, 3)
 				if lives {
 					tracks[id] += 3
 				}

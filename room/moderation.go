@@ -11,35 +11,7 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// Moderator is what a PeerService may have besides: control over the people in a room.
-type Moderator interface {
-	// Moderate carries an action out. ErrNotFound, ErrPeerNotFound, ErrTrackNotFound,
-	// ErrPeerNotConnected, ErrNoModeration.
-	Moderate(ctx context.Context, id ID, action Action) error
-}
-
-// Moderate has a service carry an action out; ErrNoModeration if it is no Moderator.
-func Moderate(ctx context.Context, service any, id ID, action Action) error {
-	if m, ok := service.(Moderator); ok {
-		return m.Moderate(ctx, id, action)
-	}
-	return ErrNoModeration
-}
-
-// What AdaptSFU's rooms and peers have besides the methods of MediaRoom and MediaPeer.
-type (
-	moderatedRoom interface {
-		Send(sfu.Message) bool
-		Speaking() []*sfu.Track
-	}
-	sourcedRoom interface {
-		MutedSource(endpoint, track string) string
-	}
-	codecRoom     interface{ SetVideoCodec(codec string) }
-	moderatedPeer interface{ SetRules(sfu.Rules) }
-)
-
-// Moderate implements Moderator.
+// Moderate implements Service.
 func (l *Local) Moderate(ctx context.Context, id ID, action Action) error {
 	ask := l.change
 	switch action.(type) {
@@ -83,16 +55,16 @@ func (l *Local) WithSource(id ID, a MuteTrack) MuteTrack {
 }
 
 func (e *entry) withSource(a MuteTrack) MuteTrack {
-	if media, ok := e.startedMedia().(sourcedRoom); ok {
+	if media := e.startedMedia(); media != nil {
 		return roomtype.WithSource(a, media.MutedSource(a.Peer, a.Track))
 	}
 	return a
 }
 
 func (r *roomActor) sendMessage(a SendMessage) error {
-	media, ok := r.entry.startedMedia().(moderatedRoom)
-	switch sent := ok && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
-	case sent || !ok && a.Peer == "":
+	media := r.entry.startedMedia()
+	switch sent := media != nil && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
+	case sent || media == nil && a.Peer == "":
 		return nil
 	case a.Peer == "":
 		return ErrMessageBacklog
@@ -105,8 +77,8 @@ func (r *roomActor) sendMessage(a SendMessage) error {
 // withSpeech marks the tracks on which somebody speaks. That changes too often to be part of the
 // room's state.
 func (e *entry) withSpeech(r Room) Room {
-	media, ok := e.startedMedia().(moderatedRoom)
-	if !ok {
+	media := e.startedMedia()
+	if media == nil {
 		return r
 	}
 	speaking := media.Speaking()

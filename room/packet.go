@@ -7,13 +7,9 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-type packetRoom interface {
-	SendPacket(to []string, reliable, control bool, payload []byte) error
-}
-
 func (r *roomActor) sendPacket(a SendPacket) error {
-	media, ok := r.entry.startedMedia().(packetRoom)
-	if !ok {
+	media := r.entry.startedMedia()
+	if media == nil {
 		return nil
 	}
 	err := media.SendPacket(a.To, a.Reliable, a.Control, a.Payload)

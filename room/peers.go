@@ -12,7 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
-// AddPeer implements PeerService.
+// AddPeer implements Service.
 func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error) {
 	if _, _, err := l.running(id); err != nil {
 		return Peer{}, fmt.Errorf("room %s: %w", id, err)
@@ -38,12 +38,12 @@ func (l *Local) AddPeer(ctx context.Context, id ID, cfg PeerConfig) (Peer, error
 	return *added, nil
 }
 
-// DeletePeer implements PeerService.
+// DeletePeer implements Service.
 func (l *Local) DeletePeer(ctx context.Context, id ID, peer string) error {
 	return l.RemovePeer(ctx, id, peer, "")
 }
 
-// RemovePeer implements PeerRemover.
+// RemovePeer implements Service.
 func (l *Local) RemovePeer(ctx context.Context, id ID, peer, reason string) error {
 	if _, err := l.change(ctx, id, removal(peer, reason)); err != nil {
 		return fmt.Errorf("delete peer %s of room %s: %w", peer, id, err)
@@ -67,7 +67,7 @@ func (l *Local) TokenTimes(ctx context.Context, id ID, peer string) (TokenTimes,
 	return *times, nil
 }
 
-// Join implements PeerService.
+// Join implements Service.
 func (l *Local) Join(ctx context.Context, id ID, peer string, sink PeerSink) (PeerSession, error) {
 	v, err := l.ask(ctx, id, findPeer{peer, ClientOf(sink).Agent, admit.TicketOf(sink)})
 	if err != nil {

@@ -110,7 +110,7 @@ func TestRemovalReason(t *testing.T) {
 	} {
 		a := p.add()
 		s, _ := p.join(a)
-		if err := RemovePeer(timeout(t), p.Local, "r", a, reason); err != nil {
+		if err := p.RemovePeer(timeout(t), "r", a, reason); err != nil {
 			t.Fatal(err)
 		}
 		p.closed(s, 1000, want)

@@ -16,32 +16,7 @@ const MaxDTMF = component.MaxDTMF
 // maxEndedCalls is how many ended calls a node remembers.
 const maxEndedCalls = 1000
 
-// Phones is a ComponentService that has more operations on phone calls.
-type Phones interface {
-	// Call returns the state of a SIP component's call, also after the component has ended with
-	// it. ErrNotFound, ErrComponentNotFound, ErrComponentType, ErrNoPhones.
-	Call(ctx context.Context, id ID, component string) (CallStatus, error)
-	// SendDTMF queues digits for the phone. The same errors, and ErrDTMF, ErrDTMFQueue, ErrNoCallAudio.
-	SendDTMF(ctx context.Context, id ID, component, digits string) error
-}
-
-// PhonesOf returns a service as Phones. If it is none, the methods return ErrNoPhones.
-func PhonesOf(service any) Phones {
-	if p, ok := service.(Phones); ok {
-		return p
-	}
-	return noPhones{}
-}
-
-type noPhones struct{}
-
-func (noPhones) Call(context.Context, ID, string) (CallStatus, error) {
-	return CallStatus{}, ErrNoPhones
-}
-
-func (noPhones) SendDTMF(context.Context, ID, string, string) error { return ErrNoPhones }
-
-// Call implements Phones.
+// Call implements Service.
 func (l *Local) Call(ctx context.Context, id ID, name string) (CallStatus, error) {
 	r, err := l.Get(roomtype.WithAttendingPeers(ctx), id)
 	if err != nil {
@@ -61,7 +36,7 @@ func (l *Local) Call(ctx context.Context, id ID, name string) (CallStatus, error
 	return CallStatus{}, fmt.Errorf("component %s of room %s: %w", name, id, err)
 }
 
-// SendDTMF implements Phones.
+// SendDTMF implements Service.
 func (l *Local) SendDTMF(ctx context.Context, id ID, component, digits string) error {
 	return l.askComponent(ctx, id, component, callComponent{id: component, dtmf: &digits})
 }

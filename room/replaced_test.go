@@ -18,7 +18,7 @@ type phone struct {
 	id    string
 }
 
-func (s *phone) ClientID() string { return s.id }
+func (s *phone) Client() Client { return Client{ID: s.id} }
 
 func (s *phone) Answers(context.Context) bool {
 	s.asked.Add(1)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
-	"github.com/fjord-media/fjord/internal/base/unexported"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // The media of a client that can resume outlive its websocket for ResumeWait, unless no packet has
@@ -100,8 +100,8 @@ func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
 		p.awaitPlayout(self, awaitingPlayout{session: m.session, deadline: time.Now().Add(playoutLimit)})
 		return
 	}
-	if settle := unexported.Of[func()](p.media); settle != nil && m.session == p.session {
-		settle() // the room ignores a change that follows the leave
+	if peer, ok := p.media.(*sfu.Peer); ok && m.session == p.session {
+		peer.Settle() // the room ignores a change that follows the leave
 	}
 	media, resumable := p.resumable()
 	if m.session != p.session || !resumable || m.final || m.reason != ConnectionLost && m.reason != NodeLost {

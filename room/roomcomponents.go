@@ -222,9 +222,6 @@ func (r *roomActor) componentEnded(self *actor.Self, m componentEnded) {
 	if errors.Is(m.reason, actor.ErrNormal) {
 		r.entry.log(slog.LevelInfo, "Component %q has finished", m.member.id)
 		r.componentsChanged(self)
-		if finished := r.entry.local.finished.Load(); finished != nil {
-			(*finished)(r.entry.id)
-		}
 		return
 	}
 	r.entry.log(slog.LevelError, "Component %q of type %s crashed: %v", m.member.id, m.member.config.Type, m.reason)

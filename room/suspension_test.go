@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestSuspendedRoomIsNotMissing(t *testing.T) {
@@ -89,7 +90,7 @@ func TestHeldRoomsYieldWithoutEvents(t *testing.T) {
 			t.Errorf("%s yields: %t, %v", id, ended, err)
 		}
 	}
-	must(t, back.YieldMember(ctx, "kept", peers[1]))
+	must(t, back.YieldMemberAt(ctx, "kept", peers[1], time.Now()))
 	_, err := back.Restore(ctx)
 	must(t, err)
 	if len(back.seen("deleted")) != 0 || len(back.seen("kept")) != 2 {

@@ -1,14 +1,9 @@
 package sfu
 
 import (
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
-
-type mediaLoad = unexported.Value[mediaload.Source]
-
-type lateAudio = unexported.Value[*mediaload.Lateness]
 
 // loadSource implements mediaload.Source.
 type loadSource struct{ engine *Engine }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -14,7 +15,8 @@ import (
 // Member is an endpoint's place in a room: what it uses to publish. Its
 // methods may be called from any goroutine, but not from within Notify.
 type Member struct {
-	lateAudio
+	LateAudio *mediaload.Lateness // of the whole node
+
 	room     *Room
 	endpoint Endpoint
 

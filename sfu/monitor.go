@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
@@ -18,7 +17,7 @@ const sampleSpacing = 200 * time.Millisecond
 // what it sees at each reading, so it must be read about once a second. What
 // flows before the first and after the last reading of a track is not counted.
 type Monitor struct {
-	mediaLoad
+	Load   mediaload.Source
 	engine *Engine
 
 	mu       sync.Mutex
@@ -31,7 +30,7 @@ type Monitor struct {
 
 // NewMonitor makes a Monitor.
 func NewMonitor(e *Engine) *Monitor {
-	return &Monitor{mediaLoad: unexported.New[mediaload.Source](loadSource{e}), engine: e, counter: forward.NewCounter()}
+	return &Monitor{Load: loadSource{e}, engine: e, counter: forward.NewCounter()}
 }
 
 // Read returns the counts of this moment, or those of a moment ago.

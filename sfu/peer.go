@@ -15,7 +15,6 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -63,7 +62,6 @@ type OneOffer struct {
 // Peer is an endpoint behind a browser's RTCPeerConnection. Its methods may be
 // called from any goroutine; what they cause happens later, in order.
 type Peer struct {
-	settler
 	id      string
 	room    *Room
 	options PeerOptions
@@ -91,13 +89,10 @@ type Peer struct {
 	complaints    logx.Quota
 }
 
-// settler gives Peer.settle to package room.
-type settler = unexported.Value[func()]
-
 // newPeer returns a peer that needs useDialect.
 func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
-	p.settler, p.budget = unexported.New(p.settle), unexported.Of[*budget.Ledger](r.engine).Client(r.id, o.ID)
+	p.budget = r.engine.Budgets.Client(r.id, o.ID)
 	p.connectedAt = time.Now()
 	p.sessionlessAt = p.connectedAt
 	p.box.Runner, p.box.Name, p.box.Failed = &r.runner, "peer "+o.ID, p.crash

@@ -57,9 +57,6 @@ func (r *Relay) Share(id string, nodes []string) { r.links.Share(id, nodes) }
 // Synced reports whether a room has the endpoints of all nodes with which it is shared.
 func (r *Relay) Synced(id string) bool { return r.links.Synced(id) }
 
-// SendingPackets reports whether reliable data packets would be lost if this node stopped now.
-func (r *Relay) SendingPackets() bool { return len(r.NodesLackingPackets()) > 0 }
-
 // NodesLackingPackets lists the nodes that would lose those packets.
 func (r *Relay) NodesLackingPackets() []string { return r.links.NodesLackingPackets() }
 

@@ -183,9 +183,9 @@ func (m *Member) waitingSize() int {
 // settleLimit bounds the wait for a mailbox that has failed or is overloaded.
 const settleLimit = time.Second
 
-// settle returns when the room's owner has all updates from the events that Receive has taken, and the
+// Settle returns when the room's owner has all updates from the events that Receive has taken, and the
 // relay has sent them. The leave that follows can end the room's link to another node.
-func (p *Peer) settle() {
+func (p *Peer) Settle() {
 	done := make(chan struct{})
 	p.box.Post(func() {
 		if s := p.session; s != nil {

@@ -6,11 +6,11 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// guestKey has {Life, Flags, Name}, and an Edition that is not 0, in the payload of a guest's token. Earlier releases ignore it, and read
-// an ordinary peer token.
+// guestKey has {Life, Flags, Name}, and an Edition that is not 0, in the payload of a guest's token. The rest
+// is an ordinary peer token.
 const guestKey = etf.Atom("guest")
 
-// viewerGuestKey replaces peer_id for a viewer, which an older node would add as a participant.
+// viewerGuestKey replaces peer_id for a viewer. Clients keep tokens of this form.
 const viewerGuestKey = "viewer_guest_id"
 
 // Guest is what the token of an invited guest needs to add its peer.

@@ -12,25 +12,25 @@ func TestInvitation(t *testing.T) {
 	s := signer(t, goldenSecret)
 	until := goldenAt.Add(time.Hour)
 	text := s.SignInvitation("room-1", until)
-	if room, err := s.VerifyInvitation(text, until.Add(-time.Second)); room != "room-1" || err != nil {
-		t.Errorf("%q, %v", room, err)
+	if i, err := s.ReadInvitation(text, until.Add(-time.Second)); i.Room != "room-1" || err != nil {
+		t.Errorf("%q, %v", i.Room, err)
 	}
-	if _, err := s.VerifyInvitation(text, until); !errors.Is(err, ErrExpired) {
+	if _, err := s.ReadInvitation(text, until); !errors.Is(err, ErrExpired) {
 		t.Errorf("at its end: %v", err)
 	}
-	if _, err := signer(t, "another").VerifyInvitation(text, goldenAt); !errors.Is(err, ErrInvalid) {
+	if _, err := signer(t, "another").ReadInvitation(text, goldenAt); !errors.Is(err, ErrInvalid) {
 		t.Errorf("of another secret: %v", err)
 	}
 	for i := range text {
 		for _, other := range []string{"A", "b", "_"} {
 			forged := text[:i] + other + text[i+1:]
-			if _, err := s.VerifyInvitation(forged, goldenAt); forged != text && !errors.Is(err, ErrInvalid) {
+			if _, err := s.ReadInvitation(forged, goldenAt); forged != text && !errors.Is(err, ErrInvalid) {
 				t.Errorf("%s: %v", forged, err)
 			}
 		}
 	}
 	for _, forged := range []string{"", "A", text[1:], text[:len(text)-1], text + "A", text + "=", text + "\n", strings.Repeat("A", MaxInvitation+4)} {
-		if _, err := s.VerifyInvitation(forged, goldenAt); !errors.Is(err, ErrInvalid) {
+		if _, err := s.ReadInvitation(forged, goldenAt); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%.100q: %v", forged, err)
 		}
 	}
@@ -44,12 +44,12 @@ func TestInvitationIsNoPeerToken(t *testing.T) {
 	if _, err := s.Verify(invitation, goldenAt); !errors.Is(err, ErrInvalid) {
 		t.Error(err)
 	}
-	if _, err := s.VerifyInvitation(goldenToken, goldenAt); !errors.Is(err, ErrInvalid) {
+	if _, err := s.ReadInvitation(goldenToken, goldenAt); !errors.Is(err, ErrInvalid) {
 		t.Error(err)
 	}
 	signed := []byte("\x00\x00\x00\xff\x00\x00\x00\x00room-1")
 	withPeerKey := append(signed, mac(s.key, string(signed))[:signatureLength]...)
-	if _, err := s.VerifyInvitation(base64.RawURLEncoding.EncodeToString(withPeerKey), goldenAt); !errors.Is(err, ErrInvalid) {
+	if _, err := s.ReadInvitation(base64.RawURLEncoding.EncodeToString(withPeerKey), goldenAt); !errors.Is(err, ErrInvalid) {
 		t.Error(err)
 	}
 	payload := header + "." + base64.RawURLEncoding.EncodeToString(encode(golden, goldenAt.UnixMilli()))
@@ -63,7 +63,7 @@ func TestInvitationLength(t *testing.T) {
 	s := signer(t, goldenSecret)
 	until := goldenAt.Add(time.Hour)
 	longest := strings.Repeat("r", MaxInvitation*3/4-endLength-signatureLength)
-	if room, err := s.VerifyInvitation(s.SignInvitation(longest, until), goldenAt); room != longest || err != nil {
+	if i, err := s.ReadInvitation(s.SignInvitation(longest, until), goldenAt); i.Room != longest || err != nil {
 		t.Error(err)
 	}
 	if text := s.SignInvitation(longest+"r", until); text != "" {
@@ -80,8 +80,8 @@ func FuzzInvitation(f *testing.F) {
 	f.Add(goldenToken)
 	f.Add("")
 	f.Fuzz(func(t *testing.T, text string) {
-		if room, err := s.VerifyInvitation(text, goldenAt); err == nil && (text != good || room != "room-1") {
-			t.Errorf("%q lets in to %q", text, room)
+		if i, err := s.ReadInvitation(text, goldenAt); err == nil && (text != good || i.Room != "room-1") {
+			t.Errorf("%q lets in to %q", text, i.Room)
 		}
 	})
 }

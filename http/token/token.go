@@ -102,8 +102,7 @@ func (s *Signer) Sign(c Claims, now time.Time) string {
 	return s.current().sign(encode(c, now.UnixMilli()))
 }
 
-// SignHidden is Sign for a hidden viewer. Nodes of release 1528153 would show it, so they must not be
-// able to read its token.
+// SignHidden is Sign for a hidden viewer. Fishjam would show it, so it must not be able to read its token.
 func (s *Signer) SignHidden(c Claims, now time.Time) string {
 	return s.current().sign(encodeAs(hiddenPeerKey, c, now.UnixMilli()))
 }

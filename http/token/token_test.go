@@ -169,8 +169,8 @@ func TestReplacing(t *testing.T) {
 		if _, err := s.Verify(signs.Sign(golden, goldenAt), goldenAt.Add(MaxAge+time.Second)); !errors.Is(err, ErrExpired) {
 			t.Error(err)
 		}
-		if room, err := s.VerifyInvitation(signs.SignInvitation("r", until), goldenAt); room != "r" || err != nil {
-			t.Errorf("%q, %v", room, err)
+		if i, err := s.ReadInvitation(signs.SignInvitation("r", until), goldenAt); i.Room != "r" || err != nil {
+			t.Errorf("%q, %v", i.Room, err)
 		}
 	}
 	if _, err := s.Verify(signer(t, "another").Sign(golden, goldenAt), goldenAt); !errors.Is(err, ErrInvalid) {

@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -190,7 +189,7 @@ func (s *Seat) Lateness() *mediaload.Lateness {
 	if s.member == nil {
 		return nil
 	}
-	return unexported.Of[*mediaload.Lateness](s.member)
+	return s.member.LateAudio
 }
 
 // ID is the component's.

@@ -4,8 +4,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/base/unexported"
-	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -21,9 +19,9 @@ func (budgetMetrics) Describe(ch chan<- *prometheus.Desc) { ch <- clientsSlowed 
 
 func (m budgetMetrics) Collect(ch chan<- prometheus.Metric) {
 	counts := map[string]int64{}
-	unexported.Of[*budget.Ledger](m.sockets).AddCounts(counts)
+	m.sockets.Budgets.AddCounts(counts)
 	if m.media != nil {
-		unexported.Of[*budget.Ledger](m.media).AddCounts(counts)
+		m.media.Budgets.AddCounts(counts)
 	}
 	for name, n := range counts {
 		ch <- prometheus.MustNewConstMetric(clientsSlowed, prometheus.CounterValue, float64(n), name)

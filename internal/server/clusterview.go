@@ -16,13 +16,13 @@ type clusterView struct {
 	cluster *cluster.Cluster
 }
 
-// CanMoveCalls implements httpapi.Mover.
+// CanMoveCalls implements httpapi.ClusterView.
 func (v clusterView) CanMoveCalls() bool {
 	_, spans := v.cluster.Spanning()
 	return spans
 }
 
-// MoveCalls implements httpapi.Mover.
+// MoveCalls implements httpapi.ClusterView.
 func (v clusterView) MoveCalls() { v.cluster.BeginMoves() }
 
 // Forget dismisses a lost node.

@@ -12,17 +12,17 @@ import (
 // cordonFile is below FJ_RESOURCES_BASE_PATH.
 const cordonFile = "cordons.json"
 
-// Cordon implements httpapi.Cordoner.
+// Cordon implements httpapi.ClusterView.
 func (v clusterView) Cordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
 	return v.cordonResponse(v.cluster.Cordon(ctx, node))
 }
 
-// Uncordon implements httpapi.Cordoner.
+// Uncordon implements httpapi.ClusterView.
 func (v clusterView) Uncordon(ctx context.Context, node string) (httpapi.CordonStatus, error) {
 	return v.cordonResponse(v.cluster.Uncordon(ctx, node))
 }
 
-// CordonStatus implements httpapi.Cordoner.
+// CordonStatus implements httpapi.ClusterView.
 func (v clusterView) CordonStatus(ctx context.Context, node string) (httpapi.CordonStatus, error) {
 	return v.cordonResponse(v.cluster.CordonStatus(ctx, node))
 }

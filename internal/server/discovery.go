@@ -7,10 +7,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -32,7 +30,7 @@ func (s *server) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	opts.Missed = s.frontend.sockets.ReportGap
 	opts.WebhookURL = string(s.cfg.WebhookURL)
 	if s.frontend.media != nil {
-		unexported.Set(&opts, unexported.Of[mediaload.Source](s.frontend.monitor))
+		opts.MediaLoad = s.frontend.monitor.Load
 		opts.Dialects, opts.OwnCalls = append(s.frontend.media.Dialects(), endpoint.Dialect), s.frontend.participants.Each
 	}
 	if s.revokesTokens() {

@@ -20,7 +20,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
@@ -123,7 +122,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 		}
 	}
 	f.participants.Engine, f.participants.Logger = f.media, f.log.Slog("room")
-	f.participants.Rooms = func() room.PeerService { return f.cluster().Anywhere() }
+	f.participants.Rooms = func() room.Service { return f.cluster().Anywhere() }
 	f.monitor = sfu.NewMonitor(f.media)
 	f.reports = httpapi.NewReporter(f.monitor.Read)
 	f.traffic.Media = func() (ingress, egress int64) {
@@ -198,7 +197,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	o.Host, o.Resources = cfg.Host, cfg.ResourcesBasePath
 	o.Admission, o.NodeOfRoom = f.admission, f.cluster().NodeOf
 	if cfg.Dist.Enabled && cfg.RoomRouting == config.RoutingOff && !cfg.FeatureRequestRouting {
-		unexported.Set[room.Service](&o, f.cluster().Anywhere())
+		o.InvitedRooms = f.cluster().Anywhere()
 	}
 	o.Recorder = f.recorder()
 	o.Telephony = f.telephony

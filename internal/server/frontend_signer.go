@@ -12,17 +12,12 @@ func (f *frontend) PeerToken(id room.ID, peer string) string {
 	return f.tokens.Sign(token.Claims{Room: string(id), Peer: peer}, time.Now())
 }
 
-// HiddenPeerToken implements cluster.HidingSigner.
+// HiddenPeerToken implements cluster.Signer.
 func (f *frontend) HiddenPeerToken(id room.ID, peer string) string {
 	return f.tokens.SignHidden(token.Claims{Room: string(id), Peer: peer}, time.Now())
 }
 
 // Invitation implements cluster.Signer.
-func (f *frontend) Invitation(id room.ID, until time.Time) string {
-	return f.tokens.SignInvitation(string(id), until)
-}
-
-// BoundInvitation implements cluster.BindingSigner.
-func (f *frontend) BoundInvitation(id room.ID, life int64, until time.Time) string {
+func (f *frontend) Invitation(id room.ID, life int64, until time.Time) string {
 	return f.tokens.Invite(token.Invitation{Room: string(id), Life: life, Until: until})
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
@@ -17,12 +16,10 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	}
 	// In other clusters, clients create the room of a stopped node again, and it would then exist twice.
 	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
-	o := &httpapi.LiveKit{
+	return &httpapi.LiveKit{
 		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
-		Ingress: s.frontend.encoders.ingress, RemoteUnmute: s.cfg.LiveKit.RemoteUnmute,
+		Ingress: s.frontend.encoders.ingress, RemoteUnmute: s.cfg.LiveKit.RemoteUnmute, Joining: &s.liveKitJoins,
 	}
-	unexported.Set(o, &s.liveKitJoins)
-	return o
 }
 
 func liveKitRoomDefaults(c config.LiveKit) httpapi.LiveKitRoomDefaults {

@@ -16,7 +16,7 @@ const questionEndOffer = "end_offer"
 
 type offerSession struct {
 	token.Claims
-	Session string // earlier releases neither send nor read it
+	Session string
 }
 
 // endOfferElsewhere serves a DELETE that a load balancer has sent to another node than the POST.

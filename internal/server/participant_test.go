@@ -143,15 +143,15 @@ func TestMediaCodeIsAParticipantOnEveryNode(t *testing.T) {
 					expect(fmt.Sprint("unmuted: ", on), on)
 				}
 				for _, on := range []bool{false, true} {
-					must(room.Moderate(t.Context(), rooms, id, room.SetPermissions{Peer: k.Peer, Permissions: room.Permissions{PublishAudio: &on}}))
+					must(rooms.Moderate(t.Context(), id, room.SetPermissions{Peer: k.Peer, Permissions: room.Permissions{PublishAudio: &on}}))
 					expect(fmt.Sprint("may publish: ", on), on)
 				}
 				for _, on := range []bool{false, true} {
-					must(room.Moderate(t.Context(), rooms, id, room.SetPermissions{Peer: other.Peer, Permissions: room.Permissions{Subscribe: &on}}))
+					must(rooms.Moderate(t.Context(), id, room.SetPermissions{Peer: other.Peer, Permissions: room.Permissions{Subscribe: &on}}))
 					expect(fmt.Sprint("the other may subscribe: ", on), on)
 				}
 			}
-			must(room.Moderate(t.Context(), rooms, id, room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}}))
+			must(rooms.Moderate(t.Context(), id, room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}}))
 			if _, err := nodes[1].talk(t, id, "eve"); !errors.Is(err, admit.ErrLocked) {
 				t.Errorf("in a locked room: %v", err)
 			}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/server/recordings"
@@ -75,8 +74,7 @@ func (s *server) deadlineForNodes() time.Time {
 
 // leaveCluster gives the rooms of a spanning node to the others. A second signal ends the waits before the handover.
 func (s *server) leaveCluster(force context.Context) {
-	leave := unexported.Of[func(ctx context.Context, crashed bool)](s.cluster)
-	if leave == nil { // its rooms do not span
+	if !s.spans() || s.node == nil {
 		return
 	}
 
@@ -92,5 +90,5 @@ func (s *server) leaveCluster(force context.Context) {
 
 	ctx, cancel = s.withNodesDeadline(context.WithoutCancel(force))
 	defer cancel()
-	leave(ctx, !s.drain.Drained())
+	s.cluster.HandOver(ctx, !s.drain.Drained())
 }

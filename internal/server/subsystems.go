@@ -55,7 +55,7 @@ func (s *server) openRevocations() (err error) {
 		Policy: httpapi.JoinPolicy{Audience: s.cfg.JoinAudience},
 
 		Keys: s.joinKeys(), OtherTokens: s.revokesTokens(), ServerIDs: s.cfg.FeatureRequestRouting && s.cfg.Dist.Enabled, NoPeers: !s.cfg.WebRTC.Used,
-		Rooms: func() httpapi.AdmissionRooms { return s.cluster.Anywhere() },
+		Rooms: func() room.Service { return s.cluster.Anywhere() },
 
 		LiveKitRoomDefaults: liveKitRoomDefaults(s.cfg.LiveKit),
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // reportedNode is a node whose media pass an emulated link.
@@ -112,7 +113,7 @@ func TestCallReportOnABadNetwork(t *testing.T) {
 
 			// Beyond a third, redundancy and retransmission cannot hide the loss.
 			far.path.Impair(sfupeer.Impairment{Delay: delay, Loss: 0.15}, sfupeer.Impairment{Delay: delay, Loss: 0.45})
-			since := func(before, now *room.PacketLoss, want float64) bool {
+			since := func(before, now *sfu.PacketLoss, want float64) bool {
 				packets := now.Packets - before.Packets
 				loss := float64(now.Lost-before.Lost) / float64(packets)
 				return packets > 300 && loss > want*2/3 && loss < want*3/2

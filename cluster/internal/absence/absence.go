@@ -30,7 +30,7 @@ import (
 
 // Without replicas, the other nodes report the rooms of an absent node as crashed. The backend may
 // then delete those rooms or their peers. This file records that in tombstones, and yield.go applies
-// them on the node that returns. Release 0.5.0 also records the creation of a room that way.
+// them on the node that returns. Release 0.5.0 has also stored the creation of a room that way.
 // An absent room also ends when a later room with its id is deleted or reaches its peerless timeout.
 //
 // A deletion is recorded also when no node seems to be absent, because a node may be unknown to this one,
@@ -84,7 +84,7 @@ type Reconciler struct {
 type tombstoneEntry struct {
 	Key  string
 	Time int64
-	// Deleted is false from release 0.5.0, whose tombstone may stand for the creation of a room that runs.
+	// Deleted is false in a tombstone that release 0.5.0 has stored, which may stand for the creation of a room that runs.
 	Deleted bool `json:",omitzero"`
 	// Merging says that the newer room may have absorbed the deleted one.
 	Merging bool `json:",omitzero"`

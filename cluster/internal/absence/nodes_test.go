@@ -37,7 +37,7 @@ type testNode struct {
 	handlers         members.Handlers
 }
 
-func (n *testNode) Info() fishjam.Info                 { return fishjam.Info{Lives: true, Commands: true} }
+func (n *testNode) Info() fishjam.Info                 { return fishjam.Info{} }
 func (n *testNode) Has(id room.ID) bool                { return n.reconciler.Rooms.Has(id) }
 func (n *testNode) FoundFjord(context.Context, string) {}
 

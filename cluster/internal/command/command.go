@@ -26,19 +26,6 @@ const actionPrefix = "action:"
 // maxRequest allows for the base64 and the type names of the largest REST body.
 const maxRequest = 2 * room.MaxRequestBytes
 
-// Rooms are the rooms of one node, whether that is this one or another.
-type Rooms interface {
-	Get(ctx context.Context, id room.ID) (room.Room, error)
-	List(ctx context.Context) ([]room.Room, error)
-	Delete(ctx context.Context, id room.ID) error
-	AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error)
-	room.Lives
-	room.PeerRemover
-	room.Moderator
-	room.ComponentService
-	room.Phones
-}
-
 // header is a request without its field Args, whose type depends on the command.
 type header struct {
 	Command string
@@ -55,13 +42,13 @@ type response[R any] struct {
 // none is the arguments or the result of a command that has none.
 type none struct{}
 
-// Client is the Rooms of another node. It is the function that passes a request to Serve on that
+// Client is the room.Operations of another node. It is the function that passes a request to Serve on that
 // node. If that fails, the error is a room.ErrUnreachable.
 type Client func(ctx context.Context, request []byte) ([]byte, error)
 
-var _ Rooms = Client(nil)
+var _ room.Operations = Client(nil)
 
-// Moderate implements room.Moderator. An action that either node does not know is a room.ErrUnsupported.
+// Moderate implements room.Service. An action that either node does not know is a room.ErrUnsupported.
 func (c Client) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	kind, known := roomtype.KindOf(action)
 	if !known {
@@ -95,7 +82,7 @@ func send[R any](ctx context.Context, c Client, name string, id room.ID, args an
 
 // Serve carries out the request of a Client. Refusals are part of the response, so an error means
 // that the result cannot be encoded.
-func Serve(ctx context.Context, rooms Rooms, text []byte) ([]byte, error) {
+func Serve(ctx context.Context, rooms room.Operations, text []byte) ([]byte, error) {
 	done, err := serve(ctx, rooms, text)
 	if err != nil {
 		return encode(response[none]{Error: failureOf(err)})
@@ -104,7 +91,7 @@ func Serve(ctx context.Context, rooms Rooms, text []byte) ([]byte, error) {
 }
 
 // serve returns a response of the command's type.
-func serve(ctx context.Context, rooms Rooms, text []byte) (any, error) {
+func serve(ctx context.Context, rooms room.Operations, text []byte) (any, error) {
 	if err := roomtype.AtMost("a request", len(text), maxRequest); err != nil {
 		return nil, err
 	}
@@ -132,7 +119,7 @@ func serve(ctx context.Context, rooms Rooms, text []byte) (any, error) {
 // handler is the serving side of a command.
 type handler struct {
 	args reflect.Type
-	run  func(ctx context.Context, rooms Rooms, id room.ID, args any) (response any, err error)
+	run  func(ctx context.Context, rooms room.Operations, id room.ID, args any) (response any, err error)
 }
 
 // handlers is filled by define, before the program starts.
@@ -145,7 +132,7 @@ func handlerOf(command string) (handler, bool) {
 		return h, known
 	}
 	kind, known := roomtype.KindNamed(name)
-	return handler{kind.Type, func(ctx context.Context, rooms Rooms, id room.ID, args any) (any, error) {
+	return handler{kind.Type, func(ctx context.Context, rooms room.Operations, id room.ID, args any) (any, error) {
 		action := args.(room.Action)
 		if err := kind.Check(action); err != nil {
 			return nil, err
@@ -155,8 +142,8 @@ func handlerOf(command string) (handler, bool) {
 }
 
 // define declares what the serving node does for a command, and returns the function that sends it.
-func define[A, R any](name string, run func(context.Context, Rooms, room.ID, A) (R, error)) func(context.Context, Client, room.ID, A) (R, error) {
-	handlers[name] = handler{reflect.TypeFor[A](), func(ctx context.Context, rooms Rooms, id room.ID, args any) (any, error) {
+func define[A, R any](name string, run func(context.Context, room.Operations, room.ID, A) (R, error)) func(context.Context, Client, room.ID, A) (R, error) {
+	handlers[name] = handler{reflect.TypeFor[A](), func(ctx context.Context, rooms room.Operations, id room.ID, args any) (any, error) {
 		result, err := run(ctx, rooms, id, args.(A))
 		return response[R]{Done: true, Result: result}, err
 	}}
@@ -166,8 +153,8 @@ func define[A, R any](name string, run func(context.Context, Rooms, room.ID, A) 
 }
 
 // defineChange is define for a command without a result.
-func defineChange[A any](name string, run func(context.Context, Rooms, room.ID, A) error) func(context.Context, Client, room.ID, A) error {
-	do := define(name, func(ctx context.Context, rooms Rooms, id room.ID, args A) (none, error) {
+func defineChange[A any](name string, run func(context.Context, room.Operations, room.ID, A) error) func(context.Context, Client, room.ID, A) error {
+	do := define(name, func(ctx context.Context, rooms room.Operations, id room.ID, args A) (none, error) {
 		return none{}, run(ctx, rooms, id, args)
 	})
 	return func(ctx context.Context, c Client, id room.ID, args A) error {

@@ -230,7 +230,7 @@ func validCalls() [][]any {
 	return calls
 }
 
-func invoke(ctx context.Context, rooms Rooms, call []any) (results []any) {
+func invoke(ctx context.Context, rooms room.Operations, call []any) (results []any) {
 	args := []reflect.Value{reflect.ValueOf(ctx)}
 	for _, arg := range call[1:] {
 		args = append(args, reflect.ValueOf(arg))
@@ -254,7 +254,7 @@ func TestEveryRequestReachesTheOwner(t *testing.T) {
 			t.Errorf("%s: %+v, want %+v", call[0], got, want)
 		}
 	}
-	if want := reflect.TypeFor[Rooms]().NumMethod(); len(methods) != want {
+	if want := reflect.TypeFor[room.Operations]().NumMethod(); len(methods) != want {
 		t.Errorf("%d of %d methods are tested", len(methods), want)
 	}
 }

@@ -43,7 +43,7 @@ type Decision struct {
 }
 
 // replaces orders two decisions about one node. On a tie the cordon wins, because it loses no room.
-// Otherwise a removal wins, because release 0.4.0 returns it without that field.
+// Otherwise a removal wins, because release 0.4.0 has stored it without that field.
 func (d Decision) replaces(old Decision) bool {
 	return d.At > old.At || d.At == old.At && (d.Cordoned || d.Removed && !old.Cordoned)
 }
@@ -71,9 +71,9 @@ func (s Set) Decide(name string, cordoned bool, now time.Time) (Set, error) {
 	return s.Merge(Set{name: d}), nil
 }
 
-// Agrees reports whether another node's copy needs no exchange. Release 0.4.0 never returns Removed.
+// Agrees reports whether another node's copy needs no exchange.
 func (s Set) Agrees(other Set) bool {
-	return maps.EqualFunc(s, other, func(a, b Decision) bool { return a.At == b.At && a.Cordoned == b.Cordoned })
+	return maps.Equal(s, other)
 }
 
 // Merge combines two copies. Beyond maxDecisions it drops the oldest, lifted cordons first.

@@ -19,7 +19,7 @@ import (
 )
 
 // questionCordons carries the sender's cordon.Set, and its response the merged one. It is a request
-// and not a broadcast, so the sender learns which nodes have the cordons and which are too old.
+// and not a broadcast, so the sender learns which nodes have the cordons.
 const questionCordons = "cordons"
 
 // catchUpLimit is how long a probe or a creation waits for the cordons of a node that has just connected.
@@ -63,7 +63,7 @@ func (r *Syncer) Handlers() members.Handlers {
 }
 
 // Exchange merges the cordons of this node and a member, and returns that member's
-// Occupied. ErrUnknownRequest means that it has no cordons.
+// Occupied. ErrUnknownRequest means that it is no Fjord node.
 func (r *Syncer) Exchange(ctx context.Context, name string) (rooms int, err error) {
 	record := r.cordonRecorder(name)
 	text, err := r.Client.AskNode(ctx, name, questionCordons, r.Set().Encode())
@@ -104,7 +104,7 @@ func (r *Syncer) Spread() {
 		r.Group.GoOwned("cordons", nil, func(ctx context.Context) error {
 			defer record(func(s *cordonSync) { s.retrying = false })
 			_, err := r.Exchange(ctx, m.Node)
-			if err != nil && len(current) > 0 && !errors.Is(err, members.ErrUnknownRequest) && ctx.Err() == nil {
+			if err != nil && len(current) > 0 && ctx.Err() == nil {
 				r.Client.LogFailure(slog.LevelWarn, "member has not confirmed the cordons, retrying", m.Node, err)
 			}
 			return nil

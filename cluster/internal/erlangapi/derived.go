@@ -130,14 +130,14 @@ func (d derived) forward(ctx context.Context, owner Owner, args []etf.Term) (etf
 	return nil, &reasonError{result[1]}
 }
 
-// runFor serves a room on Fishjam or on an older release, as far as REST can.
+// runFor serves a room on Fishjam, or on a node that lacks the function, as far as REST can.
 func (d derived) runFor(ctx context.Context, owner Owner, r operations.Request) (etf.Term, error) {
 	if r.OnNode {
 		r.Node = owner.Node
 	}
 	value, err := d.run(ctx, r)
 	if !r.OnNode && errors.Is(err, room.ErrNotFound) {
-		err = &operations.Refusal{Status: http.StatusNotImplemented, Text: "The room's node " + owner.Node + " runs Fishjam or an older release; use its REST API"}
+		err = &operations.Refusal{Status: http.StatusNotImplemented, Text: "The room's node " + owner.Node + " runs Fishjam or lacks this function; use its REST API"}
 	}
 	return value, err
 }

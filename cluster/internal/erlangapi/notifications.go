@@ -13,7 +13,7 @@ import (
 const keyComponentID = etf.Atom("component_id")
 
 // notificationTerm is {fjord, Type, Map}, or nil for an event that subscribers do not receive.
-// A type that release 915440e2 did not send is optIn, because it could crash an existing subscriber.
+// A type that describe lacks is optIn, because it could crash a subscriber that does not expect it.
 func notificationTerm(e room.Event, origin string, catalog *operations.Catalog) (term etf.Term, optIn bool) {
 	if added, ok := e.(room.PeerAdded); ok { // only the room's node has the metadata, and all nodes must send the same
 		added.Metadata = nil
@@ -49,7 +49,7 @@ func asLogged(e room.Event, catalog *operations.Catalog) (kind etf.Atom, fields 
 	return "", nil
 }
 
-// describe has the released types and fields, which take precedence.
+// describe has the basic types and fields, which take precedence.
 func describe(e room.Event) (kind etf.Atom, details etf.Map) {
 	switch e := e.(type) {
 	case room.RoomCreated:

@@ -35,15 +35,10 @@ type Node interface {
 
 // Remote is a media server on another node, and how to talk to it.
 type Remote struct {
-	Node       string
-	Dialect    Dialect
-	Fjord      bool   // it knows Fjord's own calls, too
-	Address    string // FJ_HOST of a Fjord node
-	Lives      bool   // as in Info
-	Identities bool   // likewise
-	Agents     bool   // likewise
-	Sessions   bool   // likewise
-	Commands   bool   // likewise
+	Node    string
+	Dialect Dialect
+	Fjord   bool   // it knows Fjord's own calls, too
+	Address string // FJ_HOST of a Fjord node
 }
 
 // Client calls other media servers. Each call lasts as long as its context allows.

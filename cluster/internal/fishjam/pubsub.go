@@ -55,10 +55,10 @@ type Listener interface {
 
 // Audience says which nodes get which form of an event.
 type Audience struct {
-	Fjords          func() []string        // the connected Fjord nodes
-	ReadsIdentities func(node string) bool // a node has abilityIdentities
-	Numbering       Numbering              // has the nodes that get numbered events instead
-	Replicas        Numbering              // the same for the nodes that need only the events that outlive a room
+	Fjords    func() []string        // the connected Fjord nodes
+	IsFjord   func(node string) bool // a probe has shown that
+	Numbering Numbering              // has the nodes that get numbered events instead
+	Replicas  Numbering              // the same for the nodes that need only the events that outlive a room
 }
 
 // PubSub are the notifications that servers send each other. With them come the services
@@ -217,7 +217,7 @@ func (s *PubSub) extended(e room.Event) bool {
 func (s *PubSub) sendEach(names []string, e room.Event) {
 	for _, name := range names {
 		term := eventTerm(productFishjam, e)
-		if s.extended(e) && s.ReadsIdentities(name) {
+		if s.extended(e) && s.IsFjord(name) {
 			term = withIdentity(term, e)
 		}
 		s.direct(s.fishjam, name, topicEvents, term)

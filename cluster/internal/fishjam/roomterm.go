@@ -78,7 +78,7 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 	return c, isAtom(field(m, keyCustom), "true"), nil
 }
 
-// keyFurtherComponents has the components whose types would make Fishjam and release 0.4.0 refuse the room.
+// keyFurtherComponents has the components whose types would make Fishjam refuse the room.
 const keyFurtherComponents = "fjord_components"
 
 // stateTerm is a Room.State struct. Callers read id, config, components and

@@ -16,13 +16,6 @@ import (
 // original's own calls.
 const ServeLimit = 5 * time.Second
 
-// Rooms is all that can be done with rooms.
-type Rooms interface {
-	room.Service
-	room.PeerService
-	room.ComponentService
-}
-
 type callerKey struct{}
 
 func withCaller(ctx context.Context, name string) context.Context {
@@ -48,7 +41,7 @@ type CreateRequest struct {
 // Handler is what this node answers others with.
 type Handler interface {
 	// Rooms are those of this node.
-	Rooms() Rooms
+	Rooms() room.Service
 	// Create makes a room. room.ErrExists; room.ErrDraining when the node takes none.
 	Create(ctx context.Context, o CreateRequest) (room.Created, error)
 	// Usage is how loaded the node is; what is in Served does not count. It must not block.

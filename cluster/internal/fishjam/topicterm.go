@@ -8,7 +8,7 @@ import (
 )
 
 // pubsubFjord carries the events of room.Topics, each under its topic's name. A node opts in by
-// joining this PubSub, so nodes of Fishjam and of older releases are sent nothing.
+// joining this PubSub, so Fishjam nodes are sent nothing.
 const pubsubFjord = "Fjord.PubSub"
 
 // Each message is {Tag, Map}. Readers ignore keys that they do not know.

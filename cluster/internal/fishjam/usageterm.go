@@ -30,7 +30,7 @@ type Usage struct {
 	Served    int
 	UnderWay  int  // creations that the server has under way
 	New       int  // rooms that are new
-	Peers     *int // connected or yet to connect; nil from release 915440e2 and earlier
+	Peers     *int // connected or yet to connect; nil from Fishjam
 	Resources placement.Resources
 }
 

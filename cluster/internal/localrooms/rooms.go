@@ -34,11 +34,11 @@ type Limits struct {
 // Local is what the cluster needs of the rooms of this node; *room.Local has it.
 type Local interface {
 	room.Service
-	room.PeerService
-	room.ComponentService
 	Has(id room.ID) bool // without asking its actor
 	Usage() room.Usage   // reads counters
 	Draining() bool      // new rooms are refused
+	PeerCount() int      // in the rooms that this node owns
+	TokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, error)
 }
 
 // Options of New. Only Local is required.
@@ -55,9 +55,8 @@ type Options struct {
 	CannotStore func() error
 	Resources   func() placement.Resources
 
-	// Both are nil unless rooms span nodes.
-	SpanningCount func() int                               // the peers in the rooms that this node owns
-	SpanningPeers func(note func(kind string, id room.ID)) // names those that a drain waits for
+	// SpanningPeers names the peers that a drain waits for. It is nil unless rooms span nodes.
+	SpanningPeers func(note func(kind string, id room.ID))
 
 	// The rest are those of cluster.Options.
 	OwnCalls                    func(note func(kind string, id room.ID))
@@ -97,7 +96,7 @@ func New(o Options) *Rooms {
 // OnDeleted sets the function that follows the deletion of a room or a peer.
 func (c *Rooms) OnDeleted(fn func(context.Context, Deletion)) { c.deleted = fn }
 
-// Moderate implements room.Moderator.
+// Moderate implements room.Service.
 func (c *Rooms) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	if _, retains := action.(room.Retain); retains {
 		if err := c.CannotStore(); err != nil {
@@ -112,7 +111,7 @@ func (c *Rooms) Moderate(ctx context.Context, id room.ID, action room.Action) er
 		action = room.Recreate{Config: cfg}
 	}
 	defer c.keepDecision(ctx, id, action)
-	return room.Moderate(ctx, c.Local, id, action)
+	return c.Local.Moderate(ctx, id, action)
 }
 
 // Holds reports whether a room runs here or is suspended. Unlike Has, that does not prevent a new room with its id.
@@ -124,17 +123,12 @@ func (c *Rooms) Holds(id room.ID) bool {
 	return errors.Is(err, room.ErrSuspended)
 }
 
-// Life implements room.Lives.
-func (c *Rooms) Life(ctx context.Context, id room.ID) (int64, error) {
-	return room.LifeOf(ctx, c.Local, id)
-}
-
 // complete adds the node's defaults to the options of a room. It validates them, because requests of
 // REST and of other nodes both pass here.
 func (c *Rooms) complete(cfg room.Config) (room.Config, error) {
 	cfg.Region = ""
 	if cfg.WebhookURL == nil && c.WebhookURL != "" {
-		cfg.WebhookURL, cfg.DefaultWebhook = new(c.WebhookURL), true // REST shows the copy, and older nodes post to it
+		cfg.WebhookURL, cfg.DefaultWebhook = new(c.WebhookURL), true // REST shows the copy
 	}
 
 	err := cfg.Validate()
@@ -270,20 +264,20 @@ func MeasureResources(group *run.Group, watcher *saturation.Watcher, maxTracks i
 	return func() placement.Resources {
 		r := placement.Resources{MaxTracks: maxTracks, MilliCPUs: cpu.MilliCPUs(), CPUPercent: cpu.Percent()}
 		if watcher.Saturated() {
-			r.CPUPercent = 100 // which earlier releases understand too
+			r.CPUPercent = 100
 		}
 		return r
 	}
 }
 
-// recreatable are the rooms of one node, or of all.
-type recreatable interface {
-	room.Moderator
+// Recreating is what Recreate needs of a room.Service.
+type Recreating interface {
 	Get(ctx context.Context, id room.ID) (room.Room, error)
+	Moderate(ctx context.Context, id room.ID, action room.Action) error
 }
 
 // Recreate responds to the creation of a room that exists: see room.Recreate. room.ErrExists.
-func Recreate(ctx context.Context, rooms recreatable, cfg room.Config) (room.Room, error) {
+func Recreate(ctx context.Context, rooms Recreating, cfg room.Config) (room.Room, error) {
 	err := rooms.Moderate(ctx, cfg.RoomID, room.Recreate{Config: cfg})
 	if err == nil {
 		return rooms.Get(ctx, cfg.RoomID)
@@ -307,14 +301,4 @@ func (c *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 		err = room.ErrNotFound
 	}
 	return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
-}
-
-// Call implements room.Phones.
-func (c *Rooms) Call(ctx context.Context, id room.ID, component string) (room.CallStatus, error) {
-	return room.PhonesOf(c.Local).Call(ctx, id, component)
-}
-
-// SendDTMF implements room.Phones.
-func (c *Rooms) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
-	return room.PhonesOf(c.Local).SendDTMF(ctx, id, component, digits)
 }

@@ -39,36 +39,30 @@ func (c *Rooms) Delete(ctx context.Context, id room.ID) error {
 	return err
 }
 
-// DeletePeer implements room.PeerService.
+// DeletePeer implements room.Service.
 func (c *Rooms) DeletePeer(ctx context.Context, id room.ID, peer string) error {
 	return c.RemovePeer(ctx, id, peer, "")
 }
 
-// RemovePeer implements room.PeerRemover.
+// RemovePeer implements room.Service.
 func (c *Rooms) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	times, found := c.tokenTimes(ctx, id, peer)
 	if found {
 		defer awaitFreshTokens(ctx, times)
 	}
 	began := time.Now()
-	err := room.RemovePeer(ctx, c.Local, id, peer, reason)
+	err := c.Local.RemovePeer(ctx, id, peer, reason)
 	if err == nil && c.deleted != nil {
 		c.deleted(ctx, Deletion{Room: id, Member: peer, Began: began})
 	}
 	return err
 }
 
-// TokenTimer is the optional method of Local without which a deletion revokes no token.
-type TokenTimer interface {
-	TokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, error)
-}
-
 func (c *Rooms) tokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, bool) {
-	rooms, ok := c.Local.(TokenTimer)
-	if !ok || c.Revoke == nil {
+	if c.Revoke == nil {
 		return room.TokenTimes{}, false
 	}
-	times, err := rooms.TokenTimes(ctx, id, peer)
+	times, err := c.TokenTimes(ctx, id, peer)
 	return times, !errors.Is(err, room.ErrNotFound) && !errors.Is(err, room.ErrSuspended)
 }
 
@@ -121,7 +115,7 @@ func (c *Rooms) Handlers() members.Handlers {
 // A room may end at any time without a trace, so its owner passes each decision about an identity to
 // Options.Decide before it responds.
 
-// AddPeer implements room.PeerService.
+// AddPeer implements room.Service.
 func (c *Rooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
 	p, err := c.Local.AddPeer(ctx, id, cfg)
 	if err != nil || p.Identity.Subject == "" || cfg.Step == admit.Find {
@@ -161,25 +155,16 @@ func (c *Rooms) decisions(ctx context.Context, id room.ID, peer string) (s grant
 // Signer signs what clients enter this node's rooms with.
 type Signer interface {
 	PeerToken(id room.ID, peer string) string
-	// Invitation is "" when the room's id is too long for one.
-	Invitation(id room.ID, until time.Time) string
-}
-
-// BindingSigner is a Signer whose invitations end with their room.
-type BindingSigner interface {
-	// BoundInvitation is Invitation for the room with this life only (see room.Lives).
-	BoundInvitation(id room.ID, life int64, until time.Time) string
-}
-
-// HidingSigner is a Signer that has tokens for hidden viewers, which nodes that would show them refuse.
-type HidingSigner interface {
+	// HiddenPeerToken is for a hidden viewer.
 	HiddenPeerToken(id room.ID, peer string) string
+	// Invitation is for the room with this life only. It is "" when the room's id is too long for one.
+	Invitation(id room.ID, life int64, until time.Time) string
 }
 
 // PeerToken signs the kind of token that a peer needs.
 func PeerToken(s Signer, id room.ID, peer string, hidden bool) string {
-	if hiding, ok := s.(HidingSigner); ok && hidden {
-		return hiding.HiddenPeerToken(id, peer)
+	if hidden {
+		return s.HiddenPeerToken(id, peer)
 	}
 	return s.PeerToken(id, peer)
 }

@@ -8,25 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
-
-// OwnedPeers is the number of peers in the rooms that this node owns.
-func (c *Rooms) OwnedPeers(ctx context.Context) (n int) {
-	if c.SpanningCount != nil {
-		return c.SpanningCount()
-	}
-	if count := unexported.Of[roomtype.WithoutPeers](c.Local).PeerCount; count != nil { // a program may have its own Local
-		return count()
-	}
-	rooms, _ := c.List(ctx) // never fails
-	for _, r := range rooms {
-		n += len(r.Peers)
-	}
-	return n
-}
 
 // WaitsFor describes the peers and components that a drain waits for, with one phrase for each kind.
 func (c *Rooms) WaitsFor(ctx context.Context) []string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/command"
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/room"
@@ -23,7 +22,7 @@ type NodeRooms struct {
 type Member struct {
 	client fishjam.Client
 	server fishjam.Remote
-	rooms  command.Rooms
+	rooms  room.Operations
 	limit  time.Duration // of one request
 }
 
@@ -64,11 +63,6 @@ func (m *Member) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (
 	return m.rooms.AddPeer(ctx, id, cfg)
 }
 
-// DeletePeer removes a peer.
-func (m *Member) DeletePeer(ctx context.Context, id room.ID, peer string) error {
-	return m.RemovePeer(ctx, id, peer, "")
-}
-
 // RemovePeer removes a peer with a reason; a node other than Fjord removes it without.
 func (m *Member) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
@@ -76,7 +70,7 @@ func (m *Member) RemovePeer(ctx context.Context, id room.ID, peer, reason string
 	return m.rooms.RemovePeer(ctx, id, peer, reason)
 }
 
-// Moderate implements room.Moderator.
+// Moderate implements room.Service.
 func (m *Member) Moderate(ctx context.Context, id room.ID, action room.Action) error {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()
@@ -98,7 +92,7 @@ func (m *Member) DeleteComponent(ctx context.Context, id room.ID, component stri
 }
 
 // PeerToken has the node sign a token for a peer of its own: it may have a key of its own,
-// too. An error when it cannot, as Fjord nodes of older releases.
+// too.
 func (m *Member) PeerToken(ctx context.Context, id room.ID, peer string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.limit)
 	defer cancel()

@@ -241,7 +241,7 @@ func (f *Finder) NeighboursOf(ctx context.Context, name string) (mesh.Neighbours
 		_, connected := f.Links.Find(other)
 		return connected || other == f.Self
 	})
-	if err != nil { // older Fjord nodes do not serve erpc:multicall
+	if err != nil {
 		f.Client.log.Debug("could not list the hidden Fjord nodes of a node", "node", name, "error", err)
 	}
 	return mesh.Neighbours{Nodes: fjords, Applications: nodes}, nil

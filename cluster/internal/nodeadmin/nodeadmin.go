@@ -106,7 +106,7 @@ type CordonStatus struct {
 	Rooms     *int
 	Connected bool
 	// Ignoring are the media servers that will place rooms on the node despite its cordon:
-	// Fishjam, Jellyfish and older Fjord nodes.
+	// Fishjam and Jellyfish nodes.
 	Ignoring []members.MemberStatus
 	// Unconfirmed are the nodes that get the decision only when they respond or reconnect.
 	Unconfirmed []string
@@ -216,7 +216,7 @@ func (a *Admin) cordonStatus(ctx context.Context, name string, nodes []NodeRepor
 		confirmed := n.Fjord && errs[i] == nil
 		switch {
 		case confirmed:
-		case n.Fjord && errors.Is(errs[i], members.ErrUnknownRequest), !n.Fjord && n.Server:
+		case !n.Fjord && n.Server:
 			s.Ignoring = append(s.Ignoring, n.MemberStatus)
 		case n.Fjord, n.Missing:
 			s.Unconfirmed = append(s.Unconfirmed, n.PeerStatus.Node)
@@ -227,7 +227,7 @@ func (a *Admin) cordonStatus(ctx context.Context, name string, nodes []NodeRepor
 		switch s.Connected = n.State == mesh.Up; {
 		case confirmed:
 			enforced, s.Rooms = true, &rooms[i]
-		case n.Usage != nil && (!n.Fjord || errors.Is(errs[i], members.ErrUnknownRequest)):
+		case n.Usage != nil && !n.Fjord:
 			s.Rooms = &n.Usage.Rooms
 		case !s.Connected && n.Left:
 			s.Rooms = new(0)

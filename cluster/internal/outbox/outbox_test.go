@@ -30,7 +30,6 @@ type simNode struct {
 	skew     time.Duration
 	full     bool
 	draining bool
-	older    bool
 	inbox    map[replica.Node][][]byte
 	queued   []Entry
 	noted    []string
@@ -56,7 +55,7 @@ func (n *simNode) Now() time.Time { return n.sim.now.Add(n.skew) }
 func (n *simNode) Members() (list []Member) {
 	for _, o := range n.sim.nodes {
 		if o != n {
-			list = append(list, Member{Node: o.name, Up: o.side == n.side, Draining: o.draining, Markers: !o.older, Relays: !o.older})
+			list = append(list, Member{Node: o.name, Up: o.side == n.side, Draining: o.draining})
 		}
 	}
 	return list
@@ -205,8 +204,6 @@ func TestHolders(t *testing.T) {
 	s.expectHolders(n[6], "0 1")
 	n[0].draining = true
 	s.expectHolders(n[6], "0 1 2")
-	n[4].older = true
-	s.expectHolders(n[6], "0 1 2 3 4 5")
 	n[6].kill()
 	s.expect("a")
 	s.expectEmpty()

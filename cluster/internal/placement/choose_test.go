@@ -3,12 +3,17 @@ package placement
 import (
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
 	"pgregory.net/rapid"
+
+	"github.com/fjord-media/fjord/room"
 )
 
 func load(node string, tracks, rooms, inFlight int) Load {
 	return Load{Node: node, Usage: room.Usage{ForwardedTracks: tracks, Rooms: rooms}, InFlight: inFlight}
+}
+
+func choose(loads []Load, self string, plain bool) string {
+	return rankLoads(loads, self, plain, nil).Best()
 }
 
 func TestChoose(t *testing.T) {
@@ -33,13 +38,10 @@ func TestChoose(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got, ok := Choose(tt.loads, tt.self, tt.plain); !ok || got != tt.want {
-				t.Errorf("Choose = %q, %t, want %q", got, ok, tt.want)
+			if got := choose(tt.loads, tt.self, tt.plain); got != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
-	}
-	if _, ok := Choose(nil, "a", false); ok {
-		t.Error("Choose of nobody reports true")
 	}
 }
 
@@ -49,7 +51,7 @@ func TestChooseRoundOfThree(t *testing.T) {
 	rooms := map[string]int{}
 	var got string
 	for range 6 {
-		name, _ := Choose([]Load{load("d1", 0, rooms["d1"], 0), load("d2", 0, rooms["d2"], 0), load("d3", 0, rooms["d3"], 0)}, "d1", true)
+		name := choose([]Load{load("d1", 0, rooms["d1"], 0), load("d2", 0, rooms["d2"], 0), load("d3", 0, rooms["d3"], 0)}, "d1", true)
 		rooms[name]++
 		got += name + " "
 	}
@@ -68,9 +70,9 @@ func TestChooseIgnoresOrder(t *testing.T) {
 		}
 		self := rapid.SampledFrom(names).Draw(t, "self")
 		plain := rapid.Bool().Draw(t, "plain")
-		want, _ := Choose(loads, self, plain)
-		if got, _ := Choose(rapid.Permutation(loads).Draw(t, "shuffled"), self, plain); got != want {
-			t.Fatalf("Choose depends on the order: %q and %q", got, want)
+		want := choose(loads, self, plain)
+		if got := choose(rapid.Permutation(loads).Draw(t, "shuffled"), self, plain); got != want {
+			t.Fatalf("the choice depends on the order: %q and %q", got, want)
 		}
 	})
 }
@@ -80,7 +82,7 @@ func TestScheduledRoomsSpreadInAMixedCluster(t *testing.T) {
 	loads := []Load{load("a", 2, 1, 0), load("b", 6, 1, 0), load("c", 6, 1, 0)}
 	loads[0].Peers, loads[1].Peers = new(2), new(3)
 	for range 60 {
-		name, _ := Choose(loads, "a", false)
+		name := choose(loads, "a", false)
 		l := &loads[name[0]-'a']
 		l.Usage.Rooms++
 		if l.Peers != nil {

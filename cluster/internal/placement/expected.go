@@ -75,7 +75,7 @@ func peersPerRoom(loads []Load) float64 {
 }
 
 // expectedTracks assumes the mean number of peers for a member that reports none. Otherwise Fishjam
-// and older nodes would look emptier than they are.
+// nodes would look emptier than they are.
 func (l Load) expectedTracks(peersPerRoom float64) int {
 	peers := int(peersPerRoom * float64(l.Usage.Rooms))
 	if l.Peers != nil {

@@ -14,8 +14,8 @@ const (
 	ownerShare  = 0.1
 )
 
-// Resources describe a node's size and CPU use. They are zero for Fishjam, and for release 915440e2
-// and earlier. Heartbeats carry them as JSON.
+// Resources describe a node's size and CPU use. They are zero for Fishjam.
+// Heartbeats carry them as JSON.
 type Resources struct {
 	MaxTracks  int `json:",omitzero"` // FJ_MAX_FORWARDED_TRACKS
 	MilliCPUs  int `json:",omitzero"` // that the process may use

@@ -54,7 +54,7 @@ func (r *Replica) Restore(id room.ID, records map[string][]byte) error {
 		}
 	}
 	s := r.stateOf(id)
-	s.restored, s.storedTimers, s.restoredAt = true, true, r.world.Now()
+	s.restored, s.restoredAt = true, r.world.Now()
 	e := r.edit(s)
 	e.Restore(stored)
 	r.notify(e)

@@ -48,9 +48,8 @@ func (r *Replica) closeConnections(s *state, ours bool) {
 	if ours && s.Home.Value != r.self && len(s.MediaNodes()) > 0 {
 		r.moveHome(s, r.self)
 	}
-	// An owner of an earlier release takes reports also after its goodbye, as does its successor.
 	owner := s.Home.Value
-	if owner != r.self && (!r.world.Heard()[owner].Closes || r.world.Dead(owner)) {
+	if _, heard := r.world.Heard()[owner]; owner != r.self && (!heard || r.world.Dead(owner)) {
 		return
 	}
 	for _, peer := range slices.Sorted(maps.Keys(s.seated)) {

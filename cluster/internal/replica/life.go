@@ -2,7 +2,7 @@ package replica
 
 import "github.com/fjord-media/fjord/room"
 
-// Life is as in room.Lives. room.ErrNotFound.
+// Life is as in room.Service. room.ErrNotFound.
 func (r *Replica) Life(id room.ID) (int64, error) {
 	s, err := r.find(id)
 	if err != nil {

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
@@ -32,27 +33,20 @@ type World interface {
 	Moved(id room.ID, to Node)
 	// Cordoned reports whether a node takes rooms over only after all others.
 	Cordoned(Node) bool
+	// Site has the Region, RTT and Resources of a node; of a lost one, only the Region.
+	Site(Node) placement.Node
 }
 
 // Member is what a node says about itself.
 type Member struct {
 	Hears    []Node
-	Draining bool `json:",omitzero"`
-	// Confirms says that the node confirms copies, reads batches and forwards for other nodes.
-	// Release 1528153 does not.
-	Confirms bool  `json:",omitzero"`
+	Draining bool  `json:",omitzero"`
 	Starting bool  `json:",omitzero"` // it does not have all rooms yet
 	Stopping bool  `json:",omitzero"`
-	Since    int64 `json:",omitzero"` // its Replica.Since; 0 up to release 915440e2
-	// Resumes has the types of components that it continues under their ids; none up to release 915440e2.
+	Since    int64 `json:",omitzero"` // its Replica.Since
+	// Resumes has the types of components that it continues under their ids.
 	Resumes []string `json:",omitzero"`
-	// HostTools says that it enforces Meeting and the marks of package admit. Release 915440e2 does not.
-	HostTools bool `json:",omitzero"`
-	// Closes says that it takes part in a LastStop, and sends roomrecord.Timers. Release 24202af3 does not.
-	Closes bool `json:",omitzero"`
-	// Merges says that it revokes no token when a peer merges into another. Release f99d79c3 does.
-	Merges bool `json:",omitzero"`
-	// Unwritable says that it cannot write its state file, and InMemory that it has none. Release 24202af3 sends neither.
+	// Unwritable says that it cannot write its state file, and InMemory that it has none.
 	Unwritable bool `json:",omitzero"`
 	InMemory   bool `json:",omitzero"`
 
@@ -89,7 +83,6 @@ type state struct {
 
 	forgotAt         time.Time
 	restored         bool // it has come from this node's disk
-	storedTimers     bool // and so have its timers
 	restoredAt       time.Time
 	storedTombstones int
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/room"
 )
@@ -97,6 +98,8 @@ func (s *sim) start(i int) *simNode {
 
 func (n *simNode) Now() time.Time { return n.sim.now.Add(n.skew) }
 
+func (*simNode) Site(Node) placement.Node { return placement.Node{} }
+
 func (n *simNode) Dead(o Node) bool { return n.proven[o] || n.Ended(o) }
 
 func (n *simNode) Ended(o Node) bool {
@@ -154,7 +157,7 @@ func (s *sim) relink() {
 	for _, n := range s.nodes {
 		view := map[Node]Member{}
 		for _, o := range hears(n) {
-			m := Member{Draining: o.draining, Confirms: true, HostTools: true, Closes: true, Merges: true, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
+			m := Member{Draining: o.draining, Starting: o.starting, Since: o.Since(), RTT: o.rtt, ResponseTime: o.rtt}
 			for _, third := range hears(o) {
 				m.Hears = append(m.Hears, third.self)
 			}

@@ -8,12 +8,6 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 )
 
-// Sites is implemented by a World that knows the regions and sizes of nodes.
-type Sites interface {
-	// Site has the Region, RTT and Resources of a node; of a lost one, only the Region.
-	Site(n Node) placement.Node
-}
-
 // standbys returns the nodes that may become a room's owner, and their ranking. Those with most of
 // its peers come first. A room without any stays in its owner's region.
 func (r *Replica) standbys(s *state, withSelf bool) ([]Node, placement.Ranking) {
@@ -39,16 +33,15 @@ func (r *Replica) standbys(s *state, withSelf bool) ([]Node, placement.Ranking) 
 			nodes[i].Handicap |= placement.Draining
 		}
 	}
-	sites, known := r.world.(Sites)
-	if !known || slices.ContainsFunc(names, func(n Node) bool { return peers[n] > 0 }) {
+	if slices.ContainsFunc(names, func(n Node) bool { return peers[n] > 0 }) {
 		return names, placement.Rank(nodes)
 	}
 	// An owner that hands over decides alone. In a takeover all nodes must compute the same order, so
-	// they use no measurements, and nothing that a node of release 915440e2 among them would ignore.
+	// they use no measurements.
 	takeover := s.Home.Value != r.self
 	located := slices.Clone(nodes)
 	for i, n := range names {
-		site := sites.Site(n)
+		site := r.world.Site(n)
 		if takeover {
 			if site.Resources.MilliCPUs == 0 {
 				return names, placement.Rank(nodes)
@@ -58,11 +51,11 @@ func (r *Replica) standbys(s *state, withSelf bool) ([]Node, placement.Ranking) 
 		located[i].Region, located[i].RTT, located[i].Resources = site.Region, site.RTT, site.Resources
 		located[i].Full = site.Resources.AtRoomLimit
 	}
-	return names, placement.Rank(located, sites.Site(s.Home.Value).Region)
+	return names, placement.Rank(located, r.world.Site(s.Home.Value).Region)
 }
 
 // rendezvous takes the place of a node's load. It is exponentially distributed, so that nodes win rooms
-// in proportion to their capacity. It rises with the hash, by which earlier releases sort.
+// in proportion to their capacity.
 func rendezvous(key string) float64 {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(key)) // never fails

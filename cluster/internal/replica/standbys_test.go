@@ -65,7 +65,7 @@ func TestNodesAgreeOnTakeovers(t *testing.T) {
 		t.Errorf("with a full node: %v", got)
 	}
 
-	sites["far"] = placement.Node{Region: "syd"} // release 915440e2
+	sites["far"] = placement.Node{Region: "syd"} // without resources
 	for range 1000 {
 		id := fmt.Sprint(random.Uint64())
 		hash := func(n Node) uint32 {
@@ -74,7 +74,7 @@ func TestNodesAgreeOnTakeovers(t *testing.T) {
 			return h.Sum32()
 		}
 		if got := order(id); !slices.IsSortedFunc(got, func(a, b Node) int { return cmp.Compare(hash(a), hash(b)) }) {
-			t.Fatalf("room %s: %v is not the order of the older node", id, got)
+			t.Fatalf("room %s: %v is not the order of the hashes", id, got)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func rendezvous(id room.ID, name string) uint64 {
 func (d *Arbiter) reserve(ctx context.Context, id room.ID) (*Reservation, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*d.ReserveLimit+4*d.Members.MaxMargin()) // enough to replace one frozen arbiter
 	defer cancel()
-	// The arbiter does not query a disconnected owner, and up to release 915440e2 no Fishjam node either.
+	// The arbiter does not query a disconnected owner.
 	if err := d.Directory.CheckAnnounced(ctx, id, d.ReserveLimit); err != nil {
 		return nil, err
 	}

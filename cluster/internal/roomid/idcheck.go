@@ -190,7 +190,7 @@ func (d *Arbiter) ReportTwins(ctx context.Context, name string) {
 	}
 	for _, id := range ids {
 		if d.Directory.Has(id) && !d.Members.Replicates(name) {
-			d.Log.Error("room exists on two nodes, created during a network partition; the two merge, unless a node runs Fishjam or an older release",
+			d.Log.Error("room exists on two nodes, created during a network partition; the two merge, unless a node runs Fishjam",
 				"room_id", id, "node", d.Self, "other_node", name)
 		}
 	}

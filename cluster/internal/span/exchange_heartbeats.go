@@ -60,19 +60,17 @@ func (s *exchange) beat(now time.Time) {
 func (s *exchange) ownBeat() *beat {
 	b := &beat{
 		Member: replica.Member{
-			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Confirms: true, Starting: !s.startup.ready, Stopping: s.stopping,
-			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(), HostTools: true, Closes: true, Merges: true,
+			Hears: slices.Sorted(maps.Keys(s.members.heard)), Draining: s.Draining(), Starting: !s.startup.ready, Stopping: s.stopping,
+			Since: s.replica.Since(), Resumes: s.opts.Local.ComponentTypes(),
 			Unwritable: s.unwritable(), InMemory: s.opts.Store == nil,
 		},
 		Region: s.opts.Region, Address: s.opts.Address, Load: s.opts.Local.Usage().ForwardedTracks,
-		Subscriptions: true, Markers: true, Relays: true, Leaves: true, Pending: s.members.pending,
+		fixedFlags: allFixedFlags(), Pending: s.members.pending,
 	}
 	b.Dialects = s.opts.Dialects
-	if s.mover != nil {
-		b.Turn, b.TokenKeys = s.mover.TurnServers(), s.opts.TokenKeys
-	}
+	b.Turn, b.TokenKeys = s.opts.Relay.TurnServers(), s.opts.TokenKeys
 	s.placer.report(b)
-	b.Full = b.Full || !s.startup.ready || s.opts.Cordoned(s.opts.Self.Name()) // for releases that know neither
+	b.Full = b.Full || !s.startup.ready || s.opts.Cordoned(s.opts.Self.Name())
 	for _, t := range s.opts.Relay.Trunks() {
 		if t.Up {
 			b.Trunks = append(b.Trunks, t.Node)

@@ -24,7 +24,7 @@ const (
 )
 
 // links encode and decode envelopes. A Hello and a Welcome are plain JSON, and so is everything for a
-// node that has not announced Frames. Other nodes get frames with one envelope per line.
+// node that has sent neither yet. Other nodes get frames with one envelope per line.
 //
 // Invariant: between two Hellos a node gets all that is sent to it, in order, or the beginning of it.
 type links struct {
@@ -145,7 +145,7 @@ func (l *links) trim(now time.Time) {
 	}
 }
 
-// useFrames records that a node has announced Frames.
+// useFrames records that a node has sent a Hello or a Welcome.
 func (l *links) useFrames(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

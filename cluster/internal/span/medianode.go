@@ -164,14 +164,14 @@ func (s *mediaNode) expect(p *part, connected map[string]bool) {
 		}
 		reason, record := s.departure(p.id, peer)
 		if reason != "" {
-			s.mover.SetLeaveReason(string(p.id), peer, string(reason))
+			s.opts.Relay.SetLeaveReason(string(p.id), peer, string(reason))
 		}
 		if last := record.Presence.Metadata; reason == room.Left && !last.IsZero() {
-			s.mover.SetLastMetadata(string(p.id), peer, last.Text)
+			s.opts.Relay.SetLastMetadata(string(p.id), peer, last.Text)
 		}
 	}
 	p.connected = connected
-	s.mover.Expect(string(p.id), connected)
+	s.opts.Relay.Expect(string(p.id), connected)
 }
 
 // departure returns why a peer has left, and its record.
@@ -193,9 +193,7 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 	if p.life.Compare(w.Deleted) <= 0 {
 		_ = local.Delete(ctx, p.id) // if it is there
 	}
-	if s.mover != nil {
-		s.expect(p, w.connected)
-	}
+	s.expect(p, w.connected)
 	for _, peer := range w.gone {
 		_ = local.RemovePeer(ctx, p.id, peer, w.reasons[peer]) // likewise
 		delete(p.peers, peer)

@@ -39,8 +39,8 @@ type joining struct {
 	Replaces   replica.Stamp `json:",omitzero"` // the generation of the checkpoint's connection
 }
 
-// newJoining and joining.client convert a room.Client to and from the flat fields that earlier
-// releases read. Client.OneOffer is left out, because such a client never joins another node.
+// newJoining and joining.client convert a room.Client to and from the flat fields that go between
+// nodes. Client.OneOffer is left out, because such a client never joins another node.
 func newJoining(id room.ID, peer string, client room.Client) joining {
 	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace, ClientAddr: client.Addr}
 }
@@ -131,8 +131,8 @@ func (s *mediaNode) connect(ctx context.Context, p *part, record replica.Peer, c
 	if err != nil {
 		return nil, err
 	}
-	if was := record.Presence; was.Connected && was.Since != 0 && s.mover != nil {
-		s.mover.ExpectReturn(string(p.id), record.ID, time.UnixMilli(was.Since), was.Seat != s.opts.Self || was.Interrupted)
+	if was := record.Presence; was.Connected && was.Since != 0 {
+		s.opts.Relay.ExpectReturn(string(p.id), record.ID, time.UnixMilli(was.Since), was.Seat != s.opts.Self || was.Interrupted)
 	}
 	return s.opts.Local.Join(ctx, p.id, record.ID, c)
 }
@@ -150,8 +150,8 @@ func (s *mediaNode) prepare(ctx context.Context, p *part, peer string) error {
 func (s *mediaNode) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
 	c := &connection{PeerSink: sink, client: room.ClientOf(sink), generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
 	c.region = cmp.Or(j.Region, record.Region.Value)
-	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent && s.mover != nil {
-		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.mover.TurnServers()
+	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent {
+		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.opts.Relay.TurnServers()
 	}
 	c.willResume = func() {
 		s.mu.Lock()

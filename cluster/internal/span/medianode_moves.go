@@ -53,12 +53,12 @@ func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink 
 	if err != nil {
 		return nil, err
 	}
-	// Nodes of release 1528153 share the room only once this node has a peer of it.
+	// The moved connection needs the room's tracks from the other nodes.
 	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), func() bool { return s.opts.Relay.Synced(string(r.Room)) })
 	if locked(s.shared, func() bool { return p.hasLaterArrival(r.Peer, c) }) {
 		return nil, errLaterMove
 	}
-	err = s.mover.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
+	err = s.opts.Relay.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
 		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
 		return err
 	})

@@ -35,7 +35,7 @@ const (
 	stallLimit = 10 * time.Second
 )
 
-// mover is a Relay that carries calls through changes of their media nodes.
+// mover is the part of a Relay that carries calls through changes of their media nodes.
 type mover interface {
 	messenger
 	// Expect names the peers of a room whose tracks are kept while their media are interrupted.
@@ -98,7 +98,7 @@ func (s *moves) BeginMoves() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.wakeWaiters()
-	s.moving, s.redirected = s.mover != nil, map[string]time.Time{}
+	s.moving, s.redirected = true, map[string]time.Time{}
 	for name, m := range s.members.byName {
 		if key := m.refusedKey(s.opts.TokenKeys); key != "" {
 			s.opts.Logger.Warn("no client is moved to a node that would refuse its token: "+key+" differs", "node", name)
@@ -172,7 +172,7 @@ func (s *moves) startMoves(now time.Time) {
 	if s.moving = s.moving && s.Draining(); !s.moving || s.stopping {
 		return
 	}
-	for p, peer := range s.order(s.media.parts, s.mover.Speakers, now) {
+	for p, peer := range s.order(s.media.parts, s.opts.Relay.Speakers, now) {
 		if s.room() <= 0 {
 			return
 		}
@@ -254,7 +254,7 @@ func (s *moves) move(ctx context.Context, p *part, c *connection, target replica
 		}
 		return c.switchable.pause(ctx, target.Name())
 	}
-	err := s.opts.Group.Try("move", func() error { return s.mover.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, pause) })
+	err := s.opts.Group.Try("move", func() error { return s.opts.Relay.Move(ctx, string(r.Room), r.Peer, target.Name(), r.ID, begin, pause) })
 	if err != nil && r.Switches {
 		c.switchable.send(toSignalingNode{Switch: new(false)})
 	}

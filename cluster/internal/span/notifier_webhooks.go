@@ -13,36 +13,42 @@ import (
 type Webhooks interface {
 	// Prepare logs and encodes an event, whose URL may be empty. It reports false for one without a webhook.
 	Prepare(url string, e room.Event) (room.Webhook, bool)
-	// Send queues a webhook, or reports false. No attempt begins after ctx has ended. done is called on
-	// another goroutine when the webhook is delivered or given up.
-	Send(ctx context.Context, w room.Webhook, done func()) bool
+	// PrepareTranslated returns the webhooks in other formats, for which it follows all events.
+	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
+	// Follow queues a webhook, or reports false. No attempt begins after ctx has ended. report is called on
+	// another goroutine, the last time when the webhook is delivered or given up.
+	Follow(ctx context.Context, w room.Webhook, report func(room.WebhookState)) bool
+	// Note takes the state of a webhook that another node sends.
+	Note(room.Webhook, room.WebhookState)
+
+	closer
+}
+
+// closer sends the closing events that earlier runs have not sent. Its methods are called with s.mu held.
+type closer interface {
+	// Expired takes the rooms that the disk had, but that are no longer persistent.
+	Expired([]room.ID)
+	// Precede comes before an event that this node reports. since is replica.Replica.Since.
+	Precede(e room.Event, since time.Time)
+	// Stopped says that a node which stays has the rooms, or with last that all connections are closed.
+	Stopped(last bool)
+	// Interrupted is called instead of Stopped if rooms or connections may lack their closing events.
+	Interrupted()
 }
 
 // webhookGrace is how long a node that stops waits for its receivers. What is on its way after that
 // comes twice.
 const webhookGrace = 300 * time.Millisecond
 
-// translator is what Webhooks may have besides: further webhooks, for which it follows all events.
-type translator interface {
-	PrepareTranslated(e room.Event, in room.Room, send bool) []room.Webhook
-}
-
-// follower is what Webhooks may have besides: reports of a webhook that is not done yet.
-type follower interface {
-	Follow(ctx context.Context, w room.Webhook, report func(room.WebhookState)) bool
-	Note(room.Webhook, room.WebhookState)
-}
-
 func translated(hooks Webhooks, n replica.Notification) []room.Webhook {
-	t, ok := hooks.(translator)
-	if !ok || n.To&roomrecord.Listeners == 0 {
+	if n.To&roomrecord.Listeners == 0 {
 		return nil
 	}
 	in := room.Room{ID: n.Event.Room(), Attributes: n.Attributes}
 	for _, c := range n.Components {
 		in.Components = append(in.Components, room.Component{ID: c.ID, Type: c.Config.Type})
 	}
-	return t.PrepareTranslated(n.Event, in, n.To&roomrecord.Webhook != 0)
+	return hooks.PrepareTranslated(n.Event, in, n.To&roomrecord.Webhook != 0)
 }
 
 func (s *notifier) addWebhook(n replica.Notification) {

@@ -30,7 +30,7 @@ func (s *Rooms) ComponentsReachable(id room.ID) error {
 	return nil
 }
 
-// AddComponent implements room.ComponentService.
+// AddComponent implements room.Service.
 func (s *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (c room.Component, err error) {
 	err = s.withComponents(ctx, id, func(p *part) (err error) {
 		if c, err = s.opts.Local.AddComponent(ctx, id, cfg); err == nil {
@@ -48,7 +48,7 @@ func (s *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 	return c, err
 }
 
-// DeleteComponent implements room.ComponentService.
+// DeleteComponent implements room.Service.
 func (s *Rooms) DeleteComponent(ctx context.Context, id room.ID, component string) error {
 	if err := s.deleteComponent(ctx, id, component); err != nil {
 		return cmp.Or(s.writer.Confirm(ctx, id), err)
@@ -64,7 +64,7 @@ func (s *Rooms) deleteComponent(ctx context.Context, id room.ID, component strin
 	})
 }
 
-// Subscribe implements room.ComponentService.
+// Subscribe implements room.Service.
 func (s *Rooms) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
 	if err := s.withComponents(ctx, id, func(*part) error { return s.opts.Local.Subscribe(ctx, id, component, origins) }); err != nil {
 		return err
@@ -72,17 +72,17 @@ func (s *Rooms) Subscribe(ctx context.Context, id room.ID, component string, ori
 	return s.writer.confirmRoom(ctx, id)
 }
 
-// Dial implements room.ComponentService.
+// Dial implements room.Service.
 func (s *Rooms) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
 	return s.withComponents(ctx, id, func(*part) error { return s.opts.Local.Dial(ctx, id, component, phoneNumber) })
 }
 
-// EndCall implements room.ComponentService.
+// EndCall implements room.Service.
 func (s *Rooms) EndCall(ctx context.Context, id room.ID, component string) error {
 	return s.withComponents(ctx, id, func(*part) error { return s.opts.Local.EndCall(ctx, id, component) })
 }
 
-// Call implements room.Phones.
+// Call implements room.Service.
 func (s *Rooms) Call(ctx context.Context, id room.ID, component string) (status room.CallStatus, err error) {
 	err = s.withComponents(ctx, id, func(*part) (err error) {
 		status, err = s.opts.Local.Call(ctx, id, component)
@@ -91,7 +91,7 @@ func (s *Rooms) Call(ctx context.Context, id room.ID, component string) (status 
 	return status, err
 }
 
-// SendDTMF implements room.Phones.
+// SendDTMF implements room.Service.
 func (s *Rooms) SendDTMF(ctx context.Context, id room.ID, component, digits string) error {
 	return s.withComponents(ctx, id, func(*part) error { return s.opts.Local.SendDTMF(ctx, id, component, digits) })
 }

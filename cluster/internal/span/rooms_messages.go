@@ -14,7 +14,7 @@ import (
 type messenger interface {
 	Send(room, to string, message json.RawMessage) (confirmed <-chan bool)
 	ExpectReturn(room, peer string, since time.Time, fetch bool)
-	SendingPackets() bool
+	NodesLackingPackets() []string
 }
 
 // sendMessage returns when a message of the backend would outlast this node.
@@ -37,10 +37,8 @@ func (s *Rooms) sendMessage(ctx context.Context, id room.ID, a room.SendMessage)
 			return room.ErrPeerNotFound
 		case a.Peer != "" && !receivesMessages(p.Presence, s.opts.Self, s.opts.Relay.Trunks()):
 			return room.ErrPeerNotConnected
-		case s.mover == nil:
-			return s.opts.Local.Moderate(ctx, id, a)
 		}
-		if confirmed = s.mover.Send(string(id), a.Peer, a.Message); confirmed == nil {
+		if confirmed = s.opts.Relay.Send(string(id), a.Peer, a.Message); confirmed == nil {
 			return room.ErrMessageBacklog
 		}
 		return nil

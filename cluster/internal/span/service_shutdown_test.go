@@ -25,7 +25,7 @@ func TestStopWaitsForAMoveThatFollowsAResume(t *testing.T) {
 
 // sendingMover has packets for node b until a time.
 type sendingMover struct {
-	mover
+	Relay
 	until time.Time
 }
 
@@ -55,7 +55,7 @@ func TestStopWaitsForThePacketsOfAPausedNode(t *testing.T) {
 					t.Disconnect("b", now)
 				}
 			})
-			s.mover = sendingMover{until: began.Add(c.pause)}
+			s.opts.Relay = sendingMover{Relay: s.opts.Relay, until: began.Add(c.pause)}
 			ctx, cancel := context.WithTimeout(t.Context(), c.left)
 			defer cancel()
 			s.awaitPackets(ctx, began.Add(handOverLimit))

@@ -16,7 +16,6 @@ type shared struct {
 	opts    Options
 	started time.Time
 	links   *links
-	mover   mover // nil: Options.Relay is none
 
 	// mu is never held while the local rooms are asked, or while Options.Members is updated: their
 	// events take it.

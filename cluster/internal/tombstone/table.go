@@ -26,7 +26,7 @@ const (
 
 	// sizeGroup is the record of ClusterSize. No key begins with the separator.
 	sizeGroup = separator + "size"
-	// sinceGroup is the record of CompleteSince. Release 0.5.0 takes it for a tombstone that matches nothing.
+	// sinceGroup is the record of CompleteSince.
 	sinceGroup = separator + "since"
 	separator  = "\n"
 )
@@ -147,7 +147,7 @@ func (t *Table) Await(ctx context.Context, key string) error {
 }
 
 // CompleteSince is the time from which the table has recorded the deletions of a cluster, or 0. Earlier ones
-// were served by an older release, or with a state file that is lost.
+// were recorded by release 0.5.0 or earlier, or in a state file that is lost.
 func (t *Table) CompleteSince() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

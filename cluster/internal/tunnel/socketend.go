@@ -27,7 +27,7 @@ type socketEnd struct {
 	sending bool
 }
 
-// Join is room.PeerService's for a room on another node.
+// Join is room.Service's for a room on another node.
 func (s *Service) Join(ctx context.Context, node string, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error) {
 	e := &socketEnd{service: s, id: string(room.NewID()), node: node, room: id, sink: sink}
 	e.sent.L = &e.mu

@@ -31,7 +31,7 @@ func (r *recorder) Send(event []byte)            { r.note(string(event)) }
 func (r *recorder) Receive(event []byte)         { r.note(string(event)) }
 func (r *recorder) Close(code int, _ string)     { r.note(code) }
 func (r *recorder) Gone(error)                   { r.note("gone") }
-func (r *recorder) ClientID() string             { return "client" }
+func (r *recorder) Client() room.Client          { return room.Client{ID: "client"} }
 func (r *recorder) Answers(context.Context) bool { return true }
 
 func (r *recorder) expect(t *testing.T, want ...string) {
@@ -97,7 +97,7 @@ func TestEventsPassInOrder(t *testing.T) {
 		time.Sleep(time.Hour)
 		session.Receive([]byte("up"))
 		synctest.Wait() // the two directions have no common order
-		if !room.Answers(t.Context(), p.sink) || room.ClientID(p.sink) != "client" || p.nodes["a"].Rooms()["r"] != 1 {
+		if !room.Answers(t.Context(), p.sink) || room.ClientOf(p.sink).ID != "client" || p.nodes["a"].Rooms()["r"] != 1 {
 			t.Error("the room does not see the client")
 		}
 		p.sink.Send([]byte("down"))

@@ -7,9 +7,6 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// jellyfishStats are Stats that can ask for the names of Jellyfish 0.5.
-type jellyfishStats interface{ ReplacesJellyfish() bool }
-
 // withJellyfishNames repeats Fishjam's metrics, which Jellyfish 0.5 has under another prefix.
 type withJellyfishNames struct{ prometheus.Gatherer }
 

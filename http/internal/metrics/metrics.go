@@ -18,6 +18,8 @@ import (
 type Stats interface {
 	Usage() room.Usage
 	Links() []LinkStats
+	// ReplacesJellyfish asks for the metric names of Jellyfish 0.5 as well.
+	ReplacesJellyfish() bool
 }
 
 // LinkStats counts one distribution link's traffic.
@@ -42,7 +44,7 @@ func New(stats Stats, further ...prometheus.Collector) http.Handler {
 		registry.MustRegister(countingPanics{c})
 	}
 	var gatherer prometheus.Gatherer = registry
-	if s, ok := stats.(jellyfishStats); ok && s.ReplacesJellyfish() {
+	if stats.ReplacesJellyfish() {
 		gatherer = withJellyfishNames{registry}
 	}
 	mux := http.NewServeMux()

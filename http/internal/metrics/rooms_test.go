@@ -11,8 +11,9 @@ import (
 
 type noStats struct{}
 
-func (noStats) Usage() room.Usage  { return room.Usage{Rooms: 2} }
-func (noStats) Links() []LinkStats { return nil }
+func (noStats) Usage() room.Usage       { return room.Usage{Rooms: 2} }
+func (noStats) ReplacesJellyfish() bool { return false }
+func (noStats) Links() []LinkStats      { return nil }
 
 func TestMeter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

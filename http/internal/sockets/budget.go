@@ -6,19 +6,11 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 )
 
 // These budgets of a client are enforced by reading its websocket more slowly. That protects the parsers and
-// the links to other nodes too, and works with a media node of any release.
-
-type budgets = unexported.Value[*budget.Ledger]
-
-// Budget is that of a client on this node, for all its connections.
-func Budget(s *Sockets, room, client string) budget.Client {
-	return unexported.Of[*budget.Ledger](s).Client(room, client)
-}
+// the links to other nodes too.
 
 // agentMessageCost is added to the size of each message of an agent.
 const agentMessageCost = 1 << 10

@@ -21,8 +21,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/base/unexported"
-	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/room"
@@ -220,7 +218,7 @@ func TestInflatedBytesCountTowardsTheBudget(t *testing.T) {
 			p.exchange(message)
 		}
 		counts := map[string]int64{}
-		unexported.Of[*budget.Ledger](s).AddCounts(counts)
+		s.Budgets.AddCounts(counts)
 		if took := time.Since(began); took < time.Second/2 || counts["bytes"] == 0 || p.wire.Load() > maxPeerMessage {
 			t.Errorf("11 MiB took %v and %d bytes on the wire; excesses: %v", took, p.wire.Load(), counts)
 		}

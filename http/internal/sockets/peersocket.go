@@ -38,7 +38,7 @@ func (s *Sockets) serveSession(w http.ResponseWriter, r *http.Request, name stri
 	if socket == nil {
 		return
 	}
-	socket.setBudget(Budget(s, "", r.RemoteAddr), false) // until it has a peer
+	socket.setBudget(s.Budgets.Client("", r.RemoteAddr), false) // until it has a peer
 	peer := peerSession{sockets: s, socket: socket, log: s.Logger, addr: access.ClientAddr(r)}
 	defer peer.end()
 	ctx := context.WithoutCancel(r.Context())
@@ -198,8 +198,8 @@ var joinErrors = []struct {
 	{room.ErrTokenRevoked, "peer not found"},
 	{room.ErrPeerLimit, "room is full"},
 	{room.ErrPeersDisabled, "invalid token: this server has no WebRTC peers"},
-	{room.ErrNoAgents, "invalid token: a node of the room is too old for hidden viewers"},
-	{room.ErrNoIdentities, "invalid token: the node of the room is too old for join tokens"},
+	{room.ErrNoAgents, "invalid token: the node of the room runs Fishjam, which has no hidden viewers"},
+	{room.ErrNoIdentities, "invalid token: the node of the room runs Fishjam, which has no join tokens"},
 }
 
 // joinFunc is Options.Join.
@@ -208,7 +208,7 @@ type joinFunc = func(ctx context.Context, id room.ID, peer string, sink room.Pee
 func (p *peerSession) join(ctx context.Context, join joinFunc, c token.Claims, sink *peerSink) error {
 	p.log = p.sockets.Logger.With(slog.String("room_id", c.Room), slog.String("peer_id", c.Peer))
 	sink.log = p.log
-	client := Budget(p.sockets, c.Room, c.Peer)
+	client := p.sockets.Budgets.Client(c.Room, c.Peer)
 	if err := client.Admit(ctx, budget.Joins); err != nil {
 		return err
 	}

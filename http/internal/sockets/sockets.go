@@ -14,7 +14,6 @@ import (
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/room"
@@ -22,7 +21,7 @@ import (
 
 // Options configure both websockets.
 type Options struct {
-	// Join is that of a room.PeerService.
+	// Join is that of a room.Service.
 	Join     func(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error)
 	Tokens   *token.Signer
 	Admitter Admitter // nil: no join tokens
@@ -46,7 +45,8 @@ type SocketOptions = Options
 // that want notifications.
 type Sockets struct {
 	SocketOptions
-	budgets
+	Budgets *budget.Ledger // of the clients on this node, for all their connections
+
 	group   *run.Group
 	topics  topics
 	clock   clock
@@ -63,7 +63,7 @@ func New(ctx context.Context, opts Options) *Sockets {
 		opts.Traffic = metrics.NewTraffic()
 	}
 	return &Sockets{
-		SocketOptions: opts, budgets: unexported.New(budget.NewLedger(opts.Logger)),
+		SocketOptions: opts, Budgets: budget.NewLedger(opts.Logger),
 		clock: defaultClock(), topics: newTopics(), group: run.NewGroup(context.WithoutCancel(ctx), "sockets", opts.Logger),
 	}
 }

@@ -43,7 +43,7 @@ func TestWebhooksWaitAsAsked(t *testing.T) {
 				w.Header().Set("Retry-After", pause())
 				w.WriteHeader(http.StatusTooManyRequests)
 			})
-			w := startWebhooks(t, nil, AddressRule{}) // pauses of 1, 2, 4 and 8 ms of its own
+			w := startWebhooks(t, AddressRule{}) // pauses of 1, 2, 4 and 8 ms of its own
 			for i := range rooms {
 				w.Deliver(rc.URL, room.RoomCreated{ID: room.ID(fmt.Sprint(i))})
 			}
@@ -80,7 +80,7 @@ func TestWebhooksTryAgainAfter(t *testing.T) {
 				w.WriteHeader(code)
 			}
 		})
-		w := startWebhooks(t, nil, AddressRule{})
+		w := startWebhooks(t, AddressRule{})
 		w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 		wait.For(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load()+w.Counts().Failed.Load() == 1 })
 		if len(rc.got()) != 2 {
@@ -120,14 +120,14 @@ func startProxy(t *testing.T) (asked func() []string) {
 func TestWebhooksUseTheProxy(t *testing.T) {
 	asked := startProxy(t)
 	for name, rule := range map[string]AddressRule{"any": {}, "host": {Hosts: []string{"hooks.test"}}} {
-		w := startWebhooks(t, nil, rule)
+		w := startWebhooks(t, rule)
 		w.Deliver("http://hooks.test/"+name, room.RoomCreated{ID: "a"})
 		delivered(t, w, 1)
 		if got := asked(); !slices.Contains(got, "POST http://hooks.test/"+name) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.RetryFor = time.Nanosecond
 	w.Deliver("https://hooks.test/", room.RoomCreated{ID: "a"})
 	wait.For(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })

@@ -381,13 +381,13 @@ func TestAdoptedWebhooksWaitForNoLaterRecord(t *testing.T) {
 			hooks = append(hooks, hook)
 		}
 		s.AwaitPending()
-		s.Send(t.Context(), hooks[1], func() {})
+		s.followUntilDone(t.Context(), hooks[1], func() {})
 		s.expectNoRequest(t, 5*time.Second)
 		s.Note(hooks[0], room.WebhookSettled)
 		time.Sleep(time.Second)
 		s.expect(t, "r", "a")
 
-		s.Send(t.Context(), hooks[3], func() {})
+		s.followUntilDone(t.Context(), hooks[3], func() {})
 		s.leaves("r", "new")
 		s.Note(hooks[2], room.WebhookSettled)
 		time.Sleep(time.Second)

@@ -108,10 +108,10 @@ func (w *Sender) setHeaders(request *http.Request, event room.Webhook) error {
 		if w.Translator == nil {
 			return fmt.Errorf("%w: this node has no key for the webhook's format", errPermanent)
 		}
-		if chooser, ok := w.Translator.(keyChooser); ok && isOwn(event.URL) {
+		if isOwn(event.URL) {
 			_, escaped, _ := strings.Cut(event.URL, "#"+OwnFragment)
 			key, _ := url.PathUnescape(escaped) // the first key signs for an unknown name
-			return chooser.SignWith(key, request.Header, event.Body)
+			return w.Translator.SignWith(key, request.Header, event.Body)
 		}
 		return w.Translator.Sign(request.Header, event.Body)
 	}

@@ -37,7 +37,7 @@ func TestWebhooksSendSeveralRoomsAtOnce(t *testing.T) {
 		}
 		time.Sleep(time.Duration(random.IntN(1000)) * time.Microsecond)
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	for i := range events {
 		for id := range rooms {
 			w.Deliver(rc.URL, room.PeerAdded{ID: room.ID(fmt.Sprint(id)), Peer: fmt.Sprint(i)})
@@ -106,7 +106,7 @@ func TestWebhooksLimitRequestsOfAHost(t *testing.T) {
 		now.Add(-1)
 	})
 	good := startReceiver(t, nil)
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	const rooms = 5 * perHost
 	for i := range rooms {
 		w.Deliver(fmt.Sprintf("%s/%d", silent.URL, i), room.RoomCreated{ID: room.ID(fmt.Sprint(i))})

@@ -140,7 +140,7 @@ func TestFloodDelaysNoLeave(t *testing.T) {
 					return
 				}
 				hook, _ := s.Prepare(hookURL, e)
-				s.Send(t.Context(), hook, func() { done.Add(1) })
+				s.followUntilDone(t.Context(), hook, func() { done.Add(1) })
 			}
 			for i := range updates {
 				send(room.PeerMetadataUpdated{ID: "flood", Peer: "p", Metadata: i})
@@ -195,7 +195,7 @@ func TestWebhooksBeyondTheOutboxAreSentFromTheLog(t *testing.T) {
 			want = append(want, fmt.Sprint(i))
 			hook, _ := s.Prepare(hookURL, room.PeerDisconnected{ID: "r", Peer: want[i]})
 			hook.Body = append(hook.Body, strings.Repeat(" ", maxTracked/4)...)
-			if !s.Send(t.Context(), hook, func() {}) {
+			if !s.followUntilDone(t.Context(), hook, func() {}) {
 				refused++
 			}
 		}

@@ -59,11 +59,19 @@ func (rc *receiver) got() []string {
 	return slices.Clone(rc.bodies)
 }
 
-func startWebhooks(t *testing.T, urls map[room.ID]string, rule AddressRule) *Sender {
-	t.Helper()
-	w := New(context.Background(), Options{
-		URL: func(id room.ID) string { return urls[id] }, Allow: rule, Backoff: time.Millisecond,
+// followUntilDone calls done once the webhook is delivered, superseded, set aside or given up.
+func (w *Sender) followUntilDone(ctx context.Context, hook room.Webhook, done func()) bool {
+	var once sync.Once
+	return w.Follow(ctx, hook, func(state room.WebhookState) {
+		if state >= room.WebhookSetAside {
+			once.Do(done)
+		}
 	})
+}
+
+func startWebhooks(t *testing.T, rule AddressRule) *Sender {
+	t.Helper()
+	w := New(context.Background(), Options{Allow: rule, Backoff: time.Millisecond})
 	t.Cleanup(func() {
 		if err := w.Close(context.Background(), 10*time.Second); err != nil {
 			t.Error(err)
@@ -77,10 +85,10 @@ func TestWebhooksKeepTheOrder(t *testing.T) {
 	release := make(chan struct{})
 	dead := startReceiver(t, func(int, http.ResponseWriter, *http.Request) { <-release })
 	defer close(release)
-	w := startWebhooks(t, map[room.ID]string{"a": good.URL, "b": dead.URL + "/x"}, AddressRule{})
-	w.Notify(room.RoomCreated{ID: "b"})
+	w := startWebhooks(t, AddressRule{})
+	w.Notify(room.RoomCreated{ID: "b", WebhookURL: dead.URL + "/x"})
 	w.Notify(room.RoomCreated{ID: "c"}) // without a webhook
-	w.Notify(room.RoomCreated{ID: "a"})
+	w.Notify(room.RoomCreated{ID: "a", WebhookURL: good.URL})
 	for i := range 200 {
 		w.Notify(room.PeerAdded{ID: "a", Peer: fmt.Sprint(i)})
 		w.Notify(room.PeerAdded{ID: "c", Peer: fmt.Sprint(i)})
@@ -106,7 +114,7 @@ func TestWebhooksTryAgain(t *testing.T) {
 			w.WriteHeader(http.StatusBadGateway)
 		}
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 	w.Deliver(rc.URL, room.RoomDeleted{ID: "a"})
 	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 2 })
@@ -124,7 +132,7 @@ func TestWebhooksTimeOut(t *testing.T) {
 			<-hung
 		}
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.Timeout = 500 * time.Millisecond
 	w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
@@ -135,7 +143,7 @@ func TestWebhooksTimeOut(t *testing.T) {
 
 // No retry can make such a URL work.
 func TestWebhooksGiveUp(t *testing.T) {
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.Deliver("ftp://x/y", room.RoomCreated{ID: "a"})
 	w.Deliver("http://a b/", room.RoomCreated{ID: "a"})
 	w.Deliver("http:///a", room.RoomCreated{ID: "a"})
@@ -187,7 +195,7 @@ func TestWebhooksSendCredentials(t *testing.T) {
 		note(n, w, r)
 		http.Redirect(w, r, final.URL, http.StatusTemporaryRedirect)
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.Deliver("http://u:sesame@"+first.Listener.Addr().String(), room.RoomCreated{ID: "a"})
 	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })
 	if one, two := <-users, <-users; one != "u:sesame" || two != ":" {
@@ -199,14 +207,14 @@ func TestWebhooksFollowRedirects(t *testing.T) {
 	final := startReceiver(t, nil)
 	for _, code := range []int{301, 302, 303, 307, 308} {
 		rc := startReceiver(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, final.URL, code) })
-		w := startWebhooks(t, nil, AddressRule{})
+		w := startWebhooks(t, AddressRule{})
 		w.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 		wait.For(t, fmt.Sprint(code), func() bool { return w.Counts().Delivered.Load() == 1 })
 	}
 	circle := startReceiver(t, func(_ int, w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/", http.StatusTemporaryRedirect)
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.RetryFor = time.Nanosecond
 	w.Deliver(circle.URL, room.RoomCreated{ID: "a"})
 	wait.For(t, "given up", func() bool { return w.Counts().Failed.Load() == 1 })
@@ -223,7 +231,7 @@ func TestRedirectToAnotherPageIsAFailure(t *testing.T) {
 				http.Redirect(w, r, "/other", code)
 			}
 		})
-		w := startWebhooks(t, nil, AddressRule{})
+		w := startWebhooks(t, AddressRule{})
 		w.RetryFor = time.Nanosecond
 		w.Deliver(rc.URL+"/hook", room.RoomCreated{ID: "a"})
 		wait.For(t, "the end of its attempts", func() bool { return w.dispatcher.left() == 0 })
@@ -250,7 +258,7 @@ func TestAddressRule(t *testing.T) {
 		}
 	}
 	rc := startReceiver(t, nil)
-	w := startWebhooks(t, nil, AddressRule{Public: true})
+	w := startWebhooks(t, AddressRule{Public: true})
 	if err := w.post(context.Background(), room.Webhook{URL: rc.URL}); !errors.Is(err, addressrule.ErrForbidden) || !errors.Is(err, errPermanent) {
 		t.Error(err)
 	}
@@ -270,10 +278,10 @@ func TestSendUntilWithdrawn(t *testing.T) {
 		got <- r.Header.Get(headerID)
 		withdraw()
 	})
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	for range 3 {
 		hook, _ := w.Prepare(rc.URL, room.PeerAdded{ID: "r", Peer: "p"})
-		w.Send(ctx, hook, func() { done <- hook.ID })
+		w.followUntilDone(ctx, hook, func() { done <- hook.ID })
 	}
 	wait.For(t, "nothing waits", func() bool { return w.dispatcher.left() == 0 && len(done) > 0 })
 	if sent, reported := <-got, <-done; sent == "" || sent != reported || len(got)+len(done) > 0 {
@@ -282,7 +290,7 @@ func TestSendUntilWithdrawn(t *testing.T) {
 }
 
 func TestReceiverHasThirtySeconds(t *testing.T) {
-	if w := startWebhooks(t, nil, AddressRule{}); w.Timeout != 30*time.Second {
+	if w := startWebhooks(t, AddressRule{}); w.Timeout != 30*time.Second {
 		t.Errorf("the timeout is %v", w.Timeout)
 	}
 }
@@ -290,7 +298,7 @@ func TestReceiverHasThirtySeconds(t *testing.T) {
 // Only a request that had a connection can have run a handler.
 func TestNetworkErrorsAreClassified(t *testing.T) {
 	crashing := startReceiver(t, func(int, http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	for url, want := range map[string]verdict{crashing.URL: ambiguous, "http://127.0.0.1:" + testkit.FreePortText(t): unavailable} {
 		err := w.post(t.Context(), room.Webhook{URL: url})
 		if got, _ := judge(err); got != want {

@@ -41,8 +41,8 @@ func TestWebhooksAreSigned(t *testing.T) {
 			w.WriteHeader(http.StatusBadGateway)
 		}
 	})
-	plain := startWebhooks(t, nil, AddressRule{})
-	signing := startWebhooks(t, nil, AddressRule{})
+	plain := startWebhooks(t, AddressRule{})
+	signing := startWebhooks(t, AddressRule{})
 	signing.Secrets = [][]byte{[]byte("key")}
 	signing.Deliver(rc.URL, room.RoomCreated{ID: "a"})
 	signing.Deliver(rc.URL, room.RoomDeleted{ID: "a"})
@@ -127,7 +127,7 @@ func TestDocumentedReceiver(t *testing.T) {
 			t.Errorf("%s: %d", name, got)
 		}
 	}
-	w := startWebhooks(t, nil, AddressRule{})
+	w := startWebhooks(t, AddressRule{})
 	w.Secrets = [][]byte{key}
 	w.Deliver(url, room.RoomCreated{ID: "a"})
 	wait.For(t, "delivered", func() bool { return w.Counts().Delivered.Load() == 1 })

@@ -183,7 +183,7 @@ func (s *simulated) send(e room.Event) {
 		return
 	}
 	hook, _ := s.prepared(s.Log.Append(r))
-	s.Send(context.Background(), hook, func() {})
+	s.followUntilDone(context.Background(), hook, func() {})
 }
 
 func (s *simulated) leaves(id string, peers ...string) {

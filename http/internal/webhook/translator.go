@@ -14,10 +14,7 @@ type Translator interface {
 	Translate(e room.Event, in room.Room, send bool) []eventlog.Record
 	// Sign sets the headers of one attempt.
 	Sign(h http.Header, body []byte) error
-}
-
-// keyChooser is a Translator with several keys.
-type keyChooser interface {
+	// SignWith is Sign with a named key.
 	SignWith(key string, h http.Header, body []byte) error
 }
 

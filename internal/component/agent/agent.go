@@ -15,10 +15,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/wire/agentwire"
-	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	pb "github.com/fjord-media/fjord/proto"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -244,8 +242,6 @@ func (a *Agent) followTracks(ctx context.Context) error {
 		readers.Follow(wanted, permitted, a.receive)
 	}
 }
-
-func lateness(m *sfu.Member) *mediaload.Lateness { return unexported.Of[*mediaload.Lateness](m) }
 
 func wake(c chan struct{}) {
 	select {

@@ -69,7 +69,7 @@ func (a *Agent) decode(ctx context.Context, tap *sfu.Tap) error {
 					if s.add(m.Packet.Payload(), component.StreamOf(m), m.Packet.Timestamp) != nil {
 						tap.CountDropped(1)
 					}
-					lateness(member).Note(time.Duration(member.Now() - m.Arrival))
+					member.LateAudio.Note(time.Duration(member.Now() - m.Arrival))
 				}
 			})
 		}

@@ -6,12 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/component/agent"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
-	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu"
 	"github.com/fjord-media/fjord/sfu/rtp"
 )
@@ -26,7 +24,7 @@ func (c *cost) Ended()                     {}
 // checkLateness runs two seconds of audio with spare CPU, and two without.
 func (c *call) checkLateness(frame *cost, run func()) {
 	c.t.Helper()
-	late := unexported.Of[*mediaload.Lateness](c.member)
+	late := c.member.LateAudio
 	for _, d := range []time.Duration{period / 2, 2 * period} {
 		frame.Store(int64(d))
 		run()

@@ -79,7 +79,7 @@ func newPlayer(info sfu.TrackInfo, q queue, b *budget, a *audience, report func(
 func (p *player) enforce(m *sfu.Member, r sfu.Rules) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.late = lateness(m)
+	p.late = m.LateAudio
 	info := p.info
 	if r.Mutes(info) {
 		info.MutedBy = sfu.MutedByServer

@@ -9,7 +9,7 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-// Dialect is the room.Client.Dialect of a participant. Nodes up to release 0.4.0 lack it.
+// Dialect is the room.Client.Dialect of a participant.
 const Dialect = "component"
 
 // Control is a frame between a participant and its Endpoint, which may run on different nodes and

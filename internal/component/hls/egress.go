@@ -79,7 +79,7 @@ func (k Kind) checkEgress(o component.Options) (map[string]any, error) {
 }
 
 func (k Kind) checkNewEgress(ctx context.Context, o component.Options) error {
-	if err := k.Uploads.CheckNew(ctx, "s3", o["s3"]); err != nil || !ComposesForEgress(o) {
+	if err := k.Uploads.CheckNew("s3", o["s3"]); err != nil || !ComposesForEgress(o) {
 		return err
 	}
 	if err := k.Probe.Faults().Encoder; err != nil {

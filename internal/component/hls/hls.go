@@ -70,7 +70,7 @@ func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
 	if isEgress(o) {
 		return k.checkNewEgress(ctx, o)
 	}
-	return k.Uploads.CheckNew(ctx, "s3", o["s3"])
+	return k.Uploads.CheckNew("s3", o["s3"])
 }
 
 // Stores reports whether a stream keeps its segments on a disk that is low on space.

@@ -170,7 +170,7 @@ func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
 			_ = file.Close()
 			in.parts, in.sources, in.size = append(in.parts, p.Name), append(in.sources, source), in.size+size
 		case p.Location != "" && !p.Composed && errors.Is(err, fs.ErrNotExist):
-			if p.Uploaded { // release 0.4.0 uploads the composed file too; otherwise it has ended before its first frame
+			if p.Uploaded { // release 0.4.0 has uploaded the composed file too; otherwise it has ended before its first frame
 				in.faults = append(in.faults, fmt.Sprintf("the meeting file lacks %s, which node %q has uploaded to %s", p.Name, p.Node, p.Location))
 			}
 		case responds && errors.Is(err, fs.ErrNotExist):

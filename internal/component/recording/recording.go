@@ -81,7 +81,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 // CheckNew is for component.Admit. Without an encoder it refuses only an egress, because other recordings
 // have the participants' videos in their own files, and report the missing encoder as their problem.
 func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
-	if err := k.Uploads.CheckNew(ctx, "credentials", o["credentials"]); err != nil {
+	if err := k.Uploads.CheckNew("credentials", o["credentials"]); err != nil {
 		return err
 	}
 	if o.Text(component.EgressOption) == "" || !ComposesVideo(o) {

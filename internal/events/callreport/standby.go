@@ -27,12 +27,12 @@ const (
 	finalWait = 2 * time.Second
 	// maxCopyBytes bounds the copies of a standby: some 30,000 connections.
 	maxCopyBytes = 32 << 20
-	// retryAfter is how long a node that has refused copies, as older releases do, gets none.
+	// retryAfter is how long a node that has refused copies gets none.
 	retryAfter = 30 * time.Second
 )
 
 // copyRequest goes between nodes as JSON: fields may be added, but not renamed. One without
-// Reports is a heartbeat: the connections that were copied still last at At. Older releases ignore it.
+// Reports is a heartbeat: the connections that were copied still last at At.
 type copyRequest struct {
 	From     Run
 	At       time.Time // by the sender's clock, like the times in Reports

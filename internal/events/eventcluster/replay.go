@@ -90,7 +90,6 @@ func (r Replay) own(request readRequest) (s share) {
 
 func (r Replay) gather(ctx context.Context, request readRequest) ([]share, []nodes.Missing) {
 	args, _ := json.Marshal(request) // it has only text and numbers
-	// The Mix package of release 0.4.0 recognizes this reason.
 	shares, missing := nodes.Gather[share](ctx, r.Cluster, RequestRead, args, "the node's release has no event log")
 	return append(shares, r.own(request)), missing
 }

@@ -168,7 +168,7 @@ func (r *Replica) Acknowledge(b Batch, marks []Marks) error {
 	defer l.mu.Unlock()
 	defer l.scheduleFlush()
 	for i, u := range b.Updates {
-		marks[i].Refused |= u.Refused // release 24202af3 ignores the set, and never confirms it
+		marks[i].Refused |= u.Refused
 		r.pages[u.PageKey] = marks[i]
 		if p := l.index.find(u.PageKey); p != nil {
 			l.index.settle(p, marks[i].Settled&p.Seen)

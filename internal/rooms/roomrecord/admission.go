@@ -37,7 +37,7 @@ func (p *PeerState) hold(cfg room.PeerConfig, now time.Time) {
 	}
 }
 
-// mergeSession also restores the fields that a node of an earlier release has dropped.
+// mergeSession also restores the fields that a record of release 0.3.0 or earlier lacks.
 func (p *Peer) mergeSession(o Peer) bool {
 	later := o.DisconnectedAt > p.DisconnectedAt
 	p.DisconnectedAt = max(p.DisconnectedAt, o.DisconnectedAt)
@@ -54,7 +54,7 @@ func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
 		return admit.ErrWaiting
 	}
 	latest := p.Session.Value
-	if p.Session.At == (Stamp{}) { // the session began on a node of an earlier release, and must survive the upgrade
+	if p.Session.At == (Stamp{}) { // a stored record of release 0.3.0 or earlier has none
 		latest = t.Session
 	}
 	var lostAt time.Time

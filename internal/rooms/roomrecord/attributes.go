@@ -12,7 +12,7 @@ import (
 // maxDeletedAttributes bounds the tombstones among a room's attributes. The oldest are dropped.
 const maxDeletedAttributes = 256
 
-// Attribute is one of room.Room.Attributes. Releases up to 915440e2 ignore it.
+// Attribute is one of room.Room.Attributes.
 type Attribute struct {
 	Life  Stamp // it ends with this life
 	At    Stamp

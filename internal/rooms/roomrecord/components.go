@@ -13,7 +13,7 @@ type Components struct {
 	Node   Node
 	List   []Component
 	Edited Stamp `json:",omitzero"` // the last request that added or deleted one
-	// Continues is false up to release 915440e2, whose components save nothing and end with their node.
+	// Continues is false in a stored record that began under release 0.3.0 or earlier, whose components saved nothing.
 	Continues bool `json:",omitzero"`
 	// From is the node whose runs continue, and so need the room's media, until Node has taken over.
 	From Node `json:",omitzero"`

@@ -17,8 +17,8 @@ func (p *Peer) decisions() grant.Decisions { return p.Tokens.Set }
 
 func (p *Peer) note(change grant.Decisions) { p.Tokens.Merge(room.TokenTimes{Set: change}) }
 
-// outdated is the time up to which all tokens are refused when the peer is gone. Release 24202af3
-// raises only Tokens.Changed, without saying what it has restricted.
+// outdated is the time up to which all tokens are refused when the peer is gone. Release 0.4.0
+// has stored only Tokens.Changed, without saying what it has restricted.
 func (p *Peer) outdated() int64 {
 	s := p.decisions().Summary()
 	if p.Tokens.Changed > s.Until {
@@ -27,7 +27,7 @@ func (p *Peer) outdated() int64 {
 	return s.Outdated
 }
 
-// explained are the decisions with those of release 24202af3, as far as the times of the permissions and
+// explained are the decisions with those that release 0.4.0 has stored, as far as the times of the permissions and
 // attributes tell them. What they do not tell stays outdated.
 func (p Peer) explained() grant.Decisions {
 	if t := p.Tokens; p.outdated() > p.decisions().Summary().Outdated {

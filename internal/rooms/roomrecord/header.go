@@ -21,9 +21,9 @@ type Header struct {
 	OnDisks int64 `json:",omitzero"`
 	// Recreated replaces the options of a life that is older.
 	Recreated Register[room.Config] `json:",omitzero"`
-	// Faulted is the last life that a panic has ended. Releases up to 24202af3 drop it.
+	// Faulted is the last life that a panic has ended.
 	Faulted Stamp `json:",omitzero"`
-	// Abandoned is the last purge that was not by a timeout; see Edit.Abandon. Those releases drop it too.
+	// Abandoned is the last purge that was not by a timeout; see Edit.Abandon.
 	Abandoned Stamp `json:",omitzero"`
 }
 
@@ -62,6 +62,6 @@ type Update struct {
 	Attributes map[string]Attribute `json:",omitempty"`
 	Meeting    Meeting              `json:",omitzero"`
 	Timers     *Timers              `json:",omitzero"`
-	// Absorbed are the lives that the present one continues. Releases up to f99d79c3 drop them.
+	// Absorbed are the lives that the present one continues.
 	Absorbed []Stamp `json:",omitempty"`
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
-// hiddenMark is an entry of a hidden viewer's Muted, which names no track. Nodes of release 1528153
-// drop the identity from the records that they pass on, but keep this.
+// hiddenMark is an entry of a hidden viewer's Muted, which names no track. A stored record
+// that has passed through release 0.2.0 has this, but no identity.
 const hiddenMark = "\x00hidden"
 
 func (p *Peer) identity() room.Identity {

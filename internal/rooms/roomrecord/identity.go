@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )
 
-// mergeIdentity also restores the fields that a node of release 1528153 has dropped.
+// mergeIdentity also restores the fields that a stored record of release 0.2.0 lacks.
 func (p *Peer) mergeIdentity(o Peer) bool {
 	identity, tokens, signed := p.Identity.merge(o.Identity), p.Tokens.Merge(o.Tokens), o.Signed && !p.Signed
 	p.Signed = p.Signed || o.Signed
@@ -29,7 +29,7 @@ func (p *Peer) removedByRequest() bool {
 }
 
 // revoked is the time up to which a peer that is gone refuses the tokens of its identity that ask
-// for too much, or 0. Release 24202af3 refuses all of them.
+// for too much, or 0.
 func (p *Peer) revoked() int64 {
 	switch {
 	case p.Identity.Value.Subject == "" || p.Visible():

@@ -28,7 +28,7 @@ func (d *desk) pass(duration time.Duration) {
 	d.edit().Forget(never, never)
 }
 
-func (d *desk) hasSession(id string) bool { return d.Meeting().HasSession(id, d.now.UnixMicro()) }
+func (d *desk) hasSession(id string) bool { return d.meeting.State.HasSession(id, d.now.UnixMicro()) }
 
 func TestHostsSessionOutlastsItsPeer(t *testing.T) {
 	d := newDesk(room.Config{})
@@ -89,7 +89,7 @@ func TestEndRevokesNoLink(t *testing.T) {
 		left = append(left, p.ID)
 	}
 	if slices.Sort(left); !slices.Equal(left, []string{"encoder", "next week"}) || !d.hasSession("host") || d.hasSession("guest") {
-		t.Errorf("peers %q and visitors %+v are left", left, d.Meeting().Visitors)
+		t.Errorf("peers %q and visitors %+v are left", left, d.meeting.State.Visitors)
 	}
 	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrDenied) {
 		t.Errorf("the waiting guest gets %v", err)

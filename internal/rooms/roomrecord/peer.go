@@ -32,7 +32,7 @@ type Peer struct {
 	Grants Settings `json:",omitzero"` // by the names of package grant
 	Mutes  Settings `json:",omitzero"` // by track id or source
 
-	// Permissions and Muted summarize Grants and Mutes. Release 1528153 knows only the summaries.
+	// Permissions and Muted summarize Grants and Mutes. Stored records of release 0.2.0 have only the summaries.
 	Permissions Register[room.Permissions] `json:",omitzero"`
 	Muted       Register[[]string]         `json:",omitzero"`
 	Removed     Register[*Removal]         `json:",omitzero"` // for good
@@ -47,7 +47,7 @@ type Removal struct {
 	Reason     string
 	Crashed    bool
 	// At is the time of day in Unix milliseconds, because the logical clock follows any node that was ever
-	// ahead. Releases up to 24202af3 omit it.
+	// ahead. Stored records of release 0.4.0 lack it.
 	At int64 `json:",omitzero"`
 }
 
@@ -88,13 +88,12 @@ type Presence struct {
 	Seat      Node
 	Target    Node `json:",omitzero"` // to which the connection is moving
 	Connected bool
-	// Since is when the peer began to count as connected, in Unix milliseconds. Release 915440e2 drops it.
+	// Since is when the peer began to count as connected, in Unix milliseconds.
 	Since int64 `json:",omitzero"`
 	// Origin is the region of a peer whose media node is in another.
-	Origin string `json:",omitzero"`
-	// Signaling is empty if the media node or the owner runs release 915440e2 or earlier.
+	Origin    string         `json:",omitzero"`
 	Signaling room.Signaling `json:",omitzero"`
-	// Hosted says that the media node itself is the client, as for a phone or an RTMP encoder. Release 0.7.0 drops it.
+	// Hosted says that the media node itself is the client, as for a phone or an RTMP encoder.
 	Hosted bool `json:",omitzero"`
 	// Interrupted says that the media node has closed the connection, and that the peer counts as
 	// connected while it has time to reconnect.

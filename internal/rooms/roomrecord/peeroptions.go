@@ -9,7 +9,7 @@ type PeerOptions struct {
 	Metadata   Metadata `json:",omitzero"` // from the backend
 }
 
-// mergeOptions restores the fields that a node of release 1528153 has dropped.
+// mergeOptions restores the fields that a stored record of release 0.2.0 lacks.
 func (p *Peer) mergeOptions(o Peer) bool {
 	restored := p.Options == nil && o.Options != nil
 	if restored {

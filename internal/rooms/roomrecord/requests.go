@@ -161,7 +161,7 @@ func (e *Edit) remove(p Peer, why Removal) {
 }
 
 // muteTrack mutes a track and its replacements, on any media node. The source of the action replaces
-// Track.Source, which media nodes of release 1528153 do not report.
+// Track.Source, which the record may lack.
 func (e *Edit) muteTrack(a room.MuteTrack) error {
 	return e.ChangePeer(a.Peer, func(p *Peer) error {
 		i := findTrack(p.Presence.Tracks, a.Track)

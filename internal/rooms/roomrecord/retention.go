@@ -13,8 +13,7 @@ import (
 // forever is the Retention.Until of a room with Config.Persistent.
 const forever = math.MaxInt64
 
-// Retention is why a room is persistent, apart from Peer.Keyed. Releases up to 915440e2 drop it from
-// the records that they pass on, and a merge restores it.
+// Retention is why a room is persistent, apart from Peer.Keyed.
 type Retention struct {
 	Life  Stamp // it ends with this life
 	Until int64 // in Unix milliseconds, when the last invitation expires
@@ -107,7 +106,7 @@ func (e *Edit) recreate(a room.Recreate) error {
 // withUsableCodec keeps the video codec of a room in use, because its peers and components have negotiated it.
 func withUsableCodec(e *Edit, cfg room.Config) room.Config {
 	current := e.Config().VideoCodec
-	if (e.InUse() || e.FixedCodec) && codecName(cfg.VideoCodec) != codecName(current) {
+	if e.InUse() && codecName(cfg.VideoCodec) != codecName(current) {
 		e.log(slog.LevelWarn, "", "The room keeps its videoCodec (%s) instead of the requested one (%s), because it is in use", codecName(current), codecName(cfg.VideoCodec))
 		cfg.VideoCodec = current
 	}

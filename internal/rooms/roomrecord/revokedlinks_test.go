@@ -30,7 +30,7 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.pass(time.Second)
-	edition := d.Meeting().NextEdition(d.now.UnixMicro())
+	edition := d.meeting.State.NextEdition(d.now.UnixMicro())
 	d.revoke(t, edition)
 	if err := d.edit().RemovePeer("removed", ""); err != nil {
 		t.Fatal(err)
@@ -57,11 +57,11 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	}
 
 	d.revoke(t, edition)
-	if d.Meeting().Revokes(edition) {
+	if d.meeting.State.Revokes(edition) {
 		t.Error("a repeated request has revoked its own links")
 	}
 	d.revoke(t, edition-1)
-	if !d.Meeting().Revokes(edition) {
+	if !d.meeting.State.Revokes(edition) {
 		t.Error("the request of a node whose clock is behind has revoked nothing")
 	}
 }
@@ -81,12 +81,12 @@ func TestRevocationEmptiesTheWaitingRoomOfGuests(t *testing.T) {
 			t.Fatal(err)
 		}
 		d.pass(time.Second)
-		late.Entry.Edition = d.Meeting().NextEdition(d.now.UnixMicro())
+		late.Entry.Edition = d.meeting.State.NextEdition(d.now.UnixMicro())
 		d.revoke(t, late.Entry.Edition)
 		if _, err := d.edit().AddPeer("late", late); !errors.Is(err, admit.ErrWaiting) {
 			t.Fatal(err)
 		}
-		if waiting := d.Meeting().Waiting(d.now.UnixMicro()); !slices.Equal(waiting, []string{"late"}) {
+		if waiting := d.meeting.State.Waiting(d.now.UnixMicro()); !slices.Equal(waiting, []string{"late"}) {
 			t.Errorf("the waiting room lists %v", waiting)
 		}
 		if err := d.edit().host(room.HostAction{Command: admission}); (err != nil) != (admission.Target != "") {

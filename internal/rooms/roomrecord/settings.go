@@ -14,7 +14,7 @@ const maxSettings = room.MaxSubscriptions
 // Settings are switches with one register each, so that a change to one never undoes a concurrent
 // change to another. Values is never changed in place.
 type Settings struct {
-	// Floor is the time of the last write that replaced all switches, as release 1528153 does.
+	// Floor is the time of the last write that replaced all switches; see Expand.
 	Floor  Stamp                     `json:",omitzero"`
 	Values map[string]Register[bool] `json:",omitzero"`
 }
@@ -83,8 +83,8 @@ func grantsOf(p Register[room.Permissions]) (s Settings) {
 	return s
 }
 
-// Expand derives the switches of a record that has only summaries: one of a new peer, or one that a
-// node of release 1528153 has written or passed on.
+// Expand derives the switches of a record that has only summaries: one of a new peer, or a stored one
+// that release 0.2.0 has written or passed on.
 func (p *Peer) Expand() {
 	if p.Grants.empty() {
 		p.Grants = grantsOf(p.Permissions)

@@ -18,7 +18,7 @@ const overdueGrace = 30 * time.Second
 // Tick removes the peers whose time is up, and reports whether that of the room is. Only the owner calls it.
 func (e *Edit) Tick() (roomIsDue bool) {
 	e.mergeDuplicates()
-	if roomattr.OnConnect(e.attributes.values, room.Identity{}) != nil { // an owner of an earlier release may have missed that
+	if roomattr.OnConnect(e.attributes.values, room.Identity{}) != nil { // a room that release 0.3.0 has stored may lack that
 		for _, p := range e.sorted() {
 			e.noteOccupation(&p.Peer)
 		}

@@ -11,8 +11,8 @@ import (
 )
 
 // The service accounts in the options of components are sealed on the way to the disk, and opened on the way
-// back. So nodes with different keys can continue each other's components. Other options stay as they are,
-// because earlier releases read them.
+// back. So nodes with different keys can continue each other's components. Other options, such as passwords and S3
+// keys, are plain text. Sealing them would gain little, because by default the state file also has the key.
 
 const accountKey = `"` + component.GoogleAccountField + `":"`
 

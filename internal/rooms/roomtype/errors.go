@@ -92,7 +92,7 @@ var (
 var (
 	// ErrPeerType says that an agent has used the websocket of WebRTC peers, or the reverse.
 	ErrPeerType = roomerr.New("peer_type", 0, "", "the token is for another type of peer")
-	// ErrNoAgents says that a node is of a release without agents, hidden viewers and manual subscriptions.
+	// ErrNoAgents says that the room's node runs Fishjam, which has no agents, hidden viewers and manual subscriptions.
 	ErrNoAgents = roomerr.New("no_agents", 501, "agents_not_supported", "a node does not support agents, hidden viewers and manual subscriptions")
 )
 
@@ -113,7 +113,7 @@ var (
 	ErrDTMFQueue   = component.ErrDTMFQueue
 	ErrNoCallAudio = component.ErrNoCallAudio
 	// ErrNoPhones says that the room's node has neither the state of calls nor DTMF.
-	ErrNoPhones = roomerr.New("no_phones", 501, "", "the node is too old for call states and DTMF")
+	ErrNoPhones = roomerr.New("no_phones", 501, "", "the node runs Fishjam, which has no call states and DTMF")
 )
 
 // ErrPacketBacklog refuses a SendPacket. It is an ErrUnreachable.

@@ -34,7 +34,7 @@ var (
 	ErrIdentityTaken = roomerr.New("identity_taken", 409, "identity_taken", "another peer of the room has this identity")
 	// ErrTokenRevoked refuses a join token that is older than its peer's removal.
 	ErrTokenRevoked = roomerr.New("token_revoked", 0, "peer_not_found", "the token was issued before the peer was removed or changed")
-	// ErrNoIdentities says that the room's node is of a release without identities.
+	// ErrNoIdentities says that the room's node runs Fishjam, which has no identities.
 	ErrNoIdentities = roomerr.New("no_identities", 501, "identities_not_supported", "the room's node does not support identities")
 )
 

@@ -2,7 +2,7 @@ package room
 
 import "context"
 
-// The context carries the view, because Service.Get is a released method, and passes through several layers.
+// The context carries the view, because Service.Get passes through several layers.
 type peerViewKey struct{}
 
 // WithAttendingPeers allows a Service.Get to leave out the peers that are neither connected, nor in the
@@ -16,10 +16,4 @@ func WithAttendingPeers(ctx context.Context, also ...string) context.Context {
 func AttendingPeers(ctx context.Context) (also []string, only bool) {
 	also, only = ctx.Value(peerViewKey{}).([]string)
 	return also, only
-}
-
-// WithoutPeers are the reads of a room.Local that copy no peers. Package unexported returns them.
-type WithoutPeers struct {
-	Header    func(ID) Room // a room without Room.Peers
-	PeerCount func() int    // of all rooms
 }

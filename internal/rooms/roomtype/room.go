@@ -73,8 +73,7 @@ type Peer struct {
 	Node          string // that carries its media, while it is connected to a room that spans nodes
 	Identity      Identity
 	Subscriptions *Subscriptions // nil: it receives all tracks
-	// Signaling is set only with Node. It is empty if the media node or the room's owner runs a
-	// release that does not record it.
+	// Signaling is set only with Node.
 	Signaling Signaling
 	// Waiting says that it cannot connect until a host admits it.
 	Waiting bool
@@ -121,5 +120,5 @@ const (
 )
 
 // DefaultWebhookSuffix ends a URL that stands for the default of the node that posts to it. It is a
-// fragment, which no request includes, so a release that does not know it posts to the URL before it.
+// fragment, which no request includes.
 const DefaultWebhookSuffix = "#fjord-default"

@@ -11,20 +11,20 @@ func configure(name string, value int) Command {
 
 func TestWhichCommandsANodeAccepts(t *testing.T) {
 	for _, c := range []struct {
-		command           Command
-		valid, needsNodes bool
+		command Command
+		valid   bool
 	}{
-		{configure(Locked, 1), true, true},
-		{configure(Locked, 0), true, false},
-		{configure(Locked, -1), false, true},
-		{configure("future", 0), false, false},
-		{Command{Tool: "future"}, false, false},
-		{Command{Tool: MuteAll}, true, true},
-		{Command{Tool: Promote}, true, true},
-		{Command{Tool: LowerHand}, true, true},
-		{Command{Tool: Deny}, true, false},
+		{configure(Locked, 1), true},
+		{configure(Locked, 0), true},
+		{configure(Locked, -1), false},
+		{configure("future", 0), false},
+		{Command{Tool: "future"}, false},
+		{Command{Tool: MuteAll}, true},
+		{Command{Tool: Promote}, true},
+		{Command{Tool: LowerHand}, true},
+		{Command{Tool: Deny}, true},
 	} {
-		if c.command.Valid() != c.valid || c.command.NeedsAllNodes() != c.needsNodes {
+		if c.command.Valid() != c.valid {
 			t.Errorf("want %+v", c)
 		}
 	}

@@ -29,9 +29,8 @@ func ConcealKey(key string) string {
 	return SubjectKey(room, Conceal(room, subject)) + rest[len(subject):]
 }
 
-// Add raises the time of a key, with or without a concealed identity. OnChange gets the concealed
-// key. Page has the identity if this process has seen it, because release 0.4.0 cannot apply a hash.
-func (d *Deletions) Add(key string, until int64) { d.add(ConcealKey(key), key, until) }
+// Add raises the time of a key, with or without a concealed identity. OnChange and Page get the concealed key.
+func (d *Deletions) Add(key string, until int64) { d.Revocations.Add(ConcealKey(key), until) }
 
 // Until is 0 for a key without a revocation.
 func (d *Deletions) Until(key string) int64 { return d.Revocations.Until(ConcealKey(key)) }

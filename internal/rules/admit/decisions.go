@@ -9,8 +9,8 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )
 
-// Beside its SubjectKey, an identity has up to three keys for a grant.Summary. Earlier releases store
-// and copy them, but read only the SubjectKey, which refuses every token from before a restriction
+// Beside its SubjectKey, an identity has up to three keys for a grant.Summary. Release 0.4.0 has stored
+// only the SubjectKey, which alone refuses every token from before a restriction
 // once the peer is gone.
 const (
 	suffixOutdated = "\noutdated"

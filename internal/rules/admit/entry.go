@@ -7,8 +7,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )
 
-// Marks are entries among a peer's muted tracks that name no track. Every release stores and
-// replicates that list, so an older node cannot drop them from a record that it passes on.
+// Marks are entries among a peer's muted tracks that name no track. Stored rooms have them.
 const (
 	MarkMuted    = "\x00audio"    // all its audio is muted; the SFU has the same constant
 	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted

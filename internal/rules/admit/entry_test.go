@@ -79,14 +79,6 @@ func TestDeniedVisitorsAreBounded(t *testing.T) {
 	}
 }
 
-func TestRestrictionBeginsWithItsSetting(t *testing.T) {
-	for _, name := range []string{Locked, WaitingRoom} {
-		if m := meetingWith(name); m.RestrictedAt(10) || !m.RestrictedAt(11) {
-			t.Errorf("%s must apply to exactly the peers that were added later", name)
-		}
-	}
-}
-
 func TestLatestDecisionWins(t *testing.T) {
 	m := meetingWith(Locked)
 	stale := Meeting{Settings: map[string]Setting{Locked: {At: 9}}, Visitors: map[string]Visitor{"denied": {Status: admitted, At: 10, Seen: 10}}}

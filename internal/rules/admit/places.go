@@ -48,7 +48,7 @@ func (p Places[P]) Decide(step Step, guest bool, maxWaiting int) (_ Verdict, rep
 		return Refuse, replaced
 	case step == Announce && (crowded || p.Full):
 		return Defer, replaced
-	case crowded: // also for a guest of an earlier release's node, whose token cannot add its peer
+	case crowded:
 		return Replace, p.Guests[0]
 	case p.Full:
 		return Replace, p.Yielding[0]

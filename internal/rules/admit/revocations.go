@@ -22,8 +22,7 @@ type Revocations[K comparable] struct {
 
 	mu      sync.Mutex
 	until   map[K]int64
-	shown   map[K]K // what Page has in place of a key
-	order   []K     // the oldest first
+	order   []K // the oldest first
 	dropped int
 	recent  []K // the keys of the latest changes, the oldest first
 	changes int
@@ -45,16 +44,11 @@ func (r *Revocations[K]) OnChange(changed func(key K, until int64)) {
 }
 
 // Add raises the time of a key.
-func (r *Revocations[K]) Add(key K, until int64) { r.add(key, key, until) }
-
-func (r *Revocations[K]) add(key, shown K, until int64) {
+func (r *Revocations[K]) Add(key K, until int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.until == nil {
-		r.until, r.shown = map[K]int64{}, map[K]K{}
-	}
-	if shown != key && until > 0 {
-		r.shown[key] = shown
+		r.until = map[K]int64{}
 	}
 	if until <= r.until[key] {
 		return
@@ -68,7 +62,6 @@ func (r *Revocations[K]) add(key, shown K, until int64) {
 	r.changes++
 	if len(r.order) > cmp.Or(r.Limit, MaxRevocations) {
 		delete(r.until, r.order[0])
-		delete(r.shown, r.order[0])
 		r.report(r.order[0])
 		r.order = r.order[1:]
 		r.dropped++
@@ -103,7 +96,7 @@ func (r *Revocations[K]) Page(from, size int) (entries []Revocation[K], next int
 	defer r.mu.Unlock()
 	first := min(max(from, r.dropped)-r.dropped, len(r.order))
 	for _, key := range r.order[first:min(first+size, len(r.order))] {
-		entries = append(entries, Revocation[K]{cmp.Or(r.shown[key], key), r.until[key]})
+		entries = append(entries, Revocation[K]{key, r.until[key]})
 	}
 	return entries, r.dropped + first + len(entries)
 }
@@ -123,7 +116,7 @@ func (r *Revocations[K]) Since(changes int) (entries []Revocation[K], complete b
 		return nil, false
 	}
 	for _, key := range r.recent[len(r.recent)-(r.changes-changes):] {
-		entries = append(entries, Revocation[K]{cmp.Or(r.shown[key], key), r.until[key]})
+		entries = append(entries, Revocation[K]{key, r.until[key]})
 	}
 	return entries, true
 }

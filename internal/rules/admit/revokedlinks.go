@@ -1,7 +1,7 @@
 package admit
 
-// revokedLinks is the setting whose At is the edition of a room's invitations. Earlier releases store
-// and replicate it as any other setting.
+// revokedLinks is the setting whose At is the edition of a room's invitations. It is stored
+// and replicated as any other setting.
 const revokedLinks = "revokedLinks"
 
 // Edition is the time of the last revocation of the room's invitations, or 0. An invitation and the

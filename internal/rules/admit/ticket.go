@@ -18,7 +18,7 @@ import (
 // at the client's longest backoff, which is 30 s.
 const Grace = 2 * time.Minute
 
-// NoExpiry is the end of an invitation that lasts as long as its room. Every release reads it as a date.
+// NoExpiry is the end of an invitation that lasts as long as its room.
 var NoExpiry = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
 
 // ErrNoSession refuses an expired token that would start a session.

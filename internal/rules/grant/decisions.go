@@ -7,7 +7,7 @@ import (
 
 // Decisions are the times at which the backend has withdrawn the grants of an identity, and restored
 // them, in Unix milliseconds by its clock. Two copies merge by the greater of each time. They share a
-// map with other times, which release 24202af3 replicates whatever their keys. The methods never
+// map with other times, which are stored and replicated whatever their keys. The methods never
 // change that map, but return what is to be merged into it.
 type Decisions map[string]int64
 

@@ -34,8 +34,7 @@ const (
 	Recorder
 	Agent
 
-	// Known is absent if no LiveKit token has set the further grants, or if a node of release 24202af3
-	// has passed that token on.
+	// Known is absent if no LiveKit token has set the further grants, and in stored records of release 0.4.0.
 	Known
 	Hidden
 

@@ -135,7 +135,7 @@ func (p *previousRun) mayHaveLeftRooms() bool {
 	switch {
 	case p.interrupted():
 		return true
-	case log.StopNote() == "": // also after a spanning node of release 24202af3, which closed no connection
+	case log.StopNote() == "": // also in the state file of a spanning node of release 0.4.0, which closed no connection
 		return p.opts.Spans || len(p.origins) == 0
 	}
 	return log.StopNote() == stopLast && !p.opts.Spans

@@ -7,9 +7,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/room"
 )
 
@@ -84,8 +82,7 @@ func (s *Service) SpanningWebhooks() cluster.WebhookSender {
 // translate takes the events of this node's rooms that do not span.
 func (s *Service) translate(e room.Event, send bool) {
 	if s.Hooks.Translator != nil && !room.OutlivesRoom(e) {
-		withoutPeers := unexported.Of[roomtype.WithoutPeers](s.opts.Rooms()).Header
-		appendAll(s.Hooks, s.Hooks.Translator.Translate(e, withoutPeers(e.Room()), send))
+		appendAll(s.Hooks, s.Hooks.Translator.Translate(e, s.opts.Rooms().Header(e.Room()), send))
 	}
 }
 

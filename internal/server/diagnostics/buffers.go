@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/sfu/transport"
@@ -17,7 +16,7 @@ func bufferProblems(_ context.Context, s *Reporter) []overview.Problem {
 	if s.in.Monitor == nil || !s.in.Config.WebRTC.Used || s.in.Config.Development {
 		return nil
 	}
-	return smallBuffers(s.name(), unexported.Of[mediaload.Source](s.in.Monitor).Counters())
+	return smallBuffers(s.name(), s.in.Monitor.Load.Counters())
 }
 
 // smallBuffers names only the limits that are too low, so that its command never lowers the other.

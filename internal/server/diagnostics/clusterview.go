@@ -25,7 +25,7 @@ func (s *Reporter) Cluster(ctx context.Context, ask bool) httpapi.ClusterReport 
 		r.Usage.Rooms, r.Peers = s.in.Cluster().Remaining(ctx)
 		r.WaitsFor = s.in.Cluster().WaitsFor(ctx)
 	} else {
-		r.Peers = s.in.Cluster().PeerCount(ctx)
+		r.Peers = s.in.Cluster().PeerCount()
 	}
 	if err := s.in.Ready(); err != nil {
 		r.NotReady = err.Error()

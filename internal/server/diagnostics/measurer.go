@@ -51,7 +51,7 @@ func (m *measurer) run(ctx context.Context) error {
 func (m *measurer) measure(now time.Time) map[string]float64 {
 	m.mark()
 	m.s.paths.measure(&m.s.in) // advances the windows for loss
-	usage, peers := m.s.in.Cluster().Hosted().Usage(), m.s.in.Cluster().PeerCount(context.Background())
+	usage, peers := m.s.in.Cluster().Hosted().Usage(), m.s.in.Cluster().PeerCount()
 	values := map[string]float64{"rooms": float64(usage.Rooms), "peers": float64(peers)}
 	elapsed := now.Sub(m.at).Seconds()
 	first := m.at.IsZero()

@@ -102,7 +102,7 @@ func (v overviews) drained(ctx context.Context) bool {
 
 // self is this node.
 func (v overviews) self(ctx context.Context) overview.Node {
-	usage, peers := v.s.in.Cluster().Hosted().Usage(), v.s.in.Cluster().PeerCount(ctx)
+	usage, peers := v.s.in.Cluster().Hosted().Usage(), v.s.in.Cluster().PeerCount()
 	n := overview.Node{
 		Node: v.s.name(), Kind: "fjord", Release: v.s.in.Version, Address: v.s.in.Config.Host, State: overview.NodeUp, Since: timeOf(v.s.in.Started),
 		Rooms: &usage.Rooms, Peers: &peers, ForwardedTracks: &usage.ForwardedTracks, Instance: v.s.in.Instance,

@@ -3,7 +3,6 @@ package diagnostics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -16,7 +15,7 @@ var (
 
 // SocketMetrics exports what the kernel reports of the media sockets, and the late audio.
 func SocketMetrics(m *sfu.Monitor) prometheus.Collector {
-	return socketMetrics{unexported.Of[mediaload.Source](m)}
+	return socketMetrics{m.Load}
 }
 
 type socketMetrics struct{ source mediaload.Source }

@@ -46,7 +46,7 @@ func runsAnything(r room.Room) bool {
 func (d drainedRooms) WaitsFor(ctx context.Context) []string { return d.opts.Cluster().WaitsFor(ctx) }
 
 func (d drainedRooms) StopAll(ctx context.Context, crashed bool) error {
-	d.opts.Cluster().HandOver(false, crashed)
+	d.opts.Cluster().Evacuate(crashed)
 	return d.Local.StopAll(ctx, crashed)
 }
 

@@ -80,7 +80,7 @@ func (s *Service) retainRooms(ctx context.Context, until time.Time) error {
 			continue
 		}
 		all.Go(func() error {
-			err := room.Moderate(ctx, hosted, r.ID, retain)
+			err := hosted.Moderate(ctx, r.ID, retain)
 			if errors.Is(err, room.ErrNotFound) { // it has ended since the list
 				return nil
 			}

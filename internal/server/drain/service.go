@@ -81,7 +81,7 @@ func (s *Service) Drain(wait time.Duration) error {
 	return nil
 }
 
-// DrainAndStay begins to drain this node, which stays up. It implements httpapi.Stayer.
+// DrainAndStay begins to drain this node, which stays up. It implements httpapi.ClusterView.
 func (s *Service) DrainAndStay(wait time.Duration) error { return s.drainer.beginStaying(wait) }
 
 // Undrain takes a drain back.

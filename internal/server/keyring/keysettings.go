@@ -103,8 +103,8 @@ func (k *keySettings) derivable() map[string]string {
 	return sources
 }
 
-// derive returns the key of a token and a cookie that is hard to guess from a peer token, and then that of
-// earlier releases. It returns none if the two are not secret enough.
+// derive returns the key of a token and a cookie that is hard to guess from a peer token, and then the
+// plain one, with which stored links may be signed. It returns none if the two are not secret enough.
 func (k *keySettings) derive(apiToken, cookie config.Secret) []tokenKey {
 	in := cluster.SecretInput{Clustered: true, Development: k.cfg.Development, APIToken: string(apiToken), Cookie: string(cookie)}
 	plain, source := cluster.ChooseSecret(in)

@@ -23,7 +23,7 @@ func UploadFolders() []string {
 
 func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	cfg := s.opts.Config
-	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep, Nodes: s.opts.Nodes}
+	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep}
 	o.Paused = s.Streams.Leftovers.Adopt
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)

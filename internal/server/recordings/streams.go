@@ -25,7 +25,7 @@ const streamsFresh = time.Second
 type nodeStreams struct {
 	Address string          `json:"address"`
 	Rooms   map[string]bool `json:"rooms"`           // true: it is live
-	Relays  bool            `json:"relays,omitzero"` // it serves hls.QuestionFile
+	Relays  bool            `json:"relays,omitzero"` // always set, because release 0.8.0 otherwise relays nothing from the node
 	name    string
 }
 
@@ -83,7 +83,7 @@ func (s *streams) locate(ctx context.Context, id string, fresh time.Duration) (n
 		return nodeStreams{}, false
 	}
 	if known := s.others.Load(); known != nil && fresh == streamsFresh && s.opts.Config.RoomRouting == config.RoutingSpanning {
-		if node, live := holderOf(*known, id); live && node.Relays {
+		if node, live := holderOf(*known, id); live {
 			return node, true
 		}
 	}
@@ -99,7 +99,7 @@ func holderOf(nodes []nodeStreams, id string) (holder nodeStreams, live bool) {
 	return holder, live
 }
 
-// ofOthers leaves out nodes that do not respond, or run an older release.
+// ofOthers leaves out nodes that do not respond, and Fishjam nodes.
 func (s *streams) ofOthers(ctx context.Context, fresh time.Duration) (others []nodeStreams) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

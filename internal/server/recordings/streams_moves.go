@@ -59,7 +59,7 @@ func (s *streams) openOnce(ctx context.Context, id, name string, query url.Value
 			return nil, http.StatusServiceUnavailable
 		}
 		return nil, hls.StatusMoved
-	case !live && s.Serves(id), !node.Relays, !spanning && node.Address != cfg.Host:
+	case !live && s.Serves(id), node.name == "", !spanning && node.Address != cfg.Host:
 		return nil, 0
 	}
 	file, status := s.relay.Open(ctx, node.name, live, id, name, query)

@@ -30,9 +30,6 @@ func (s *streams) OpenStored(ctx context.Context, id, name string) (httpapi.Stre
 	}
 	failure := http.StatusNotFound
 	for _, node := range s.ofOthers(ctx, streamsFresh) {
-		if !node.Relays {
-			continue
-		}
 		if file, status := s.relay.OpenStored(ctx, node.name, id, name); file != nil {
 			s.holders.set(id, node.name)
 			return file, status

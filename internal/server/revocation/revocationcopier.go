@@ -25,7 +25,7 @@ const (
 type revocationPage struct {
 	Entries []admit.Revocation[string]
 	Next    int
-	// Changes is admit.Revocations.Changes before the page was read. Release 0.5.0 and earlier omit it.
+	// Changes is admit.Revocations.Changes before the page was read.
 	Changes *int `json:",omitempty"`
 }
 

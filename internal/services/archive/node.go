@@ -61,8 +61,7 @@ type request struct {
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
-	// Only limits a list to these directories of Room, and to the recording that Part names. Releases up
-	// to 0.6.0 ignore it.
+	// Only limits a list to these directories of Room, and to the recording that Part names.
 	Only []string `json:"only,omitempty"`
 }
 

@@ -111,7 +111,7 @@ func (d *Disk) search(ctx context.Context, s *Survey, name, marker string) Node 
 		var f findings
 		switch err := d.ask(ctx, name, requestSearch, search{marker, batch}, &f); {
 		case errors.Is(err, nodes.ErrUnsupported):
-			node.Unfit = errors.New("it runs a release that takes no copies")
+			node.Unfit = errors.New("it runs Fishjam, which takes no copies")
 		case err != nil:
 			node.Stays, node.Unfit = false, err
 		case f.Draining:

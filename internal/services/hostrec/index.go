@@ -46,7 +46,7 @@ type Recorder struct {
 
 // Index reads and writes the lists of all rooms.
 type Index struct {
-	Rooms   any // a room.Moderator
+	Rooms   room.Service
 	Events  Events
 	Archive *archive.Archive
 	Bucket  Bucket
@@ -96,7 +96,7 @@ func (x Index) Stop(ctx context.Context, r room.Room, id string) error {
 func (x Index) set(ctx context.Context, id room.ID, changes map[string]string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	return room.Moderate(ctx, x.Rooms, id, room.SetAttributes{Changes: changes})
+	return x.Rooms.Moderate(ctx, id, room.SetAttributes{Changes: changes})
 }
 
 // starts has the ids of a room's recordings, the newest first.

@@ -16,7 +16,7 @@ import (
 )
 
 // An outcome reaches the room in two ways. The recording's node stores it at once, so that it outlasts the
-// retention of the event log. If that node is stopping or of release 0.4.0, a host's request finds the event.
+// retention of the event log. If that node is stopping, a host's request finds the event.
 
 // Events is the event log of all nodes.
 type Events interface {
@@ -64,7 +64,7 @@ func Note(ctx context.Context, rooms room.Service, e room.Event) error {
 	}
 	r, err := rooms.Get(roomtype.WithAttendingPeers(ctx), e.Room())
 	if err == nil && r.Attributes[startKey+id] != "" {
-		err = room.Moderate(ctx, rooms, r.ID, room.SetAttributes{Changes: map[string]string{outcomeKey + id: encode(o)}})
+		err = rooms.Moderate(ctx, r.ID, room.SetAttributes{Changes: map[string]string{outcomeKey + id: encode(o)}})
 	}
 	if errors.Is(err, room.ErrNotFound) {
 		return nil

@@ -10,7 +10,6 @@ package participant
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -28,7 +27,7 @@ const joinLimit = 10 * time.Second
 
 // Host has the participants of a node.
 type Host struct {
-	Rooms  func() room.PeerService // of all nodes
+	Rooms  func() room.Service // of all nodes
 	Engine *sfu.Engine
 	Logger *slog.Logger
 
@@ -70,10 +69,7 @@ func (h *Host) Join(ctx context.Context, o Options) (*Participant, error) {
 		return nil, err
 	}
 	p := newParticipant(h, o, peer.ID)
-	if err = p.join(ctx); errors.Is(err, admit.ErrNoDialect) {
-		err = fmt.Errorf("upgrade the node of the room, because release 0.4.0 takes no %s from another node: %w", o.Activity, err)
-	}
-	if err != nil {
+	if err := p.join(ctx); err != nil {
 		return nil, err
 	}
 	h.mu.Lock()

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	// moveRequest is no Command, because release 0.7.0 would ignore the field and report success.
 	moveRequest = "move_phone_call"
 	// moveLimit is below the limit of a request between nodes, so that the requester learns the result.
 	moveLimit = 4 * time.Second
@@ -49,7 +48,7 @@ type handover struct {
 }
 
 // Move runs on the node of the call. The phone joins the new room before it leaves the old one, so it
-// stays where it is after a refusal. Errors are those of participant.Host.Join, ErrNoCall, ErrMoving and ErrNoMoves.
+// stays where it is after a refusal. Errors are those of participant.Host.Join, ErrNoCall and ErrMoving.
 func (s *Service) Move(ctx context.Context, m Move) error {
 	if c := s.callWith(m.SID); c != nil {
 		return c.move(ctx, m)
@@ -100,24 +99,17 @@ func (s *Service) moveElsewhere(ctx context.Context, m Move) error {
 	}
 
 	var slow []string
-	unsupported := false
 	for range others {
 		switch r := <-replies; {
 		case len(r.Calls) > 0:
 			return r.commandResponse.err()
-		case errors.Is(r.err, nodes.ErrUnsupported):
-			unsupported = true
-		case r.err != nil:
+		case r.err != nil && !errors.Is(r.err, nodes.ErrUnsupported): // a node without telephony has no call
 			slow = append(slow, r.node)
 		}
 	}
 
-	switch {
-	case len(slow) > 0:
+	if len(slow) > 0 {
 		return fmt.Errorf("%s has not responded, and may still move the call: %w", strings.Join(slow, ", "), room.ErrUnreachable)
-	case unsupported: // a node that finds the call now has an older release
-		_, err := s.Do(ctx, Command{Room: m.From, Identity: m.Identity})
-		return cmp.Or(err, ErrNoMoves)
 	}
 	return unlessSilent(ErrNoCall, cluster.Silent())
 }

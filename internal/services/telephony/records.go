@@ -54,14 +54,14 @@ type Trunk struct {
 	Features
 }
 
-// Features are the fields that a trunk of release 0.5.0 lacks.
+// Features are the fields that a stored trunk of release 0.5.0 lacks.
 type Features struct {
 	HeaderMapping
 	// Register makes the trunk an account at the registrar in Address.
 	Register        bool           `json:"register,omitempty"`
 	MediaEncryption sip.Encryption `json:"mediaEncryption,omitempty"`
 
-	// Release 0.6.0 lacks these too.
+	// One of release 0.6.0 lacks these too.
 	AuthUsername           string `json:"authUsername,omitempty"`
 	CertificateFingerprint string `json:"certificateFingerprint,omitempty"`
 }

@@ -31,7 +31,6 @@ var (
 	ErrNoCall   = roomerr.New("call_not_found", 404, "", "requested sip call does not exist")
 	ErrNotInUse = roomerr.New("call_not_connected", 409, "", "the call is not connected, or is being transferred")
 	ErrMoving   = roomerr.New("call_moving", 0, "", "the call is being moved by another request")
-	ErrNoMoves  = roomerr.New("no_call_moves", 0, "", "the node of the call cannot move it; upgrade that node")
 )
 
 func invalid(format string, args ...any) error {

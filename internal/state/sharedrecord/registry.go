@@ -11,7 +11,7 @@ import (
 )
 
 // exchangePeriod bounds how long a node lacks a change whose sender has not reported the loss, because
-// it has died or runs release 0.5.0.
+// it has died.
 const exchangePeriod = time.Minute
 
 // Registry has the sets of a node. They are all opened before it is used.

@@ -64,10 +64,9 @@ type entry[T any] struct {
 
 // Selection names records. Its zero value selects all.
 type Selection struct {
-	ID    string `json:"id,omitempty"`
-	Group string `json:"group,omitempty"`
-	// Rows is unknown to releases up to 0.6.0, which then respond with all records.
-	Rows *rowSelection `json:"rows,omitempty"`
+	ID    string        `json:"id,omitempty"`
+	Group string        `json:"group,omitempty"`
+	Rows  *rowSelection `json:"rows,omitempty"`
 }
 
 // exchange is the request between nodes. The response has the selected records whose checksums differ.

@@ -1,5 +1,5 @@
 // Package closereason has the texts with which a server closes a peer's websocket, where other code acts on them.
-// Clients and nodes of earlier releases compare these texts, so none may change.
+// Clients and other nodes compare these texts, so none may change.
 package closereason
 
 import "strings"

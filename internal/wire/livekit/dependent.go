@@ -5,8 +5,8 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
-// Auxiliary is the roomattr.Auxiliary of LiveKit's rooms. Release 24202af3 knows no roomattr.AuxiliaryMark,
-// and both stores and obeys this value.
+// Auxiliary is the roomattr.Auxiliary of LiveKit's rooms. Rooms that release 0.4.0 has stored have
+// this value, and no roomattr.AuxiliaryMark.
 const Auxiliary = KindAttribute + "=agent"
 
 // VerifiedAttributes are those of a token's peer. They mark a participant that only serves the others,

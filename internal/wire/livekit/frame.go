@@ -21,7 +21,7 @@ const (
 	kindProfile
 )
 
-// Hello is the handler's first frame after each room.PeerService.Join.
+// Hello is the handler's first frame after each room.Service.Join.
 type Hello struct {
 	// Profile is from the token. Only its SID counts unless this is a new join.
 	Profile Profile
@@ -123,7 +123,7 @@ type Command struct {
 	Update    *lkpb.UpdateParticipantRequest `json:",omitempty"`
 	Mute      *lkpb.MuteTrackRequest         `json:",omitempty"`
 	Subscribe *lkpb.UpdateSubscription       `json:",omitempty"`
-	// Recorded says that the room has all of Update.Permission. Release 24202af3 records only a part.
+	// Recorded says that the room has all of Update.Permission.
 	Recorded bool `json:",omitempty"`
 	// Change identifies Update, for Profile.Change.
 	Change uint32 `json:",omitempty"`

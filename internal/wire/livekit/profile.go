@@ -33,8 +33,6 @@ type Profile struct {
 	ClientProtocol int32                        `json:"clientProtocol,omitempty"`
 	Capabilities   []lkpb.ClientInfo_Capability `json:"capabilities,omitempty"`
 
-	// Release 24202af3 omits the rest, so the zero values describe its participants.
-
 	KindDetails []lkpb.ParticipantInfo_KindDetail `json:"kindDetails,omitempty"`
 	// Version counts the changes of the profile.
 	Version uint32 `json:"version,omitempty"`

@@ -13,7 +13,7 @@ import (
 type trackMetadata struct {
 	Type    string          `json:"type"`
 	LiveKit *lkpb.TrackInfo `json:"livekit,omitempty"`
-	// Participant is the publisher's sid. Release 0.4.0 does not write it.
+	// Participant is the publisher's sid.
 	Participant string `json:"participant,omitempty"`
 }
 

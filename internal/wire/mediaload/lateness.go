@@ -9,7 +9,7 @@ import (
 const lateAfter = 150 * time.Millisecond
 
 // Lateness counts the audio frames of agents and phones that a node has decoded or played late.
-// An sfu.Member carries that of its node as an unexported.Value.
+// An sfu.Member has that of its node.
 type Lateness struct{ frames atomic.Int64 }
 
 // Note takes how long after its time a frame is handled. Any goroutine may call it, and l may be nil.

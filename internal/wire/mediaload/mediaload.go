@@ -1,5 +1,5 @@
 // Package mediaload is what the media plane reports to placement, metrics and diagnostics about its
-// ability to keep up. An sfu.Monitor carries a Source as an unexported.Value.
+// ability to keep up. An sfu.Monitor has a Source.
 package mediaload
 
 // Source reads a node's media plane. Any goroutine may use it.

@@ -39,7 +39,7 @@ func (c cluster) blockedTrunks(r Report) (list []Problem) {
 	return list
 }
 
-// trunkFix reads the reason, in which every release lists the addresses of each end in brackets,
+// trunkFix reads the reason, which lists the addresses of each end in brackets,
 // the bound one first.
 func trunkFix(t Trunk) string {
 	if strings.Contains(t.Reason, " [127.") || strings.Contains(t.Reason, " [[::1]") {

@@ -21,9 +21,9 @@ type Report struct {
 	// 0: not known.
 	Expected int `json:"expected"`
 	// NamesOnly says that the node has told no more than the names of the nodes that it is
-	// linked with, as BEAM nodes and older Fjord nodes do.
+	// linked with, as BEAM nodes do.
 	NamesOnly bool `json:"-"`
-	// Clock is the node's time when it sent the report. It is zero for release 0.4.0.
+	// Clock is the node's time when it sent the report.
 	Clock time.Time `json:"clock,omitzero"`
 	// OwnRoomsOnly is set in the report of the node that makes the View if it forwards no requests to other nodes.
 	OwnRoomsOnly bool `json:"-"`
@@ -162,7 +162,7 @@ type Node struct {
 	Detail          string     `json:"detail"`          // why it is not up, or not as it should be
 	Moves           *Moves     `json:"moves,omitempty"` // while it moves its calls to other nodes
 
-	// Instance is a random, public name of the running process. It is empty up to release 0.7.0.
+	// Instance is a random, public name of the running process.
 	Instance string `json:"instance,omitempty"`
 }
 

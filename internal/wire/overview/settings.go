@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// marks has the mark of each cluster-wide setting that the node reports. Release 0.4.0 reports only
-// the secrets that it has.
+// marks has the mark of each cluster-wide setting that the node reports. Its secrets are among them.
 func (r Report) marks() map[string]string {
 	marks := map[string]string{}
 	maps.Copy(marks, r.Settings)

@@ -3,9 +3,8 @@ package service
 
 import (
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/base/unexported"
 	"github.com/fjord-media/fjord/node"
 )
 
 // Fail returns the function that stops n after a failure of a service. See node.Node.Failed.
-func Fail(n *node.Node) func(error) { return unexported.Of[*run.Group](n).Fail }
+func Fail(n *node.Node) func(error) { return run.GroupOf(n).Fail }

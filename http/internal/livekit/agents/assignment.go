@@ -70,7 +70,7 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 	if err != nil {
 		return err
 	}
-	// An owner of release 0.5.0 chooses by the name alone, and one that has just started may lack a roster.
+	// An owner that has just started may lack a roster.
 	if w.deployment != d.Deployment && s.owner.deployed(ctx, d.AgentName, d.Deployment) {
 		return errDeployment
 	}

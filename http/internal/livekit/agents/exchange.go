@@ -130,7 +130,7 @@ func (s *Service) sendRosters(ctx context.Context, node string, due signal) erro
 		}
 		err := s.group.Try("agent roster", func() error { return s.send(ctx, node, message{Roster: new(s.workers.roster())}) })
 		if errors.Is(err, nodes.ErrUnsupported) {
-			s.log.Warn("the rooms of a node get no agents, because it runs an older release or lacks FJ_LIVEKIT_KEYS", "node", node)
+			s.log.Warn("the rooms of a node get no agents, because it lacks FJ_LIVEKIT_KEYS", "node", node)
 			return err
 		}
 	}

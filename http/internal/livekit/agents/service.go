@@ -14,7 +14,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -30,7 +29,7 @@ const callLimit = 5 * time.Second
 type Cluster struct {
 	Nodes nodes.Cluster
 	// Rooms reads and changes each room at its owner.
-	Rooms rooms.Service
+	Rooms room.Service
 	// Hosted reads without waiting for the network. Its List has the rooms that this node owns.
 	Hosted room.Service
 	Owns   func(room.ID) bool
@@ -102,7 +101,7 @@ func (s *Service) Expected(ctx context.Context, id room.ID) bool {
 }
 
 func (s *Service) write(ctx context.Context, id room.ID, changes dispatch.Changes) error {
-	return room.Moderate(ctx, s.cluster.Rooms, id, room.SetAttributes{Changes: changes})
+	return s.cluster.Rooms.Moderate(ctx, id, room.SetAttributes{Changes: changes})
 }
 
 func newID() string { return rand.Text()[:12] }

@@ -146,7 +146,7 @@ func (n *node) owns(id room.ID) (owns bool) {
 }
 
 type hostedRooms struct {
-	rooms.Service
+	room.Service
 	n *node
 }
 

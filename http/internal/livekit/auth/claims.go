@@ -42,7 +42,7 @@ func (c Claims) Details() (details []lkpb.ParticipantInfo_KindDetail) {
 type Refresh struct {
 	Peer   string `json:"peer"`
 	Issued int64  `json:"issued"` // in Unix milliseconds
-	// First is the time of the backend's token that it continues. Release 24202af3 omits it.
+	// First is the time of the backend's token that it continues. Tokens of release 0.4.0 lack it.
 	First int64 `json:"first,omitempty"`
 }
 

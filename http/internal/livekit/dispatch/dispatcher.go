@@ -37,7 +37,7 @@ type Report struct {
 type Roster struct {
 	Workers []Worker
 	Reports []Report
-	// Deployments is false at nodes of release 0.5.0 and older, which do not report them.
+	// Deployments is always set, because release 0.8.0 otherwise ignores those of the Workers.
 	Deployments bool `json:",omitzero"`
 }
 

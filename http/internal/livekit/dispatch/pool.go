@@ -43,9 +43,7 @@ func (p *pool) set(node string, r Roster, now time.Time) (more bool) {
 		available[w.ID] = !w.Full
 	}
 	for _, w := range r.Workers {
-		if r.Deployments {
-			p.deployed[deployment{w.Agent, w.Deployment}] = timed[struct{}]{at: now}
-		}
+		p.deployed[deployment{w.Agent, w.Deployment}] = timed[struct{}]{at: now}
 		if more = more || !w.Full && !available[w.ID]; p.usage[w.ID] == nil {
 			p.usage[w.ID] = &usage{pending: map[string]timed[struct{}]{}}
 		}

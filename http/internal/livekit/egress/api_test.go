@@ -26,15 +26,14 @@ import (
 // apiLab is the API of one node with the room "talk". Its components do not run and its webhooks are
 // not sent, so no address in a request is contacted.
 type apiLab struct {
-	room.ComponentService
-	t          *testing.T
-	tracker    *Tracker
-	claims     auth.Claims
-	silent     []string
-	refusals   map[string]error // by the type of the component
-	oldRelease bool
-	running    map[string]bool
-	webhooks   []string
+	room.Service
+	t        *testing.T
+	tracker  *Tracker
+	claims   auth.Claims
+	silent   []string
+	refusals map[string]error // by the type of the component
+	running  map[string]bool
+	webhooks []string
 }
 
 type onlyNode struct {
@@ -46,7 +45,7 @@ func (onlyNode) Self() nodes.Run                                      { return n
 func (n onlyNode) Silent() []string                                   { return n.lab.silent }
 func (onlyNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 
-type onlyRoom struct{ rooms.Service }
+type onlyRoom struct{ room.Service }
 
 func (onlyRoom) Get(_ context.Context, id room.ID) (room.Room, error) {
 	if id != "talk" {
@@ -77,7 +76,7 @@ func (l *apiLab) AddComponent(_ context.Context, _ room.ID, c roomtype.Component
 	}
 	l.running[c.Type] = true
 	l.tracker.Report(component.Progress{Egress: fmt.Sprint(c.Options[component.EgressOption]), Component: c.Type, Stage: component.Starting})
-	return room.Component{ID: c.Type, Properties: map[string]any{"meetingFile": !l.oldRelease}}, nil
+	return room.Component{ID: c.Type}, nil
 }
 
 func (l *apiLab) DeleteComponent(_ context.Context, _ room.ID, id string) error {
@@ -89,7 +88,7 @@ func (l *apiLab) DeleteComponent(_ context.Context, _ room.ID, id string) error 
 func (l *apiLab) expect(method, body, pattern string) string {
 	l.t.Helper()
 	mux := twirp.New(func(*http.Request) (auth.Claims, error) { return l.claims, nil }, slog.Default())
-	API{Tracker: l.tracker, Rooms: rooms.Rooms{Service: onlyRoom{}}, Components: l, Keys: auth.Keys{{Name: "first"}}}.Register(mux)
+	API{Tracker: l.tracker, Rooms: rooms.Rooms{Service: onlyRoom{l}}, Keys: auth.Keys{{Name: "first"}}}.Register(mux)
 	request := httptest.NewRequestWithContext(l.t.Context(), http.MethodPost, "/twirp/livekit.Egress/"+method, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
 	response := httptest.NewRecorder()
@@ -204,11 +203,6 @@ func TestRefusalsOfTheRoom(t *testing.T) {
 			l.refuses(`"fileOutputs":[{}],`+oneStream, c.want)
 		})
 	}
-	t.Run("old release", func(t *testing.T) {
-		l := newAPILab(t)
-		l.oldRelease = true
-		l.refuses(`"file":{}`, `412.*upgrade`)
-	})
 }
 
 func TestOnlyRefusedGoogleSettingsLoseTheNameS3(t *testing.T) {

@@ -73,14 +73,8 @@ func (ps *policies) takeDue() map[room.ID]bool {
 	return due
 }
 
-// PolicyRooms are those of all nodes.
-type PolicyRooms interface {
-	rooms.Service
-	room.ComponentService
-}
-
 // ApplyPolicies starts the egresses of participants and tracks in the rooms that this node owns, until ctx is done.
-func (t *Tracker) ApplyPolicies(ctx context.Context, all PolicyRooms, owns func(room.ID) bool) error {
+func (t *Tracker) ApplyPolicies(ctx context.Context, all room.Service, owns func(room.ID) bool) error {
 	e := enforcer{Tracker: t, rooms: all, group: run.NewGroup(ctx, "egress policies", t.options.Records.Logger)}
 	defer func() { _ = e.group.StopAndWait(context.WithoutCancel(ctx)) }()
 	tick := time.NewTicker(policyPeriod)
@@ -115,7 +109,7 @@ func (t *Tracker) ApplyPolicies(ctx context.Context, all PolicyRooms, owns func(
 // enforcer is one run of ApplyPolicies.
 type enforcer struct {
 	*Tracker
-	rooms PolicyRooms
+	rooms room.Service
 	group *run.Group
 }
 
@@ -192,8 +186,6 @@ func (ps *policies) begin(subject string) bool {
 	return true
 }
 
-// start does not ask other nodes for their releases, because a silent one would delay the recording.
-// The room's creation has done that.
 func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 	defer func() {
 		e.policies.mu.Lock()
@@ -201,7 +193,7 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 		delete(e.policies.starting, w.subject)
 	}()
 
-	a := API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}, Components: e.rooms}
+	a := API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}}
 	_ = a.startUnattended(ctx, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []roomtype.ComponentConfig) error { // it reports a failure
 		return a.add(ctx, first, configs)
 	})

@@ -11,7 +11,6 @@ import (
 	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestEachTrackGetsItsOwnPath(t *testing.T) {
@@ -63,10 +62,7 @@ func TestEndedPolicyLosesItsKeysAndExpires(t *testing.T) {
 
 func TestOnlyThePolicyOfAnEndedRoomIsErased(t *testing.T) {
 	l := newAPILab(t)
-	e := enforcer{Tracker: l.tracker, rooms: struct {
-		onlyRoom
-		room.ComponentService
-	}{}}
+	e := enforcer{Tracker: l.tracker, rooms: onlyRoom{}}
 
 	for p, stays := range map[*policy]bool{
 		{SID: livekit.Room("talk", nil).Sid, Room: "talk"}: true, {SID: "RM_earlier", Room: "talk"}: false, {SID: "RM_gone", Room: "gone"}: false,

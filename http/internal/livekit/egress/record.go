@@ -60,7 +60,7 @@ type output struct {
 	Left      int64           `json:"left,omitempty"`    // its room
 	Missing   int64           `json:"missing,omitempty"` // when a node last found it gone without a report
 
-	// See component.Progress. Nodes of release 0.5.0 drop these fields.
+	// See component.Progress. Records that release 0.5.0 has stored lack these fields.
 	Problem      string                  `json:"problem,omitempty"`
 	Lasting      int                     `json:"lasting,omitempty"`
 	Destinations []component.Destination `json:"destinations,omitempty"`
@@ -86,7 +86,7 @@ func (r record) Group() string { return string(r.Room) }
 // Merged implements sharedrecord.Record.
 func (r record) Merged(other record) record {
 	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
-	r.Subject, r.Needed = max(r.Subject, other.Subject), max(r.Needed, other.Needed) // release 0.7.0 drops them
+	r.Subject, r.Needed = max(r.Subject, other.Subject), max(r.Needed, other.Needed) // a copy that release 0.7.0 has stored lacks them
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
@@ -272,7 +272,7 @@ func (o output) describeFile(info *lkpb.EgressInfo) {
 
 func (o output) describeStreams(info *lkpb.EgressInfo) {
 	for i, s := range info.StreamResults {
-		d := component.Destination{Began: o.Began} // from a node of release 0.5.0
+		d := component.Destination{Began: o.Began} // for a record that release 0.5.0 has stored
 		if i < len(o.Destinations) {
 			d = o.Destinations[i]
 		}

@@ -123,8 +123,7 @@ func (r request) names(roomSID string, now time.Time) (n meetingfile.Names) {
 	return n
 }
 
-// limit applies the source to a component. With subscribeMode, a node of release 0.7.0 that gets
-// the component after all records no track instead of all.
+// limit applies the source to a component. With subscribeMode, it gets no track beyond those.
 func (s *source) limit(options map[string]any) {
 	if s != nil {
 		options[component.SelectionOption], options["subscribeMode"] = s.Text(), "manual"

@@ -41,12 +41,6 @@ type Options struct {
 	Append  func(eventlog.Record) // queues a webhook, and must not block
 }
 
-// Rooms are those of all nodes.
-type Rooms interface {
-	room.Service
-	room.ComponentService
-}
-
 // Tracker keeps the records of egresses, and sends their webhooks.
 type Tracker struct {
 	options  Options
@@ -150,7 +144,7 @@ func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
 }
 
 // Run passes changes to the other nodes and looks for lost components, until ctx is done.
-func (t *Tracker) Run(ctx context.Context, rooms Rooms) error {
+func (t *Tracker) Run(ctx context.Context, rooms room.Operations) error {
 	tick := time.NewTicker(sweepPeriod)
 	defer tick.Stop()
 	for {
@@ -170,7 +164,7 @@ func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 
 // sweep ends the egresses whose components have vanished with their nodes, and removes the components
 // that return after that. Only the node with the first name does so, so that webhooks are sent once.
-func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
+func (t *Tracker) sweep(ctx context.Context, rooms room.Operations) {
 	cluster := t.options.Records.Nodes
 	if slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < cluster.Self().Node }) {
 		return
@@ -197,7 +191,7 @@ func (t *Tracker) sweep(ctx context.Context, rooms Rooms) {
 }
 
 // removeReturned sends the record first, so that the components' node does not repeat egress_ended.
-func (t *Tracker) removeReturned(ctx context.Context, rooms Rooms, r record) {
+func (t *Tracker) removeReturned(ctx context.Context, rooms room.Operations, r record) {
 	t.records.Put(r)
 	t.Flush(ctx)
 	log := t.options.Records.Logger.With("room_id", r.Room, "egress_id", r.Egress)

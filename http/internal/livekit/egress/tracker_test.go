@@ -26,7 +26,7 @@ import (
 
 // cluster has nodes that call each other directly, and one room.
 type cluster struct {
-	Rooms
+	room.Service
 	nodes      []*member
 	components []room.Component
 	webhooks   []string

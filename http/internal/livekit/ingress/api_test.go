@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -136,7 +135,7 @@ func TestSilentNodeMayHaveTheIngress(t *testing.T) {
 
 // removals has the peers that were deleted.
 type removals struct {
-	rooms.Service
+	room.Service
 	peers []string
 }
 

@@ -66,7 +66,7 @@ func Open(o Options) (_ *Service, err error) {
 }
 
 // Start comes before the first request and the first encoder.
-func (s *Service) Start(tasks *run.Group, all rooms.Service) {
+func (s *Service) Start(tasks *run.Group, all room.Service) {
 	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all, Defaults: s.options.RoomDefaults}
 	tasks.GoRestarting("ingress changes", func(ctx context.Context) error {
 		tick := time.NewTicker(sweepPeriod)

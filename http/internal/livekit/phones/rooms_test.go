@@ -9,7 +9,7 @@ import (
 )
 
 type createdRooms struct {
-	rooms.Service
+	room.Service
 	byID map[room.ID]room.Room
 }
 

@@ -10,7 +10,7 @@ import (
 
 // leavingClient has one room, and ends the request as soon as that is created.
 type leavingClient struct {
-	Service
+	room.Service
 	Egress
 	leave            context.CancelFunc
 	created, started bool

@@ -61,12 +61,6 @@ func CheckMetadata(text string) error {
 	return nil
 }
 
-// Service has the rooms of all nodes.
-type Service interface {
-	room.Service
-	room.PeerService
-}
-
 // Defaults apply to a room whose creation has 0 for them. A zero value is LiveKit's default.
 type Defaults struct {
 	MaxParticipants int
@@ -75,7 +69,7 @@ type Defaults struct {
 
 // Rooms adds LiveKit's way of creating rooms to a Service.
 type Rooms struct {
-	Service  Service
+	Service  room.Service
 	Defaults Defaults
 	// Persistent is that of the rooms which it creates.
 	Persistent bool
@@ -117,7 +111,7 @@ func (r Rooms) Keep(ctx context.Context, changed room.Room) error {
 	if !r.Persistent || changed.Config.Persistent || changed.Attributes[livekit.RoomAttribute] == "" {
 		return nil
 	}
-	return room.Moderate(ctx, r.Service, changed.ID, room.Retain{Until: time.Now().Add(keepTime)})
+	return r.Service.Moderate(ctx, changed.ID, room.Retain{Until: time.Now().Add(keepTime)})
 }
 
 func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {

@@ -17,7 +17,7 @@ import (
 
 // watchedRooms records the ids of the rooms that requests reach, and fails those requests.
 type watchedRooms struct {
-	rooms.Service
+	room.Service
 	reached []room.ID
 }
 

@@ -125,7 +125,7 @@ func moveError(req *lkpb.MoveParticipantRequest, err error) error {
 		code = twirp.ResourceExhausted
 	case is(admit.ErrLocked, admit.ErrDenied, admit.ErrWaiting, room.ErrTokenRevoked):
 		code = twirp.PermissionDenied
-	case is(telephony.ErrMoving, telephony.ErrNoMoves, admit.ErrNoDialect, room.ErrPeersDisabled):
+	case is(telephony.ErrMoving, admit.ErrNoDialect, room.ErrPeersDisabled):
 		code = twirp.FailedPrecondition
 	}
 	return twirp.Errorf(code, "cannot move %q to the room %q: %v", req.Identity, req.DestinationRoom, err)

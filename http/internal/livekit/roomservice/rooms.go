@@ -142,5 +142,5 @@ func (s service) updateMetadata(ctx context.Context, id room.ID, req *lkpb.Updat
 }
 
 func (s service) do(ctx context.Context, id room.ID, action room.Action) error {
-	return room.Moderate(ctx, s.Service, id, action)
+	return s.Service.Moderate(ctx, id, action)
 }

@@ -20,7 +20,7 @@ import (
 
 // fixedRoom records the actions, and never changes. Of its peers, only ana uses a LiveKit SDK.
 type fixedRoom struct {
-	rooms.Service
+	room.Service
 	sid     string
 	actions []string
 }

@@ -16,7 +16,7 @@ import (
 
 // mutedRoom has one track, which its peer and the server can each mute. Its peer obeys any command as an unmute.
 type mutedRoom struct {
-	rooms.Service
+	room.Service
 	peer             room.Peer
 	byPeer, byServer bool
 }
@@ -79,7 +79,7 @@ func TestUnmute(t *testing.T) {
 
 // unpublishingRoom loses its track instead of muting it.
 type unpublishingRoom struct {
-	rooms.Service
+	room.Service
 	peer room.Peer
 }
 

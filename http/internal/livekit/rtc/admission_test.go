@@ -75,7 +75,7 @@ func TestPeerGetsTheGrantsOfItsToken(t *testing.T) {
 
 // onePeer has a room with this peer. Without one it has no room, until that is created.
 type onePeer struct {
-	rooms.Service
+	room.Service
 	peer room.Peer
 }
 

@@ -82,7 +82,7 @@ func reachable(w http.ResponseWriter, _ *http.Request) {
 
 // validate tells a browser why its websocket has failed, because it cannot read that response.
 func (h *Handler) validate(w http.ResponseWriter, r *http.Request, j *join) error {
-	if err := sockets.Budget(h.Sockets, string(j.room), j.claims.Subject).Admit(r.Context(), budget.Negotiations); err != nil {
+	if err := h.Sockets.Budgets.Client(string(j.room), j.claims.Subject).Admit(r.Context(), budget.Negotiations); err != nil {
 		return refusal{http.StatusTooManyRequests, err}
 	}
 	if !j.request.GetReconnect() { // a resume is refused on its websocket
@@ -101,7 +101,7 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 	}
 	// After a close frame, Android's SDK notices the end only when its next ping fails, up to 5 s later.
 	socket.OmitsCloseFrame = j.request.ClientInfo.GetSdk() == lkpb.ClientInfo_ANDROID
-	socket.Budget = new(sockets.Budget(h.Sockets, string(j.room), j.claims.Subject))
+	socket.Budget = new(h.Sockets.Budgets.Client(string(j.room), j.claims.Subject))
 	if err = socket.Budget.Admit(r.Context(), budget.Joins); err != nil {
 		return refusal{http.StatusTooManyRequests, err}
 	}

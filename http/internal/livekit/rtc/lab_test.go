@@ -24,6 +24,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -40,6 +41,8 @@ func tokenOf(identity, grants, claims string) string {
 
 // media stands for the dialect. It responds to a Hello with a profile, and passes all frames to the test.
 type media struct {
+	silentmedia.Room
+	silentmedia.Peer
 	frames chan livekit.Inbound
 	send   func([]byte)
 }
@@ -52,7 +55,6 @@ func (m *media) Attach(send func([]byte))   { m.send = send }
 func (m *media) Reattach(send func([]byte)) { m.send = send }
 func (m *media) Resumable() bool            { return true }
 func (m *media) Silence() time.Duration     { return 0 }
-func (m *media) Detach()                    {}
 func (m *media) Close()                     {}
 
 func (m *media) Receive(frame []byte) error {

@@ -32,7 +32,7 @@ func describe(err error) (status int, text string) {
 	}
 	switch {
 	case errors.Is(err, room.ErrNoIdentities), errors.Is(err, room.ErrNoAgents), errors.Is(err, admit.ErrNoDialect):
-		return http.StatusServiceUnavailable, "a node of the room is too old for LiveKit's clients"
+		return http.StatusServiceUnavailable, "the node of the room runs Fishjam, or does not take LiveKit's clients"
 	case errors.Is(err, room.ErrNotFound):
 		return http.StatusNotFound, "requested room does not exist"
 	case errors.Is(err, room.ErrPeerLimit):

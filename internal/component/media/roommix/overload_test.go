@@ -3,16 +3,13 @@ package roommix
 import (
 	"testing"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/base/unexported"
-	"github.com/fjord-media/fjord/internal/wire/mediaload"
 )
 
 func TestOnlyALatePhoneCountsAsOverload(t *testing.T) {
 	packets := scale(t, time.Second)
 	simulate(t, func(l *lab) {
 		phone, stream := l.phone("phone"), l.listen("stream", Stream(Paced))
-		late := unexported.Of[*mediaload.Lateness](l.speak("ana", packets, clean).member)
+		late := l.speak("ana", packets, clean).member.LateAudio
 		for _, r := range []*recorder{stream, phone} {
 			r.stall <- time.Second
 			time.Sleep(2 * time.Second)

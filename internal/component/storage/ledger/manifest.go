@@ -21,7 +21,7 @@ type Part struct {
 	Uploaded bool   `json:"uploaded,omitempty"`
 	Empty    bool   `json:"empty,omitempty"` // it has no media, and no directory
 	Failure  string `json:"failure,omitempty"`
-	Problem  string `json:"problem,omitempty"` // see store.Outcome; nodes of release 0.5.0 drop it
+	Problem  string `json:"problem,omitempty"` // see store.Outcome
 	// Composed says that the part has left a file on its disk for the meeting file, and Bare that it has no other.
 	Composed bool `json:"composed,omitempty"`
 	Bare     bool `json:"bare,omitempty"`

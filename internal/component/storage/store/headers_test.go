@@ -2,14 +2,12 @@ package store
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 func TestStoredHeaders(t *testing.T) {
@@ -18,8 +16,8 @@ func TestStoredHeaders(t *testing.T) {
 		t.Errorf("%+v %v", e, err)
 	}
 	for version := 2; version <= journalVersion; version++ {
-		if e, err := parseEntry(bytes.NewReader(sample(t, version))); err != nil || e.oldestVersion() != version {
-			t.Errorf("version %d is written as %d: %v", version, e.oldestVersion(), err)
+		if e, err := parseEntry(bytes.NewReader(sample(t, version))); err != nil || e.Version != version {
+			t.Errorf("version %d is read as %d: %v", version, e.Version, err)
 		}
 	}
 }
@@ -57,13 +55,6 @@ func TestOwnBucketNeedsNoKeys(t *testing.T) {
 	}
 }
 
-// olderNode is a cluster with a node of release 0.5.0.
-type olderNode struct{ nodes.Cluster }
-
-func (olderNode) AskAll(context.Context, string, []byte) []nodes.Reply {
-	return []nodes.Reply{{Node: "old", Err: nodes.ErrUnsupported}}
-}
-
 func TestBucketsOfNewComponents(t *testing.T) {
 	own, below := &Target{Bucket: "media"}, Target{Endpoint: "http://127.0.0.1/storage/s3", Bucket: "media", AccessKeyID: "id"}
 	for _, c := range []struct {
@@ -75,15 +66,11 @@ func TestBucketsOfNewComponents(t *testing.T) {
 		{Options{Environment: own}, Target{Bucket: "other", Region: "r"}, "s3.accessKeyId is empty"},
 		{Options{}, Target{Bucket: "media", Region: "r"}, "s3.accessKeyId is empty"},
 		{Options{}, below, "<nil>"},
-		{Options{Nodes: olderNode{}}, below, "upgrade old"},
-		{Options{Nodes: olderNode{}}, Target{Endpoint: "http://127.0.0.1/", Bucket: "media"}, "<nil>"},
+		{Options{}, Target{Endpoint: "http://127.0.0.1/", Bucket: "media"}, "<nil>"},
 	} {
 		option := map[string]any{"endpoint": c.target.Endpoint, "bucket": c.target.Bucket, "region": c.target.Region, "accessKeyId": c.target.AccessKeyID}
-		if err := New(t.Context(), c.node).CheckNew(t.Context(), "s3", option); !strings.HasSuffix(fmt.Sprint(err), c.want) {
+		if err := New(t.Context(), c.node).CheckNew("s3", option); !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}
-	}
-	if version := (Entry{Target: &below}).oldestVersion(); version != 4 {
-		t.Errorf("a journal whose endpoint has a path has version %d", version)
 	}
 }

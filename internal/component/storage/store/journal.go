@@ -28,7 +28,6 @@ const (
 var journalPattern = regexp.MustCompile(`^upload(-[0-9]+)?\.json$`)
 
 // journalVersion is the version of the journal's format: see docs/develop/formats.md.
-// A journal is written in the oldest version that has its fields, so that earlier releases read it.
 const journalVersion = 6
 
 // Entry is the content of a journal.
@@ -66,20 +65,6 @@ type secrets struct {
 	SessionToken    string `json:"sessionToken,omitempty"`
 	Webhook         string `json:"webhook,omitempty"`
 	GoogleAccount   string `json:"googleAccount,omitempty"`
-}
-
-func (e Entry) oldestVersion() int {
-	switch {
-	case e.Kind == KindSegments:
-		return 6
-	case e.inGoogle():
-		return 5
-	case e.Headers != (Headers{}), e.Alternative != "", e.Target != nil && e.Target.address().Path != "":
-		return 4
-	case e.Selection != (Selection{}):
-		return 3
-	}
-	return 2
 }
 
 func (e Entry) inGoogle() bool { return e.Target != nil && e.Target.Google != nil }
@@ -123,7 +108,7 @@ var (
 // write stores the entry, sealed with the current key.
 func (up *Upload) write() error {
 	e := up.entry
-	e.Version, e.Sealed = e.oldestVersion(), nil
+	e.Version, e.Sealed = journalVersion, nil
 	s := secrets{Webhook: e.Webhook}
 	if e.Target != nil {
 		s.SecretAccessKey, s.SessionToken = e.Target.SecretAccessKey, e.Target.SessionToken

@@ -19,7 +19,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // Options configure Uploads.
@@ -27,7 +26,6 @@ type Options struct {
 	Root        string  // FJ_RESOURCES_BASE_PATH
 	Environment *Target // of the node; nil: none
 	Google      GoogleURLs
-	Nodes       nodes.Cluster // nil: there are no others
 	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
 	Key     []byte
 	OldKeys [][]byte // open the journals of earlier runs
