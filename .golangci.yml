@@ -90,7 +90,7 @@ linters:
           - gosec
           - revive
           - unparam
-      - path: ^(cmd|internal/cli|examples|config/internal|http/internal|internal/testkit|test)/
+      - path: ^(cmd|internal/cli|examples|internal/config/internal|http/internal|internal/testkit|test)/
         linters:
           - forbidigo
 

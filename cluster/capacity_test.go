@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 func limitedMesh(t *testing.T, limits Limits) []*fakeMember {

@@ -13,11 +13,12 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestTwoNodesPlaceRooms(t *testing.T) {
@@ -268,7 +269,7 @@ func (c crashing) Run(context.Context, func(Targets)) error {
 
 func TestStandalone(t *testing.T) {
 	sys := newSystem(t)
-	local := room.NewLocal(room.LocalOptions{Address: "here", System: sys})
+	local := roomactor.NewLocal(roomactor.LocalOptions{Address: "here", System: sys})
 	spec := local.SupervisorSpec()
 	c, err := Start(t.Context(), Options{System: sys, Local: local, Rooms: &spec})
 	if err != nil {
@@ -288,7 +289,7 @@ func TestStandalone(t *testing.T) {
 // When the tree has given up, the program hears of it, once.
 func TestEndOfTheTreeIsTold(t *testing.T) {
 	sys := newSystem(t)
-	local := room.NewLocal(room.LocalOptions{System: sys})
+	local := roomactor.NewLocal(roomactor.LocalOptions{System: sys})
 	spec := local.SupervisorSpec()
 	c, err := Start(t.Context(), Options{System: sys, Local: local, Rooms: &spec})
 	if err != nil {
@@ -319,7 +320,7 @@ func TestCrashingStrategyIsRestarted(t *testing.T) {
 	l := newLab(t)
 	sys := newSystem(t)
 	n := l.node(t, "f1@localhost", "cookie")
-	local := room.NewLocal(room.LocalOptions{System: sys})
+	local := roomactor.NewLocal(roomactor.LocalOptions{System: sys})
 	spec := local.SupervisorSpec()
 	runs := make(chan struct{}, 100)
 	c, err := Start(t.Context(), Options{Node: n, System: sys, Local: local, Rooms: &spec, Strategies: []Strategy{crashing{runs}}})

@@ -10,17 +10,16 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 type echoAction struct {
-	roomtype.IsAction
+	room.IsAction
 	Text string
 }
 
-var _ = roomtype.Register[echoAction]("test_echo", nil)
+var _ = room.Register[echoAction]("test_echo", nil)
 
 // echoing refuses each action with an error that describes the request.
 type echoing struct{ Local }
@@ -74,7 +73,7 @@ func TestPeerOptionsAreRouted(t *testing.T) {
 		rooms, lock := at.Service(), admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}
 		cfg := room.PeerConfig{
 			Type: room.PeerAgent, Identity: room.Identity{Subject: "ann", Attributes: `{"n":1.0}`, Agent: true, Hidden: true}, SampleRate: 24000,
-			Permissions: roomtype.Publishing(false), Subscriptions: room.SubscriptionsOf(nil), Metadata: "m", Entry: admit.Entry{Exempt: true},
+			Permissions: room.Publishing(false), Subscriptions: room.SubscriptionsOf(nil), Metadata: "m", Entry: admit.Entry{Exempt: true},
 		}
 		err := errors.Join(rooms.Moderate(t.Context(), id, room.HostAction{Command: lock}),
 			rooms.Moderate(t.Context(), id, room.SetAttributes{Changes: map[string]string{"a": "b"}}))

@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 func (m *fakeMember) decide(t *testing.T, name string, cordoned bool) {

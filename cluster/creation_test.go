@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // TestWebhookStaysOutOfTheLog: a member that crashes in a creation cites what it was asked for.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/room"
 )
 
 // transparentMesh is meshOf with RouteTransparent.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/routing"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The nodes of a fakeNet send no notifications, as if those were still in flight.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/room"
 )
 
 func meshOf(t *testing.T, size int) []*fakeMember {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/creation"
 	"github.com/fjord-media/fjord/cluster/internal/roomid"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/room"
 )
 
 // storm creates one id n times at once through the nodes in turn.

@@ -14,13 +14,14 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // lab is an EPMD of its own on loopback, for real nodes in this process.
@@ -78,7 +79,7 @@ type labNode struct {
 	*Cluster
 	name  string
 	erl   *node.Node
-	rooms *room.Local
+	rooms *roomactor.Local
 	sys   *actor.System
 	log   *logtest.Book
 	heard *ear
@@ -147,7 +148,7 @@ func (l *lab) fjordWith(t testing.TB, name, others string, change func(*Options)
 	if l.spans {
 		ofLocal = nil
 	}
-	x.rooms = room.NewLocal(room.LocalOptions{
+	x.rooms = roomactor.NewLocal(roomactor.LocalOptions{
 		Store:   ofLocal,
 		Address: name + ":4000", System: x.sys, Events: notifications.Publish, Media: silentMedia{},
 		Components: map[string]component.Kind{room.ComponentRTSP: rtsp.Kind{}},

@@ -11,20 +11,20 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/span"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // vote is all that a new action needs: a type, its name between nodes, and a rule.
 type vote struct {
-	roomtype.IsAction
+	room.IsAction
 	Option string
 }
 
 func init() {
-	_ = roomtype.Register[vote]("test_vote", nil)
+	_ = room.Register[vote]("test_vote", nil)
 	roomrecord.Define(func(e *roomrecord.Edit, a vote) error {
 		switch a.Option {
 		case "":
@@ -48,7 +48,7 @@ func (withoutMedia) Connect(string)                                  {}
 func (withoutMedia) Disconnect(string)                               {}
 func (withoutMedia) Share(string, []string)                          {}
 func (withoutMedia) Synced(string) bool                              { return true }
-func (withoutMedia) Trunks() []room.Trunk                            { return nil }
+func (withoutMedia) Trunks() []sfu.TrunkStatus                       { return nil }
 func (withoutMedia) Prepare(string, room.Event) (room.Webhook, bool) { return room.Webhook{}, false }
 func (withoutMedia) Expect(string, map[string]bool)                  {}
 func (withoutMedia) TurnServers() string                             { return "" }

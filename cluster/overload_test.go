@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
-	"github.com/fjord-media/fjord/room"
 )
 
 // lateNode uses all its CPUs and decodes audio late, for its first half minute.
@@ -37,7 +38,7 @@ func (lateNode) Root() fs.FS              { return fstest.MapFS{} }
 func TestStandaloneLogsOverload(t *testing.T) {
 	testkit.Simulate(t, nil, func(t *testing.T) {
 		sys, host := newSystem(t), lateNode{began: time.Now()}
-		local := room.NewLocal(room.LocalOptions{System: sys})
+		local := roomactor.NewLocal(roomactor.LocalOptions{System: sys})
 		var log strings.Builder
 		opts := Options{System: sys, Local: local, Rooms: new(local.SupervisorSpec()), Logger: slog.New(slog.NewTextHandler(&log, nil))}
 		opts.MediaLoad = host

@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster/internal/absence"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // restoreRooms is absence.Restorer.Begin. The replica restores spanning rooms itself.
 func (c *Cluster) restoreRooms(ctx context.Context, opts Options) (later func(context.Context) error, err error) {
-	local, ok := opts.Local.(*room.Local)
+	local, ok := opts.Local.(*roomactor.Local)
 	if !ok || c.spanning != nil {
 		return nil, nil
 	}

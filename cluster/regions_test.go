@@ -8,7 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestRoomsAreCreatedNearby(t *testing.T) {

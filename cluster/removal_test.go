@@ -4,16 +4,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 // silentMedia lets sockets join, and does nothing.
 type silentMedia struct{ silentmedia.Room }
 
-func (silentMedia) NewRoom(room.MediaRoomOptions) (room.MediaRoom, error) { return silentMedia{}, nil }
-func (silentMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) {
+func (silentMedia) NewRoom(roomactor.MediaRoomOptions) (roomactor.MediaRoom, error) {
+	return silentMedia{}, nil
+}
+func (silentMedia) AddPeer(roomactor.MediaPeerOptions) (roomactor.MediaPeer, error) {
 	return silentmedia.Peer{}, nil
 }
 

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A burst of 200 creations over four nodes spreads within ±10 %, through

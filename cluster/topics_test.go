@@ -5,11 +5,11 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/pg"
 	"github.com/fjord-media/fjord/node/pubsub"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A node in Fishjam's PubSub, as Fishjam and older releases are, is sent no event of a topic. A node

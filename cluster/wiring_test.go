@@ -5,9 +5,9 @@ import (
 	"io/fs"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestPersistentSpanningRoomNeedsANodeThatStores(t *testing.T) {

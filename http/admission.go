@@ -14,10 +14,10 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/phones"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (

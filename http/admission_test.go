@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 const oldJoinKey = "the key that is being replaced, for tests"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/room"
 )
 
 // advise adds a Warning header (RFC 7234 §5.5) that says what helps against a refusal, whose body

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Erlang programs match these texts, and the reason {invalid, Field, Text} depends on the names in them.

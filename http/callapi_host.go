@@ -11,9 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Errors of requests with an invitation; callErrors has their texts.
@@ -89,7 +88,7 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 		return
 	}
 
-	r, err := a.Admission.Rooms().Get(roomtype.WithAttendingPeers(c.Request.Context()), request.room)
+	r, err := a.Admission.Rooms().Get(room.WithAttendingPeers(c.Request.Context()), request.room)
 	missing := errors.Is(err, room.ErrNotFound)
 	switch {
 	case missing && request.create == nil:
@@ -162,7 +161,7 @@ func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 // invitedRoom is the room of an invitation, with its attending and the named peers. A later room with its id is ErrNotFound.
 func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation, peers ...string) (room.Room, error) {
 	ctx, id := c.Request.Context(), room.ID(invited.Room)
-	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(ctx, peers...), id)
+	r, err := a.Rooms.Get(room.WithAttendingPeers(ctx, peers...), id)
 	if err != nil || invited.Life == 0 {
 		return r, err
 	}

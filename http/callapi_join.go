@@ -12,10 +12,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/archive"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestOnlyCloudSDKsGetTheirResponses(t *testing.T) {

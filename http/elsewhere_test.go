@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // With request routing a roomId of the client is not even looked at.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // TestHealthChecksByOptions: HAProxy asks so by default. A browser's question for CORS

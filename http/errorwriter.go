@@ -9,9 +9,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // errorWriter writes the warnings and error responses that several handler types share.

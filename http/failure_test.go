@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

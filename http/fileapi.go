@@ -6,8 +6,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
-	"github.com/fjord-media/fjord/room"
 )
 
 // fileAPI serves HLS streams and recordings. Its capitalized fields are those of Options.

@@ -13,8 +13,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/internal/access"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Streams are the HLS streams of this node's rooms.
@@ -98,7 +97,7 @@ func (a *fileAPI) signStream(c *gin.Context) {
 	if !ok {
 		return
 	}
-	if _, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id); err != nil {
+	if _, err := a.Rooms.Get(room.WithAttendingPeers(c.Request.Context()), id); err != nil {
 		a.errors.roomFailed(c, id, err)
 		return
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // settingRetention is how long a setting makes its room persistent. Otherwise a join token could

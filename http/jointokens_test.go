@@ -15,10 +15,10 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 type claims = map[string]any

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // liveKitClients is the handler of the paths below /rtc, or nil.

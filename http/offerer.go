@@ -15,9 +15,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/whipframe"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The metadata {"client": …} of such peers.

@@ -18,8 +18,9 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // described are requests that reach every operation, and most answers of
@@ -313,7 +314,7 @@ func (n nodes) Node(name string) (httpapi.Node, bool) {
 }
 
 type otherNode struct {
-	*room.Local
+	*roomactor.Local
 	s    *surface
 	name string
 }

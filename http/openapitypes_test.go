@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func (d description) resolve(s schema) schema {

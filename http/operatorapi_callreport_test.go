@@ -11,7 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // measuredConnection has every field, so that all are checked against the OpenAPI file.

@@ -10,8 +10,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // ClusterView is what GET /cluster shows and what draining is done by.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // fakeCluster notes what it is told.

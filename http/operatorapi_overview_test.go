@@ -10,10 +10,10 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/room"
 	clusternodes "github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/history"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // pictured is a cluster in which one node misses another, and which has the rooms 0 to 999.

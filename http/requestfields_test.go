@@ -13,8 +13,8 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/rest"
-	"github.com/fjord-media/fjord/room"
 )
 
 const jsonContent = "application/json"

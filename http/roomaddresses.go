@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // roomAddresses finds the address at which clients reach a room.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // echoedComponents adds nothing, and shows a component's options as its properties.

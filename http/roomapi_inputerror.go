@@ -8,8 +8,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // explainInput turns a room.InputError about permissions or a removal into the text of a response.

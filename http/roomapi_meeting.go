@@ -7,9 +7,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // meetingRoutes adds each host tool for the backend.
@@ -62,7 +61,7 @@ func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 
 func (a *roomAPI) showMeeting(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
-	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
+	r, err := a.Rooms.Get(room.WithAttendingPeers(c.Request.Context()), id)
 	if err != nil {
 		a.errors.roomFailed(c, id, err)
 		return

@@ -9,9 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // moderationRoutes adds the routes of this file below the path of a room. bind says whose rooms

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // TestNodeRooms: a request about another node's room is answered with that node's address

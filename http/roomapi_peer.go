@@ -11,10 +11,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 const invalidBody = "Invalid request body structure"
@@ -116,7 +115,7 @@ func (a *roomAPI) peerToken(id room.ID, p room.Peer) string {
 // findPeer responds and reports false unless the peer of the request's path exists.
 func (a *roomAPI) findPeer(c *gin.Context) (room.Room, token.Claims, bool) {
 	id, peer := room.ID(c.Param("room_id")), c.Param("id")
-	r, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context(), peer), id)
+	r, err := a.Rooms.Get(room.WithAttendingPeers(c.Request.Context(), peer), id)
 	if err == nil && !slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer }) {
 		err = room.ErrPeerNotFound
 	}

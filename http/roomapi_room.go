@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // createdJSON is the answer to POST /room. Both address keys are given so that

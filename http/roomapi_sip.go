@@ -8,8 +8,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
-	"github.com/fjord-media/fjord/room"
 )
 
 // dial is POST /sip/:room_id/:component_id/call. Whole numbers and null pass, as in
@@ -85,15 +86,15 @@ func (a *roomAPI) sendDTMF(c *gin.Context) {
 	noContent(c)
 }
 
-func (a *roomAPI) callFailed(c *gin.Context, id room.ID, component string, err error) {
+func (a *roomAPI) callFailed(c *gin.Context, id room.ID, name string, err error) {
 	texts := errorTexts{
-		{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
-		{room.ErrDTMF, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", room.MaxDTMF)},
-		{room.ErrNoCallAudio, fmt.Sprintf("The call of component %s is not connected, or is on hold", component)},
-		{room.ErrDTMFQueue, fmt.Sprintf("At most %d DTMF digits can wait to be sent", room.MaxDTMF)},
+		{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", name)},
+		{room.ErrDTMF, fmt.Sprintf("'digits' must be a string of 1 to %d of the characters 0-9, *, #, A-D and comma", component.MaxDTMF)},
+		{room.ErrNoCallAudio, fmt.Sprintf("The call of component %s is not connected, or is on hold", name)},
+		{room.ErrDTMFQueue, fmt.Sprintf("At most %d DTMF digits can wait to be sent", component.MaxDTMF)},
 		{room.ErrNoPhones, fmt.Sprintf("The node that holds room %s runs Fishjam, which has no call states and DTMF", id)},
 	}
 	if !texts.refuse(c.Writer, err) {
-		a.noComponent(c, http.StatusNotFound, id, component, err)
+		a.noComponent(c, http.StatusNotFound, id, name, err)
 	}
 }

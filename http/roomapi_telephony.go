@@ -12,12 +12,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // phoneHandler returns the response's data, or nil for 204.
@@ -111,7 +110,7 @@ func (a *roomAPI) warnOfRuleRoom(c *gin.Context, r telephony.Rule) {
 	if r.CreateRoom {
 		return
 	}
-	_, err := a.Rooms.Get(roomtype.WithAttendingPeers(c.Request.Context()), id)
+	_, err := a.Rooms.Get(room.WithAttendingPeers(c.Request.Context()), id)
 	if !errors.Is(err, room.ErrNotFound) {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestErrorsWithoutATextOfTheRoute(t *testing.T) {

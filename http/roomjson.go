@@ -3,7 +3,7 @@ package httpapi
 import (
 	"maps"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // The JSON of rooms. Fields stand in alphabetical order because the original

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestPlaylistsAreCompressed(t *testing.T) {

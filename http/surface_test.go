@@ -10,16 +10,17 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit/rest"
 	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 // surface is a server with real rooms and a media plane that does nothing.
 type surface struct {
 	*httptest.Server
-	rooms   *room.Local
+	rooms   *roomactor.Local
 	sockets *httpapi.Sockets
 	tokens  *token.Signer
 }
@@ -34,7 +35,7 @@ func startSurface(t *testing.T, change func(*httpapi.SocketOptions)) *surface {
 	if s.tokens, err = token.New("secret"); err != nil {
 		t.Fatal(err)
 	}
-	s.rooms = room.NewLocal(room.LocalOptions{
+	s.rooms = roomactor.NewLocal(roomactor.LocalOptions{
 		Address: "test:1234", System: sys, Media: muteMedia{}, Events: func(e room.Event) { s.sockets.Notify(e) },
 	})
 	opts := httpapi.SocketOptions{
@@ -68,8 +69,10 @@ func startSurface(t *testing.T, change func(*httpapi.SocketOptions)) *surface {
 // muteMedia accepts peers and says nothing.
 type muteMedia struct{ silentmedia.Room }
 
-func (muteMedia) NewRoom(room.MediaRoomOptions) (room.MediaRoom, error) { return muteMedia{}, nil }
-func (muteMedia) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) {
+func (muteMedia) NewRoom(roomactor.MediaRoomOptions) (roomactor.MediaRoom, error) {
+	return muteMedia{}, nil
+}
+func (muteMedia) AddPeer(roomactor.MediaPeerOptions) (roomactor.MediaPeer, error) {
 	return silentmedia.Peer{}, nil
 }
 

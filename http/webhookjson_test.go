@@ -14,7 +14,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	pb "github.com/fjord-media/fjord/proto"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func prepare(t *testing.T, o httpapi.WebhookOptions, e room.Event) room.Webhook {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/ingress"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // hasIngressKey reports whether a WHIP request has the key of one of LiveKit's ingresses as its token.

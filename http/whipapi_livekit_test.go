@@ -7,8 +7,8 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestLiveKitsWHIPRefusesMethodsThatDoNotFitThePath(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/lazyregexp"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // ICE credentials (RFC 8839 §5.4), with the further characters that clients use.

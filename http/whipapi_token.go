@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // errResponded says that a WHIP or WHEP request has got a redirect or an error already.

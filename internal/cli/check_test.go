@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 func TestCheckFailsOnTheErrorsThatItPrints(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // The names are the server's, which the check's own environment need not have.

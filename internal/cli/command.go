@@ -8,7 +8,7 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // command is one subcommand.

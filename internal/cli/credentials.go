@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // sslDistConf turns off the check of host names: a certificate of the cluster's CA proves membership.

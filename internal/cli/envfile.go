@@ -11,8 +11,8 @@ import (
 
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/cli/envfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 const (

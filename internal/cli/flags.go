@@ -12,7 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/timespan"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // normalize rewrites the forms that urfave/cli cannot express: flags without a command,

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )
 

@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"syscall"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // maxAnswer bounds what is read of an answer.

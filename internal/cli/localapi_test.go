@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // TestToolsFollowNoRedirect: whatever listens on the server's port, it cannot send fjord

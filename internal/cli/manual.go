@@ -9,8 +9,8 @@ import (
 	docs "github.com/urfave/cli-docs/v3"
 	urfave "github.com/urfave/cli/v3"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/epmd"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 const manDescription = `Fjord serves WebRTC rooms, alone or as a member of an Erlang cluster. It is a drop-in replacement for Fishjam 0.6.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/node"
 )
 

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/fjord-media/fjord/internal/base/ipscope"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
-	"github.com/fjord-media/fjord/room"
 )
 
 // roomOpener is openRoom or existingRoom.

@@ -14,7 +14,7 @@ import (
 	urfave "github.com/urfave/cli/v3"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // streamKeyArgs are the flags of fjord stream-key.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"

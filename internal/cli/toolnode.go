@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/server"
 	"github.com/fjord-media/fjord/node"
 )

@@ -19,7 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 

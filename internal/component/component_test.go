@@ -14,9 +14,10 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // lab is a node's rooms with real media and components that a test makes.
 type lab struct {
-	*room.Local
+	*roomactor.Local
 	t *testing.T
 
 	mu     sync.Mutex
@@ -46,7 +47,7 @@ func newLab(t *testing.T, kinds map[string]component.Kind) *lab {
 		}
 	})
 	l := &lab{t: t}
-	l.Local = room.NewLocal(room.LocalOptions{System: sys, Media: room.AdaptSFU(media.Engine, nil), Components: kinds, Events: l.note})
+	l.Local = roomactor.NewLocal(roomactor.LocalOptions{System: sys, Media: roomactor.AdaptSFU(media.Engine, nil), Components: kinds, Events: l.note})
 	if _, err := sys.Supervise(l.SupervisorSpec()); err != nil {
 		t.Fatal(err)
 	}

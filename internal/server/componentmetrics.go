@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // componentMetrics is what a node counts of its components.

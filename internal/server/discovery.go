@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // startCluster joins the cluster, or makes a node of its own.

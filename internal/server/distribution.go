@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/node"

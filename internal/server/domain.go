@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/publicurl"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/server/listener"

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/node"
 )
 

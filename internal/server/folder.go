@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // noteFolder leaves what lets the next start choose the same resources folder, from any working directory.

@@ -12,7 +12,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/actor"
@@ -21,6 +20,9 @@ import (
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/domain"
@@ -30,7 +32,6 @@ import (
 	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -145,13 +146,13 @@ func (f *frontend) join(ctx context.Context, id room.ID, peer string, sink room.
 }
 
 // roomOptions are those of this node's rooms.
-func (f *frontend) roomOptions(system *actor.System) room.LocalOptions {
-	opts := room.LocalOptions{
+func (f *frontend) roomOptions(system *actor.System) roomactor.LocalOptions {
+	opts := roomactor.LocalOptions{
 		Address: f.cfg.Host, System: system, Logger: f.log.Slog("room"),
 		Events: f.event, PeersDisabled: !f.cfg.WebRTC.Used,
 	}
 	if f.media != nil {
-		opts.Media = room.AdaptSFU(f.media, f.log.Slog("sfu"))
+		opts.Media = roomactor.AdaptSFU(f.media, f.log.Slog("sfu"))
 		opts.Components = f.components()
 	}
 	return opts

@@ -18,9 +18,9 @@ import (
 	"github.com/fjord-media/fjord/internal/component/rtmp"
 	"github.com/fjord-media/fjord/internal/component/rtsp"
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
-	"github.com/fjord-media/fjord/room"
 )
 
 // components are the types of components that rooms of this node may have.

@@ -14,11 +14,10 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/rtmpin"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -81,7 +80,7 @@ func (f *frontend) authenticateEncoder(ctx context.Context, key string) (rtmpin.
 
 // publishAsPeer replaces an earlier stream, which may be dead without the server knowing, but no other client.
 func (f *frontend) publishAsPeer(ctx context.Context, claims token.Claims, s *rtmpin.Stream) error {
-	r, err := f.cluster().Anywhere().Get(roomtype.WithAttendingPeers(ctx), room.ID(claims.Room))
+	r, err := f.cluster().Anywhere().Get(room.WithAttendingPeers(ctx), room.ID(claims.Room))
 	if err = cmp.Or(err, participant.CheckH264(r)); err != nil {
 		return err
 	}

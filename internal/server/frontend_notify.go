@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // addressWait bounds the question where a room of another node is.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // PeerToken and Invitation are what other nodes get of this one.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/server/listener"
 	"github.com/fjord-media/fjord/internal/services/telephony"
-	"github.com/fjord-media/fjord/room"
 )
 
 // openTelephony comes before the cluster, whose nodes send their records at once.

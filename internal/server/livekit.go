@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // openAgents comes before the cluster, whose nodes send their workers at once.

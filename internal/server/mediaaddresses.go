@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/server/domain"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // nodeRooms is the rooms of the cluster's nodes as the dashboard sees them.

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 

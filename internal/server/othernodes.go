@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // otherNodes implements nodes.Cluster. Other nodes send requests, and restored components run, before

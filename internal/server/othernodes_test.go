@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestOtherNodesBeforeTheClusterHasStarted(t *testing.T) {

@@ -10,16 +10,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 

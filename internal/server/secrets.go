@@ -1,9 +1,9 @@
 package server
 
 import (
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // webhookSecrets are the keys that sign webhooks: none, one, or two while one replaces

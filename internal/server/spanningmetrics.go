@@ -8,7 +8,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // spanningMetrics is a prometheus.Collector that has nothing while rooms don't span.
@@ -47,7 +47,7 @@ func (m spanningMetrics) Collect(out chan<- prometheus.Metric) {
 		put("fjord_trunk_refused_total", "Retransmissions to a node that were refused because of their rate limit.", float64(t.Refused), node)
 		put("fjord_trunk_budget_bits_per_second", "Send budget of a congested trunk; 0 without a limit.", float64(t.Budget), node)
 		put("fjord_trunk_paused_videos", "Videos that are not sent to a node for lack of bandwidth.", float64(t.Paused), node)
-		for direction, flow := range map[string]room.MediaFlow{"sent": t.Sent, "received": t.Received} {
+		for direction, flow := range map[string]sfu.Flow{"sent": t.Sent, "received": t.Received} {
 			l := labels{"node": t.Node, "direction": direction}
 			put("fjord_trunk_packets_total", "RTP packets on the trunk to a node.", float64(flow.Packets), l)
 			put("fjord_trunk_bytes_total", "RTP payload bytes on the trunk to a node.", float64(flow.Bytes), l)

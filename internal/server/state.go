@@ -10,13 +10,13 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/sandbox"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // openState opens the node's state file. A file that it cannot use stops it: starting empty would look like
@@ -85,7 +85,7 @@ func (s *server) spans() bool {
 }
 
 // keepRooms has the local rooms use the state file. Spanning rooms are stored by their replica instead.
-func (s *server) keepRooms(o *room.LocalOptions) {
+func (s *server) keepRooms(o *roomactor.LocalOptions) {
 	if s.spans() {
 		return
 	}

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // stats feeds the metrics listener.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/drain"
 	"github.com/fjord-media/fjord/internal/server/recordings"

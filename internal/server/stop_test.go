@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 // running is a server in this process.

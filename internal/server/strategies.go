@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // strategies are the ways to find other nodes, and their word in log lines. loopback

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 func TestStrategies(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/server/delivery"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/internal/server/drain"
@@ -17,7 +19,6 @@ import (
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // openKeyring completes the configuration with the signing key, before anything uses that.
@@ -35,7 +36,7 @@ func (s *server) openDelivery(ctx context.Context) (*delivery.Service, error) {
 	return delivery.Open(ctx, delivery.Options{
 		Config: s.cfg, Spans: s.spans(), Began: s.began, Logger: s.log, Store: s.state, Nodes: &s.nodes, Margin: s.nodes.margin,
 		Bus: s.bus, Group: s.group, WebhookSecrets: s.webhookSecrets(), LiveKitKeys: s.liveKitKeys(),
-		Rooms: func() *room.Local { return s.rooms }, Cluster: s.nodes.cluster.Load,
+		Rooms: func() *roomactor.Local { return s.rooms }, Cluster: s.nodes.cluster.Load,
 	})
 }
 

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 // deployingBackend responds with 404 until it is deployed. It keeps events by component, or else by type.

@@ -13,9 +13,9 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func liveHeap() float64 {

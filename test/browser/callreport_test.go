@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/callreport"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 

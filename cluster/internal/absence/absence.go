@@ -24,8 +24,8 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // Without replicas, the other nodes report the rooms of an absent node as crashed. The backend may
@@ -57,7 +57,7 @@ const storeWait = 250 * time.Millisecond
 // Options of New.
 type Options struct {
 	Self      string
-	Rooms     *room.Local
+	Rooms     *roomactor.Local
 	Copies    *Copies
 	Custom    *roomid.Custom
 	Revoke    func(ctx context.Context, id room.ID, until int64) // that of cluster.Options
@@ -275,7 +275,7 @@ func (a *Reconciler) add(ctx context.Context, entry tombstoneEntry) (bool, error
 
 // endsAtOnce reports whether a room is known to be from before a deletion that has just happened. One that
 // this node has created within the last seconds may only look so, because of an offset between clocks.
-func endsAtOnce(entry tombstoneEntry, h room.Holding) bool {
+func endsAtOnce(entry tombstoneEntry, h roomactor.Holding) bool {
 	return h.Suspended || entry.Deleted && (h.Stored || entry.Merging || time.Since(time.UnixMicro(h.Life)) > membership.SuspectAfter)
 }
 
@@ -288,8 +288,8 @@ func (a *Reconciler) enforce(ctx context.Context, entry tombstoneEntry) error {
 	}
 	// Holding lists all members, which only a suspended room needs. A running room keeps its components,
 	// because the request may have named one as a peer.
-	_, err := a.Rooms.Get(roomtype.WithAttendingPeers(ctx), id)
-	h, held := room.Holding{}, err == nil
+	_, err := a.Rooms.Get(room.WithAttendingPeers(ctx), id)
+	h, held := roomactor.Holding{}, err == nil
 	if !held {
 		h, held = a.Rooms.Holding(id)
 	}
@@ -310,7 +310,7 @@ func (a *Reconciler) enforce(ctx context.Context, entry tombstoneEntry) error {
 }
 
 // outlives reports whether a tombstone is later than a room of this node.
-func (a *Reconciler) outlives(entry tombstoneEntry, h room.Holding) bool {
+func (a *Reconciler) outlives(entry tombstoneEntry, h roomactor.Holding) bool {
 	return entry.Time > max(h.Life, a.table.Time(entry.Key))
 }
 

@@ -10,10 +10,11 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/localrooms"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/tombstone"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
-func createHeld(t *testing.T, a *Reconciler) room.Holding {
+func createHeld(t *testing.T, a *Reconciler) roomactor.Holding {
 	t.Helper()
 	if _, err := a.Rooms.Create(t.Context(), room.Config{RoomID: "r"}); err != nil {
 		t.Fatal(err)
@@ -27,15 +28,15 @@ func TestWhichRoomsEndWithANewTombstone(t *testing.T) {
 		now, old := time.Now().UnixMicro(), time.Now().Add(-2*membership.SuspectAfter).UnixMicro()
 		for name, c := range map[string]struct {
 			entry tombstoneEntry
-			room  room.Holding
+			room  roomactor.Holding
 			want  bool
 		}{
-			"an old room":                  {tombstoneEntry{Deleted: true}, room.Holding{Life: old}, true},
-			"a new room":                   {tombstoneEntry{Deleted: true}, room.Holding{Life: now}, false},
-			"a restored room":              {tombstoneEntry{Deleted: true}, room.Holding{Life: now, Stored: true}, true},
-			"a room in a merge":            {tombstoneEntry{Deleted: true, Merging: true}, room.Holding{Life: now}, true},
-			"release 0.5.0, a running one": {tombstoneEntry{}, room.Holding{Life: old}, false},
-			"release 0.5.0, suspended":     {tombstoneEntry{}, room.Holding{Life: now, Suspended: true}, true},
+			"an old room":                  {tombstoneEntry{Deleted: true}, roomactor.Holding{Life: old}, true},
+			"a new room":                   {tombstoneEntry{Deleted: true}, roomactor.Holding{Life: now}, false},
+			"a restored room":              {tombstoneEntry{Deleted: true}, roomactor.Holding{Life: now, Stored: true}, true},
+			"a room in a merge":            {tombstoneEntry{Deleted: true, Merging: true}, roomactor.Holding{Life: now}, true},
+			"release 0.5.0, a running one": {tombstoneEntry{}, roomactor.Holding{Life: old}, false},
+			"release 0.5.0, suspended":     {tombstoneEntry{}, roomactor.Holding{Life: now, Suspended: true}, true},
 		} {
 			if got := endsAtOnce(c.entry, c.room); got != c.want {
 				t.Errorf("%s: ends: %t", name, got)

@@ -20,11 +20,12 @@ import (
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -98,7 +99,7 @@ func startNode(t *testing.T, name string, epmdPort int) *Reconciler {
 	system, err := actor.Start(t.Context(), "test", nil)
 	check(err)
 	stopLater(system.Stop)
-	rooms := room.NewLocal(room.LocalOptions{System: system, Events: func(room.Event) {}})
+	rooms := roomactor.NewLocal(roomactor.LocalOptions{System: system, Events: func(room.Event) {}})
 	_, err = system.Supervise(rooms.SupervisorSpec())
 	check(err)
 

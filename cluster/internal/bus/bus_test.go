@@ -3,7 +3,7 @@ package bus
 import (
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestBusAlone(t *testing.T) {

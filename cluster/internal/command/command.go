@@ -1,7 +1,7 @@
 // Package command carries the requests about rooms between Fjord nodes that advertise it. Each is
 // one JSON request, whose response has the result, or the error with its codes and its text.
 //
-// Actions and the fields of values need no code here: see roomtype.Register and encode.go. The
+// Actions and the fields of values need no code here: see room.Register and encode.go. The
 // names of commands and fields never change, because nodes of different releases exchange them.
 package command
 
@@ -13,8 +13,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Request is the name of a command among the requests of fjord:ask.
@@ -50,7 +49,7 @@ var _ room.Operations = Client(nil)
 
 // Moderate implements room.Service. An action that either node does not know is a room.ErrUnsupported.
 func (c Client) Moderate(ctx context.Context, id room.ID, action room.Action) error {
-	kind, known := roomtype.KindOf(action)
+	kind, known := room.KindOf(action)
 	if !known {
 		return fmt.Errorf("action %T is not registered: %w", action, room.ErrUnsupported)
 	}
@@ -92,7 +91,7 @@ func Serve(ctx context.Context, rooms room.Operations, text []byte) ([]byte, err
 
 // serve returns a response of the command's type.
 func serve(ctx context.Context, rooms room.Operations, text []byte) (any, error) {
-	if err := roomtype.AtMost("a request", len(text), maxRequest); err != nil {
+	if err := room.AtMost("a request", len(text), maxRequest); err != nil {
 		return nil, err
 	}
 	var tree map[string]any
@@ -131,7 +130,7 @@ func handlerOf(command string) (handler, bool) {
 		h, known := handlers[name]
 		return h, known
 	}
-	kind, known := roomtype.KindNamed(name)
+	kind, known := room.KindNamed(name)
 	return handler{kind.Type, func(ctx context.Context, rooms room.Operations, id room.ID, args any) (any, error) {
 		action := args.(room.Action)
 		if err := kind.Check(action); err != nil {

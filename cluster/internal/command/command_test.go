@@ -13,10 +13,9 @@ import (
 	"testing"
 	"time"
 
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
-	"github.com/fjord-media/fjord/room"
 )
 
 // owner records the latest request, and responds with its fields.
@@ -133,7 +132,7 @@ func wireTypes() map[string]reflect.Type {
 	for name, h := range handlers {
 		all[name] = h.args
 	}
-	for _, kind := range roomtype.ActionKinds() {
+	for _, kind := range room.ActionKinds() {
 		all[actionPrefix+kind.Name] = kind.Type
 	}
 	return all
@@ -218,7 +217,7 @@ var validActions = []room.Action{
 // validCalls are the arguments of each method of Rooms, after the context.
 func validCalls() [][]any {
 	id, peer := room.ID("r"), filled[room.PeerConfig]()
-	peer.Step, peer.SampleRate, peer.Identity.Attributes, peer.Permissions = admit.Find, 16000, `{"a":1}`, roomtype.Publishing(false)
+	peer.Step, peer.SampleRate, peer.Identity.Attributes, peer.Permissions = admit.Find, 16000, `{"a":1}`, room.Publishing(false)
 	calls := [][]any{
 		{"Get", id}, {"List"}, {"Life", id}, {"Delete", id}, {"AddPeer", id, peer}, {"RemovePeer", id, "p", "why"},
 		{"AddComponent", id, filled[room.ComponentConfig]()}, {"DeleteComponent", id, "c"}, {"Subscribe", id, "c", []string{"p"}},
@@ -349,7 +348,7 @@ func TestRequestsAreBounded(t *testing.T) {
 		room.PeerConfig{Identity: room.Identity{Attributes: "{}}"}},
 		room.PeerConfig{Identity: room.Identity{Attributes: room.Attributes(`{"a":"` + long[:room.MaxAttributes] + `"}`)}},
 		room.PeerConfig{Identity: room.Identity{Agent: true}, SampleRate: 1},
-		room.PeerConfig{Identity: room.Identity{Hidden: true}, Permissions: roomtype.Publishing(true)},
+		room.PeerConfig{Identity: room.Identity{Hidden: true}, Permissions: room.Publishing(true)},
 		room.SetIdentity{Subject: long},
 		room.Subscribe{To: room.Subscriptions{Tracks: make([]string, room.MaxSubscriptions+1)}},
 		room.SendMessage{Message: []byte(`"` + long + `"`)},

@@ -11,8 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 var errMalformed = errors.New("malformed command")
@@ -215,7 +214,7 @@ func (d *decoder) check(value any) (any, error) {
 		if d.strict {
 			var decoded any
 			_ = jsonvalue.Decode(text, &decoded) // it is valid, or nil
-			return decoded, roomtype.CheckValues("a request", decoded)
+			return decoded, room.CheckValues("a request", decoded)
 		}
 	}
 	return value, nil

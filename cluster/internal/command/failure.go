@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
-	"github.com/fjord-media/fjord/room"
 )
 
 // failure is an error as it crosses between nodes.

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // The arguments of the commands that are not actions.
@@ -35,7 +34,7 @@ var (
 	})
 	addPeer = define("add_peer", func(ctx context.Context, rooms room.Operations, id room.ID, a room.PeerConfig) (room.Peer, error) {
 		_, err := room.ReadRegion(a.Region)
-		if err = cmp.Or(err, roomtype.CheckReceivedPeer(a)); err != nil {
+		if err = cmp.Or(err, room.CheckReceivedPeer(a)); err != nil {
 			return room.Peer{}, err
 		}
 		return rooms.AddPeer(ctx, id, a)

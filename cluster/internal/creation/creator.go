@@ -23,7 +23,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/routing"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Deadlines of a creation on a LAN, by default. Whatever members do, Create answers within

@@ -14,8 +14,8 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // usagePoll is one round of asking some members for their usage. Creations that

@@ -19,8 +19,8 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/remoterooms"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Directory searches the media servers for a room.

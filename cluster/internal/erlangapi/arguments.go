@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (

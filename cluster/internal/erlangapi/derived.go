@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 //go:generate go test -run TestPackageAndManualAreComplete -update

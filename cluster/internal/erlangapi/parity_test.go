@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/http/assets"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 var update = flag.Bool("update", false, "write the operations of the Mix package")

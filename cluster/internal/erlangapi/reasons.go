@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Every key is always present, with nil for no value, so that map.key never raises.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // schemasFile is the text from which the Mix package derives its docs, and its fake the validation, the

@@ -3,7 +3,7 @@ package failover
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Times of reports of other nodes.

@@ -3,7 +3,7 @@ package failover
 import (
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Moved records that spanning rooms have a new owner node, so that they do not crash with the

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // maxHooks bounds, for each node, the webhooks that wait for their room to be announced.

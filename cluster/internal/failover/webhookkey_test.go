@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Survivors agree on the key of a crash. A later crash under the same room id has another.

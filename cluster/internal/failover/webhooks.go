@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Times of the webhooks of dead nodes' rooms.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 type webhookScript struct{ *Webhooks }

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Fishjam and release 1528153 fail on a listing with any other module.

@@ -11,9 +11,9 @@ import (
 	"errors"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // ErrTerm says that an answer, or a request, is not what the original sends.

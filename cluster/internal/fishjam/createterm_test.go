@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestUnconfirmedDeletionIsNotReportedAsNotFound(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Find returns nil if a server has a room, and room.ErrNotFound if it has not.

@@ -1,8 +1,8 @@
 package fishjam
 
 import (
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // What Fjord nodes tell each other besides the original's notifications. The topic has no

@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/dist"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The largest honest message is the answer to list_rooms. That of a node with ten thousand

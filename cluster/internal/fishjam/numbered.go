@@ -3,8 +3,8 @@ package fishjam
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Numbering is the sending side of package resend.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 	"github.com/fjord-media/fjord/node/global"
 	"github.com/fjord-media/fjord/node/pg"
 	"github.com/fjord-media/fjord/node/pubsub"
-	"github.com/fjord-media/fjord/room"
 )
 
 // eventQueue is how many notifications of other nodes may wait for our own

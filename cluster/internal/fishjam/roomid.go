@@ -4,8 +4,8 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // RoutedID is a new room id on a node, as the main branch makes them to route requests: a UUID v4 without its first group, and

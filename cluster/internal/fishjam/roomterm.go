@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // keySignaling is in a connected peer of a spanning room only.

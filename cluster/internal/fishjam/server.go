@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // ServeLimit bounds what is done for one call of another node: the time-out of the

@@ -4,10 +4,11 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/node/etf"
 )
 
 // Terms as a real Fishjam 0.6.3 sent them.

@@ -3,8 +3,8 @@ package fishjam
 import (
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // pubsubFjord carries the events of room.Topics, each under its topic's name. A node opts in by

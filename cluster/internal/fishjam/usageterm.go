@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Further keys of the answer to a Fjord node: how many of its orders of this

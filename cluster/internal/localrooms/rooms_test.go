@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // countingLocal only creates rooms.

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Requests of REST, of the Erlang API and of other nodes all delete through these methods, on the
@@ -129,7 +128,7 @@ func (c *Rooms) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (r
 
 // keepDecision follows an action, also one that has failed, because it may have taken effect.
 func (c *Rooms) keepDecision(ctx context.Context, id room.ID, action room.Action) {
-	peer := roomtype.DecidesAbout(action)
+	peer := room.DecidesAbout(action)
 	if peer == "" {
 		return
 	}

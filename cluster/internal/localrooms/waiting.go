@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // WaitsFor describes the peers and components that a drain waits for, with one phrase for each kind.

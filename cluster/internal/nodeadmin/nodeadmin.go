@@ -18,7 +18,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // ErrUnknownNode says that no node has a name.

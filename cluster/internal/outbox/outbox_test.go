@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // sim is a cluster and a receiver of webhooks, in the hands of a test.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Entry is a webhook that has not been delivered yet.

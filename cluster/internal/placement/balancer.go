@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Balancer corrects usage answers by creations on their way. Without it a burst

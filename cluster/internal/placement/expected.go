@@ -3,7 +3,7 @@ package placement
 import (
 	"sync"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Forwarded tracks show a room or a peer only once media flow, which may be an hour after a node was

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
-	"github.com/fjord-media/fjord/room"
 )
 
 func (s *sim) wantAttributes(want map[string]string) {

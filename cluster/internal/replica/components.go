@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // SetComponents records the components that run on this node, if it is the owner.

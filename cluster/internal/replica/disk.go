@@ -3,8 +3,8 @@ package replica
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // UseDisk comes before Restore and before any change.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // simDisk loses the writes that were not flushed when its node ends.

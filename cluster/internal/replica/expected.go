@@ -2,7 +2,7 @@ package replica
 
 import (
 	"github.com/fjord-media/fjord/cluster/internal/placement"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // ExpectedTracks estimates how many tracks a peer will receive once it is connected.

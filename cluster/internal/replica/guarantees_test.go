@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // history makes random writes during random faults, and holds the nodes to what was acknowledged.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func signedAt(n *simNode, subject string) room.PeerConfig {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Some nodes have exited, and the rest stop together. Rooms and connections are anywhere.

@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/fjord-media/fjord/room"
+import "github.com/fjord-media/fjord/internal/room"
 
 // Life is as in room.Service. room.ErrNotFound.
 func (r *Replica) Life(id room.ID) (int64, error) {

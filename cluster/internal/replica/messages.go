@@ -1,6 +1,6 @@
 package replica
 
-import "github.com/fjord-media/fjord/room"
+import "github.com/fjord-media/fjord/internal/room"
 
 // These types go between nodes as JSON: their fields may be added to, but not renamed. What they
 // point to is never changed in place.

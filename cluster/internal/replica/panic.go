@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // recoverRoom is deferred around an edit. A panic ends only its room, as it does in a room's actor.

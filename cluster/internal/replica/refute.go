@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A node that was cut off for long has taken the others for dead, and its timers may have removed

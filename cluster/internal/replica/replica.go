@@ -5,8 +5,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // World is all that a Replica knows of, and does to, what is outside of it. No method may call the

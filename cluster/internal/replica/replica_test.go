@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Requests, clients, restarts, splits and wrong proofs of death in random order, with skewed clocks

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when

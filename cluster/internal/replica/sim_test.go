@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // sim is a cluster whose messages, clocks and faults are in the hands of a test. Each connection

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Get reads a room. room.ErrNotFound.
@@ -17,7 +17,7 @@ func (r *Replica) Get(id room.ID) (room.Room, error) {
 	return s.Snapshot(), nil
 }
 
-// GetAttending is Get with only the peers of roomtype.WithAttendingPeers.
+// GetAttending is Get with only the peers of room.WithAttendingPeers.
 func (r *Replica) GetAttending(id room.ID, also []string) (room.Room, error) {
 	s, err := r.find(id)
 	if err != nil {

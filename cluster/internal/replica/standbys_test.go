@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // sitedWorld gives each node other measurements.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestPollJoinsWaitsForADelayedUpdate(t *testing.T) {

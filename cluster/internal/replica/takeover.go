@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // heirDelay is how much longer each heir waits than the one before it. Two that claim at once do

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A deleted room or peer stays as a tombstone, which overrides the record on a node that missed the

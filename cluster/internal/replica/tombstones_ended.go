@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // endedRooms are the rooms that stay only because a disk may still have them. Each is a

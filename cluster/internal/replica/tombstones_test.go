@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A node gets a room and is cut off, both between two ticks of the owner.

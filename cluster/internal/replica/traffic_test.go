@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // receivers lists the nodes, by index, for which a message with a field is in flight.

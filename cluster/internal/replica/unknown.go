@@ -3,8 +3,8 @@ package replica
 import (
 	"errors"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A client that deletes something takes "not found" for success, although the other side of a network

@@ -20,7 +20,8 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 const reserveTries = 4
@@ -42,13 +43,13 @@ type Arbiter struct {
 	Options
 	claims   *claims
 	recent   recentClaims
-	reserved *room.Reservations
+	reserved *roomactor.Reservations
 }
 
 // New makes one.
 func New(o Options) *Arbiter {
 	linger := func() time.Duration { return 4 * (o.ReserveLimit + o.Members.MaxMargin()) }
-	return &Arbiter{Options: o, claims: newClaims(o.Directory.Has, linger), reserved: room.NewReservations(o.Directory.Has)}
+	return &Arbiter{Options: o, claims: newClaims(o.Directory.Has, linger), reserved: roomactor.NewReservations(o.Directory.Has)}
 }
 
 // ArbiterOf picks the node whose hash with the id is the highest.
@@ -186,7 +187,7 @@ func (r *Reservation) Close(owner string) {
 		return
 	}
 	d.Group.GoOwned("release", nil, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, room.Lease)
+		ctx, cancel := context.WithTimeout(ctx, roomactor.Lease)
 		defer cancel()
 		return d.Client.Release(ctx, r.arbiter, r.id, r.token) // the lease ends by itself
 	})

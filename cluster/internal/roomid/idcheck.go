@@ -13,8 +13,9 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 )
 
 // idCheck is an arbiter's check that no media server has a room id.
@@ -163,7 +164,7 @@ type recentClaim struct {
 func (r *recentClaims) add(id room.ID, token string, now time.Time) (contested bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for len(r.queue) > 0 && (len(r.queue) >= room.MaxReservations || !now.Before(r.queue[0].until)) {
+	for len(r.queue) > 0 && (len(r.queue) >= roomactor.MaxReservations || !now.Before(r.queue[0].until)) {
 		delete(r.tokens, r.queue[0].id)
 		r.queue = r.queue[1:]
 	}
@@ -173,7 +174,7 @@ func (r *recentClaims) add(id room.ID, token string, now time.Time) (contested b
 	first, found := r.tokens[id]
 	if !found {
 		r.tokens[id] = token
-		r.queue = append(r.queue, recentClaim{id, now.Add(room.Lease)})
+		r.queue = append(r.queue, recentClaim{id, now.Add(roomactor.Lease)})
 	} else if first != token {
 		r.tokens[id] = ""
 	}

@@ -7,7 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // An arbiter that takes over is told of what the one before it granted, and a
@@ -97,7 +98,7 @@ func TestRetriesDoNotExtendARecentClaim(t *testing.T) {
 		after     time.Duration
 		token     string
 		contested bool
-	}{{0, "a", false}, {0, "a", false}, {room.Lease - 1, "b", true}, {room.Lease - 1, "a", true}, {room.Lease, "c", false}} {
+	}{{0, "a", false}, {0, "a", false}, {roomactor.Lease - 1, "b", true}, {roomactor.Lease - 1, "a", true}, {roomactor.Lease, "c", false}} {
 		if recent.add("room", step.token, began.Add(step.after)) != step.contested {
 			t.Errorf("want %+v", step)
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestOnlyAClientWithAnIDIsToldOfAnEncoder(t *testing.T) {

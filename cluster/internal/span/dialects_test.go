@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestNoMoveToANodeWithoutTheDialect(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestEventOfAComponentOnAnotherNodeIsAnnounced(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/closereason"
-	"github.com/fjord-media/fjord/room"
 )
 
 // joinTerms are what the signaling node has decided about a websocket when it joined.

@@ -10,8 +10,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // mediaNode runs the parts of rooms whose media are on this node.
@@ -233,7 +234,7 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 }
 
 // putAttributes gives the local room those of the replica.
-func putAttributes(ctx context.Context, local *room.Local, id room.ID, want map[string]string) error {
+func putAttributes(ctx context.Context, local *roomactor.Local, id room.ID, want map[string]string) error {
 	have, err := local.Get(ctx, id)
 	if err != nil || maps.Equal(have.Attributes, want) {
 		return err

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // republishWait is how long a peer that has changed its connection keeps the tracks that it has not
@@ -64,7 +65,7 @@ func (s *mediaNode) dropFormerTracks(ctx context.Context, id room.ID, peer strin
 // outliveWebsocket keeps the media of a peer whose signaling node is lost, while its packets arrive
 // and until it reconnects. ctx ends when it does, or when the peer is removed.
 func (s *mediaNode) outliveWebsocket(ctx context.Context, j joining, session room.PeerSession) {
-	room.StopProbing(session)
+	roomactor.StopProbing(session)
 	lostAt := time.Now()
 	ticker := time.NewTicker(beatPeriod)
 	defer ticker.Stop()
@@ -74,7 +75,7 @@ func (s *mediaNode) outliveWebsocket(ctx context.Context, j joining, session roo
 			return
 		case <-ticker.C:
 		}
-		if room.MediaSilence(session) >= max(stallLimit, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
+		if roomactor.MediaSilence(session) >= max(stallLimit, j.ResumeGrace) && s.interruptSilent(j, lostAt) {
 			return
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Clients take "not found" for final. So a node waits for updates that a token may have overtaken.

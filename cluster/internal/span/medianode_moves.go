@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/closereason"
-	"github.com/fjord-media/fjord/room"
 )
 
 // hasWarned reports whether a peer's next websocket belongs on another node. s.mu is held.

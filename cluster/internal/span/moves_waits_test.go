@@ -9,8 +9,8 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/membership"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestStopWarnsOfPeersThatHaveNotMoved(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/outbox"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // notifier turns the replica's changes into webhooks, counts and log lines.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Webhooks posts events; *httpapi.Webhooks is one. No method blocks.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // choiceMemory covers the way of a join to a distant node, and the next heartbeat of that node.

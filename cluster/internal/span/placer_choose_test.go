@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestChooseMediaNode(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/placement"
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // site is what placement keeps about a member besides its last heartbeat.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // withComponents is atHome for requests about components, which fail while those may still run on

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // messenger is the part of *sfu.Relay that keeps messages for peers that change their media node.
@@ -57,7 +58,7 @@ func (s *Rooms) sendMessage(ctx context.Context, id room.ID, a room.SendMessage)
 }
 
 // receivesMessages reports whether a peer can be reached now, or will fetch what it misses.
-func receivesMessages(p replica.Presence, self replica.Node, trunks []room.Trunk) bool {
+func receivesMessages(p replica.Presence, self replica.Node, trunks []sfu.TrunkStatus) bool {
 	_, up := relayLinkTo(p.Seat, trunks)
 	linked := p.Seat == self || up
 	return p.Connected && (p.Resumes && p.Since != 0 || linked && !p.Interrupted)

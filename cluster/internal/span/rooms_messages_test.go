@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 func TestWhichPeersReceiveMessages(t *testing.T) {
-	up, down := []room.Trunk{{Node: "b", Up: true}}, []room.Trunk{{Node: "b"}}
+	up, down := []sfu.TrunkStatus{{Node: "b", Up: true}}, []sfu.TrunkStatus{{Node: "b"}}
 	for name, c := range map[string]struct {
 		presence replica.Presence
-		trunks   []room.Trunk
+		trunks   []sfu.TrunkStatus
 		want     bool
 	}{
 		"on this node":             {replica.Presence{Seat: nodeC, Connected: true}, nil, true},

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Startup says whether this node has the rooms.

@@ -6,17 +6,18 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // relayLinkTo finds the link to a node, if it is up. A node has at most one.
-func relayLinkTo(n replica.Node, trunks []room.Trunk) (link room.Trunk, up bool) {
+func relayLinkTo(n replica.Node, trunks []sfu.TrunkStatus) (link sfu.TrunkStatus, up bool) {
 	for _, t := range trunks {
 		if t.Up && t.Node == n.Name() {
 			return t, true
 		}
 	}
-	return room.Trunk{}, false
+	return sfu.TrunkStatus{}, false
 }
 
 // relayLinkSilent reports whether a relay link that is up has carried nothing for silenceLimit.

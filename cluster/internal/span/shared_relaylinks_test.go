@@ -13,7 +13,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 const linkSilence = 3 * time.Second
@@ -21,8 +21,8 @@ const linkSilence = 3 * time.Second
 // silentRelay has a link to node b that is up, and has carried nothing for linkSilence.
 type silentRelay struct{ Relay }
 
-func (silentRelay) Trunks() []room.Trunk {
-	return []room.Trunk{{Node: "b", Up: true, Silence: linkSilence}}
+func (silentRelay) Trunks() []sfu.TrunkStatus {
+	return []sfu.TrunkStatus{{Node: "b", Up: true, Silence: linkSilence}}
 }
 
 // judgeSilentLink returns whether a silentRelay counts against node b, whose heartbeats arrive, and when b is cut off.

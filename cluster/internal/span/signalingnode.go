@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // signalingNode takes this node's websockets to their media nodes.

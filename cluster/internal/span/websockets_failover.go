@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/closereason"
-	"github.com/fjord-media/fjord/room"
 )
 
 // When the media node of a client that cannot resume is lost, the node with its websocket joins it to a

@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/closereason"
-	"github.com/fjord-media/fjord/room"
 )
 
 func (d *websockets) atMediaNode(from string, m toMediaNode) {

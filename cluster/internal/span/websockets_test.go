@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/closereason"
-	"github.com/fjord-media/fjord/room"
 )
 
 // closableSocket keeps the reason of its close.

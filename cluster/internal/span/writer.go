@@ -8,8 +8,9 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -116,7 +117,7 @@ func (s *writer) acknowledge(ctx context.Context, id room.ID, result error) erro
 	if result != nil && s.leavesToOtherDisks(id) {
 		return result
 	}
-	return room.AwaitStored(ctx, s.opts.Store, statestore.Records, id, result)
+	return roomactor.AwaitStored(ctx, s.opts.Store, statestore.Records, id, result)
 }
 
 // leavesToOtherDisks reports whether this node may respond that a room exists, or is gone, although its

@@ -14,8 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -143,7 +144,7 @@ func (t *Table) Set(key string, at int64) {
 
 // Await returns when the time of a key is on disk. room.ErrNotStored.
 func (t *Table) Await(ctx context.Context, key string) error {
-	return room.AwaitStored(ctx, t.store, statestore.Tombstones, room.ID(key), nil)
+	return roomactor.AwaitStored(ctx, t.store, statestore.Tombstones, room.ID(key), nil)
 }
 
 // CompleteSince is the time from which the table has recorded the deletions of a cluster, or 0. Earlier ones

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // roomEnd is the websocket as the room's node sees it.

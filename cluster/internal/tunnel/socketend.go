@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // socketEnd is the room as the node with the websocket sees it.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Request is the name of the requests between two Services.

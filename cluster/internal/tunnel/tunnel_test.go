@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // recorder is both a websocket and a room's session.

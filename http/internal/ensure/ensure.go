@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // script gives each call the next result, and repeats the last one.

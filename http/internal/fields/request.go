@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/operations"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Route has a path in the router's form, such as /room/:room_id.

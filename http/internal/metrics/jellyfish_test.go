@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 type replacing bool

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // Names of the report's values, which are the original's.
@@ -31,7 +31,7 @@ func derived() []string {
 // Reporter makes metrics reports of what the media plane counts: JSON objects
 // of rooms, endpoints and tracks, as the original's server socket sends them.
 type Reporter struct {
-	stats func() room.MediaStats
+	stats func() sfu.Stats
 
 	mu   sync.Mutex
 	last map[string]any // the report before, without rates
@@ -39,7 +39,7 @@ type Reporter struct {
 }
 
 // NewReporter makes one; stats nil: there is no media, reports are empty.
-func NewReporter(stats func() room.MediaStats) *Reporter { return &Reporter{stats: stats} }
+func NewReporter(stats func() sfu.Stats) *Reporter { return &Reporter{stats: stats} }
 
 // Report is the report of this moment; it is made once a second.
 func (r *Reporter) Report() map[string]any { return r.report(time.Now()) }
@@ -86,7 +86,7 @@ func withRates(report, last map[string]any, seconds float64, names []string) map
 	return out
 }
 
-func reportRoom(media room.MediaRoomStats) map[string]any {
+func reportRoom(media sfu.RoomStats) map[string]any {
 	report := make(map[string]any, len(media.Endpoints))
 	for _, e := range media.Endpoints {
 		report["endpoint_id="+e.ID] = reportEndpoint(e)
@@ -106,8 +106,8 @@ func reported(metadata any) any {
 	return metadata
 }
 
-func reportEndpoint(e room.MediaEndpointStats) map[string]any {
-	var in, out room.MediaFlow
+func reportEndpoint(e sfu.EndpointStats) map[string]any {
+	var in, out sfu.Flow
 	report := map[string]any{"endpoint.metadata": reported(e.Metadata)}
 	for _, p := range e.Published {
 		in.Packets += p.Flow.Packets
@@ -127,7 +127,7 @@ func reportEndpoint(e room.MediaEndpointStats) map[string]any {
 	return report
 }
 
-func reportPublished(p room.MediaPublishedStats) map[string]any {
+func reportPublished(p sfu.PublishedStats) map[string]any {
 	report := map[string]any{
 		reportInPackets: p.Flow.Packets, reportInBytes: p.Flow.Bytes,
 		"inbound-rtp.encoding": p.Codec, "track.metadata": reported(p.Metadata),
@@ -139,7 +139,7 @@ func reportPublished(p room.MediaPublishedStats) map[string]any {
 	return report
 }
 
-func reportReceived(t room.MediaReceivedStats) map[string]any {
+func reportReceived(t sfu.ReceivedStats) map[string]any {
 	report := map[string]any{reportOutPackets: t.Flow.Packets, reportOutBytes: t.Flow.Bytes}
 	if name := map[string]string{"l": "low", "m": "medium", "h": "high"}[t.Variant]; name != "" {
 		report["outbound-rtp.variant"] = name

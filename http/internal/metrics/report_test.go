@@ -14,25 +14,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
+	"github.com/fjord-media/fjord/sfu/tally"
 )
 
 // mediaOf is a room of two: a sends n packets to b.
-func mediaOf(n int64) room.MediaStats {
-	flow := room.MediaFlow{Packets: n, Bytes: 1000 * n}
-	latency := room.MediaDistribution{Sum: 2 * time.Second}
+func mediaOf(n int64) sfu.Stats {
+	flow := sfu.Flow{Packets: n, Bytes: 1000 * n}
+	latency := tally.Distribution{Sum: 2 * time.Second}
 	latency.Counts[0], latency.Counts[len(latency.Counts)-1] = n, 1
-	return room.MediaStats{
-		Path: room.MediaPath{
+	return sfu.Stats{
+		Path: tally.Sums{
 			Missing: 11, Lost: 12, Restored: 13, Dropped: 14, Asked: 15, Wanted: 16, Repeated: 17, Unreceived: 18, KeyFrames: 19, Latency: latency,
 		},
-		Total: room.MediaTotals{Received: flow, Sent: flow, Tracks: 1, Endpoints: 2, KeyFrames: 1, UnmutedPeerTracks: 3, PeerPackets: 4},
-		Rooms: []room.MediaRoomStats{{ID: "empty"}, {ID: "r", Endpoints: []room.MediaEndpointStats{
-			{ID: "a", Metadata: map[string]any{"inbound-rtp.packets": 1}, Published: []room.MediaPublishedStats{
+		Total: sfu.Totals{Received: flow, Sent: flow, Tracks: 1, Endpoints: 2, KeyFrames: 1, UnmutedPeerTracks: 3, PeerPackets: 4},
+		Rooms: []sfu.RoomStats{{ID: "empty"}, {ID: "r", Endpoints: []sfu.EndpointStats{
+			{ID: "a", Metadata: map[string]any{"inbound-rtp.packets": 1}, Published: []sfu.PublishedStats{
 				{Track: "a:1", RID: "l", Kind: "video", Codec: "VP8", Flow: flow, KeyFrames: 1, KeyFrameRequests: 2},
 				{Track: "a:2", Kind: "audio", Codec: "opus", Metadata: "mic"},
 			}},
-			{ID: "b", Bandwidth: 300_000, Receives: []room.MediaReceivedStats{{Track: "a:1", Owner: "a", Variant: "l", Flow: flow}}},
+			{ID: "b", Bandwidth: 300_000, Receives: []sfu.ReceivedStats{{Track: "a:1", Owner: "a", Variant: "l", Flow: flow}}},
 		}}},
 	}
 }
@@ -41,7 +42,7 @@ func mediaOf(n int64) room.MediaStats {
 func TestReportedMetadata(t *testing.T) {
 	for size, want := range map[int]bool{maxReported: true, maxReported + 1: false} {
 		raw := json.RawMessage(`"` + strings.Repeat("x", size-2) + `"`)
-		report := reportEndpoint(room.MediaEndpointStats{Metadata: raw, Published: []room.MediaPublishedStats{{Track: "t", Metadata: raw}}})
+		report := reportEndpoint(sfu.EndpointStats{Metadata: raw, Published: []sfu.PublishedStats{{Track: "t", Metadata: raw}}})
 		track, _ := report["track_id=t:"].(map[string]any)
 		for name, got := range map[string]any{"endpoint": report["endpoint.metadata"], "track": track["track.metadata"]} {
 			if (got != nil) != want {
@@ -53,7 +54,7 @@ func TestReportedMetadata(t *testing.T) {
 
 func TestReporter(t *testing.T) {
 	n := int64(10)
-	r := NewReporter(func() room.MediaStats { return mediaOf(n) })
+	r := NewReporter(func() sfu.Stats { return mediaOf(n) })
 	now := time.Now()
 	text := func(report map[string]any) string {
 		b, err := json.Marshal(report)
@@ -91,7 +92,7 @@ func TestReporter(t *testing.T) {
 
 func TestMediaMetrics(t *testing.T) {
 	w := httptest.NewRecorder()
-	stats := func() room.MediaStats { return mediaOf(7) }
+	stats := func() sfu.Stats { return mediaOf(7) }
 	New(noStats{}, NewMedia(stats)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, line := range []string{
 		"fjord_sfu_rooms 2", "fjord_sfu_endpoints 2", "fjord_sfu_tracks 1", "fjord_sfu_received_packets_total 7",
@@ -128,7 +129,7 @@ func TestMediaMetricsAreDocumented(t *testing.T) {
 	stats.Rejoins = map[string]int64{"session-lost": 1}
 	stats.DataLosses = map[string]int64{"move": 1}
 	stats.FailedNegotiations = map[string]int64{"offer": 1}
-	registry.MustRegister(NewMedia(func() room.MediaStats { return stats }))
+	registry.MustRegister(NewMedia(func() sfu.Stats { return stats }))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

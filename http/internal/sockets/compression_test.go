@@ -21,9 +21,9 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // echoSession returns each media event to its client.

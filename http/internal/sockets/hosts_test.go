@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // hostsClient is an authenticated peer.

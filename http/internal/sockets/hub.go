@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Pace of a topic's rounds. With 2,000 listeners a round takes some 60 ms, so

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // emptyRooms has no peer. It records what a websocket asks of it.

@@ -15,10 +15,10 @@ import (
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // maxPeerMessage is the largest message of a peer, in bytes: an offer of many

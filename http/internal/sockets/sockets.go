@@ -15,8 +15,8 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/budget"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Options configure both websockets.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A receiver that asks for a pause gets it: no room's event comes before its end,

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // listSuffix follows the URL of a translated webhook that has several receivers, and precedes a

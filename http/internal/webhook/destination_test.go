@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // acceptedBy lists the rooms of the events that a URL has accepted.

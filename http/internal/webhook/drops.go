@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // dropReport is how long dropped events are counted before the log has their number.

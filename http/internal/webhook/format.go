@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // sendsJSON reports the format of the webhooks to a stored URL. A room's own URL is Fishjam's field, whose

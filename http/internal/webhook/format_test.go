@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestFormatFollowsTheURL(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
-	"github.com/fjord-media/fjord/room"
 )
 
 // fill sends a numbered event to room r at each period.

@@ -17,7 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Limits of an attempt.

@@ -13,10 +13,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // A receiver that answers none of a URL's requests before four have come gets

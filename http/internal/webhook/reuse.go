@@ -6,7 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // roomLife detects that a new room has an id for which events wait, under any URL. A creation counts

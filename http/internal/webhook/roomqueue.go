@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // none marks a free slot.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/simnet"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestReceiverPausesAndItsConnectionGoesSilent(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Translator makes webhooks in the format of another product. They share the log and the queues.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/textfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // Machine is what a plan depends on besides the request.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/cli/envfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 func machine(taken ...int) Machine {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Requests between nodes. Their JSON may gain fields, but none is renamed.

@@ -2,7 +2,7 @@ package notification
 
 import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Crashed follows a log, and has the room_crashed of each room that was not created again, by id.

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/fjord-media/fjord/internal/room"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Encode writes a server notification. It reports false for an event

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func stamped(at int, e room.Event) eventlog.Record {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Components are those that run on one node.

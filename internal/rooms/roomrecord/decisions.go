@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )

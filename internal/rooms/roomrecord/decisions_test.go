@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/internal/testkit/seed"

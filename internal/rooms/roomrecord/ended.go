@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Tombstone is all that stays of a room that has ended, while a disk may still have the room: its stamps

@@ -3,7 +3,7 @@ package roomrecord
 import (
 	"cmp"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Header is what a room is apart from those in it. An id may have many lives, one after the other.

@@ -3,7 +3,7 @@ package roomrecord
 import (
 	"testing"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // A node of release 1528153 passes on only the fields that it knows.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Audience is a set of those who hear of events.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // The owner gets both changes in one report if the first report was lost.

@@ -1,6 +1,6 @@
 package roomrecord
 
-import room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+import "github.com/fjord-media/fjord/internal/room"
 
 // Put gives a Caller.Part a peer, or its changed rules, that the record of the whole room has admitted.
 // The peer begins without metadata, so that those of each connection are reported.

@@ -3,7 +3,7 @@ package roomrecord
 import (
 	"cmp"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 

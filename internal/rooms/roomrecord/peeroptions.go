@@ -1,6 +1,6 @@
 package roomrecord
 
-import room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+import "github.com/fjord-media/fjord/internal/room"
 
 // PeerOptions are set when a peer is added, and never change.
 type PeerOptions struct {

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // A node of release 1528153 passes records on without the fields that it does not know.

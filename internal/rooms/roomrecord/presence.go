@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Lost is a media node's next record of a connection that has ended through no fault of its client.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // maxSettings bounds the mutes of a peer, and its subscriptions. The oldest are dropped.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // Stored is a room as a disk has it.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // OutlastsDisks reports whether a peer's tombstone must stay. A guest or a join token's peer that has

@@ -3,7 +3,7 @@ package roomrecord
 import (
 	"testing"
 
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // The node of the older room may have merged the newer one before it sends its own.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
-	room "github.com/fjord-media/fjord/internal/rooms/roomtype"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // lostRooms sends the webhooks of rooms whose node has died.

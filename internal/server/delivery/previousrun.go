@@ -12,8 +12,8 @@ import (
 	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The notes that a spanning node leaves in its log when it stops. They are stored. A node's log may lack

@@ -13,18 +13,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/events/callreport"
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Webhooks tell backends of the rooms that end with the server. With drain.StopTime and
@@ -56,7 +56,7 @@ type Options struct {
 	LiveKitKeys    []httpapi.LiveKitKey
 
 	// The rooms and the cluster start later, because their events need somewhere to go. Cluster returns nil until then.
-	Rooms   func() *room.Local
+	Rooms   func() *roomactor.Local
 	Cluster func() *cluster.Cluster
 }
 

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/internal/events/callreport"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // newCallReports comes before the rooms and the cluster, which it uses only once they report or ask.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	httpapi "github.com/fjord-media/fjord/http"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // spanningWebhooks adds the methods with which spanning rooms order the closing events of earlier runs.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/node"
 )

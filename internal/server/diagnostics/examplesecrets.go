@@ -3,7 +3,7 @@ package diagnostics
 import (
 	"context"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 

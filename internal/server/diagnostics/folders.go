@@ -10,8 +10,8 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // maxNamedFiles keeps a year of nightly backups from filling the report.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // Addresses resolves host; an address stands for itself. There is at least one.

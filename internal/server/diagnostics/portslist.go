@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/ipscope"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // anyPort is the range of a port that the operating system chooses.

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/ipscope"
 	"github.com/fjord-media/fjord/internal/base/publicurl"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // ReachWarnings say why clients on other machines would not get through, though the

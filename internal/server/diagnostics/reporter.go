@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/server/domain"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -32,7 +32,7 @@ type Inputs struct {
 	// Cluster is a function because a cluster needs the request handlers before it can start.
 	Cluster  func() *cluster.Cluster
 	Node     *node.Node // nil without distribution
-	Rooms    *room.Local
+	Rooms    *roomactor.Local
 	Ready    func() error // why the node accepts no rooms, or nil
 	Media    *sfu.Engine  // nil without media
 	Monitor  *sfu.Monitor // nil without media

@@ -8,8 +8,8 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // questionRooms asks a node for the ids of its rooms: overview.RoomQuery and RoomList.

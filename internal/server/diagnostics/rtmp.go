@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"net/url"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/ipscope"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // RTMPURL is where encoders publish, or "" if RTMP is off.

@@ -2,7 +2,7 @@ package diagnostics
 
 import (
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/sfu"
 )
 
 // trunks are those of this node; none when rooms don't span.
@@ -18,7 +18,7 @@ func (s *Reporter) trunks() (list []overview.Trunk) {
 }
 
 // TrunkState is overview.LinkUp or overview.LinkDown.
-func TrunkState(t room.Trunk) string {
+func TrunkState(t sfu.TrunkStatus) string {
 	if t.Up {
 		return overview.LinkUp
 	}

@@ -2,7 +2,7 @@ package diagnostics
 
 import (
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 

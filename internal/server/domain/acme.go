@@ -16,8 +16,8 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/textfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // order is one request for a certificate, validated by one type of challenge.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/sandbox"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // fault is why an attempt failed, and what the operator can do.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 

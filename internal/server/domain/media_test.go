@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // mediaCase is a machine, its network and a name server.

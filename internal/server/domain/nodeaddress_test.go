@@ -17,8 +17,8 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 

@@ -9,7 +9,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 const (

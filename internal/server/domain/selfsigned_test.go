@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 func TestSelfSignedCertificateIsKept(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 

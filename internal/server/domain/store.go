@@ -11,9 +11,9 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/textfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // store keeps a key and its chain in one file, so that no crash can separate them. The path

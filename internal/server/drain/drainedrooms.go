@@ -4,13 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"github.com/fjord-media/fjord/config"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // drainedRooms are the rooms as a drain sees them: those that span go on elsewhere.
 type drainedRooms struct {
-	*room.Local
+	*roomactor.Local
 	opts *Options
 }
 

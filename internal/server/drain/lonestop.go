@@ -10,7 +10,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // loneStop is what a node without other media servers waits for after a signal. Such a node refuses

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // restartRetention is how long a quick restart makes rooms persistent. It covers a reboot. A room that has

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
-	"github.com/fjord-media/fjord/room"
 )
 
 // StopTime bounds the end of a server, but for its webhooks: `docker stop` and
@@ -42,7 +42,7 @@ type Options struct {
 	Spans        bool // rooms span nodes
 	Logger       *slog.Logger
 	Store        *statestore.Store // nil: the node runs in memory
-	Rooms        *room.Local
+	Rooms        *roomactor.Local
 	Participants *participant.Host
 	// Recordings have the files that a removal copies, and Holders all other data but the rooms.
 	Recordings *recordings.Service

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/clusterkey"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // The variables from which a key is derived. They are stored, in keyRecord.Source.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 

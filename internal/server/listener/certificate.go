@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/textfile"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // certificateEvery is how often the files of a certificate are looked at, at

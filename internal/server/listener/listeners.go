@@ -16,10 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/rules/devmode"
 	"github.com/fjord-media/fjord/internal/server/diagnostics"
 )

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/fjord-media/fjord/config"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 func TestProfilesNeedTheirSetting(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/logx"
@@ -21,11 +20,12 @@ import (
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
 	"github.com/fjord-media/fjord/internal/services/diskcopy"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Options are the parts of a node that a Service uses.

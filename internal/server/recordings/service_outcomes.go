@@ -7,8 +7,8 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
-	"github.com/fjord-media/fjord/room"
 )
 
 // settle takes every outcome of this node's uploads.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // questionStreams asks a node for its nodeStreams.

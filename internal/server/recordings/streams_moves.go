@@ -8,12 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/hls"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 const (
@@ -77,8 +76,8 @@ func (s *streams) expected(ctx context.Context, id string) bool {
 	if s.opts.Config.RoomRouting != config.RoutingSpanning {
 		return false
 	}
-	r, err := s.opts.Cluster().Hosted().Get(roomtype.WithAttendingPeers(ctx), room.ID(id)) // asks no other node
-	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS && !roomtype.WritesSegments(c) })
+	r, err := s.opts.Cluster().Hosted().Get(room.WithAttendingPeers(ctx), room.ID(id)) // asks no other node
+	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS && !room.WritesSegments(c) })
 }
 
 // sweep stores or deletes what earlier runs have left of streams that have ended.
@@ -91,7 +90,7 @@ func (s *streams) sweep(ctx context.Context) error {
 		}
 		s.relay.Expire()
 		s.Leftovers.Sweep(sweepTolerance, func(id, component string) bool {
-			r, err := s.opts.Cluster().Service().Get(roomtype.WithAttendingPeers(ctx), room.ID(id))
+			r, err := s.opts.Cluster().Service().Get(room.WithAttendingPeers(ctx), room.ID(id))
 			known := err == nil || errors.Is(err, room.ErrNotFound)
 			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })
 		})

@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/fjord-media/fjord/config"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/config"
 )
 
 // OpenStored returns a file of a stream that another node has stored, or the status 404 or 503. Without

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/room"
 )
 
 // RevokeRoom is cluster.Options.Revoke.

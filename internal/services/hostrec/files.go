@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Bucket reads the files of uploaded recordings.

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The names of the attributes, which the id of a component follows. They are the format host-recordings-1.

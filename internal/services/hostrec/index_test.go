@@ -13,8 +13,8 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
-	"github.com/fjord-media/fjord/room"
 )
 
 // lab is one room and its event log.

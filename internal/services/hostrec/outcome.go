@@ -10,9 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	pb "github.com/fjord-media/fjord/proto"
-	"github.com/fjord-media/fjord/room"
 )
 
 // An outcome reaches the room in two ways. The recording's node stores it at once, so that it outlasts the
@@ -62,7 +61,7 @@ func Note(ctx context.Context, rooms room.Service, e room.Event) error {
 	if id == "" || o.Retrying { // it could overtake the final outcome
 		return nil
 	}
-	r, err := rooms.Get(roomtype.WithAttendingPeers(ctx), e.Room())
+	r, err := rooms.Get(room.WithAttendingPeers(ctx), e.Room())
 	if err == nil && r.Attributes[startKey+id] != "" {
 		err = rooms.Moderate(ctx, r.ID, room.SetAttributes{Changes: map[string]string{outcomeKey + id: encode(o)}})
 	}

@@ -10,9 +10,9 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/room"
 )
 
 const commandRequest = "phone_calls"

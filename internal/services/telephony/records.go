@@ -13,9 +13,9 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // The directions of trunks and calls.

@@ -16,10 +16,10 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component/sip"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Errors, beside those of rooms and calls. The text of ErrInvalid is followed by the cause.

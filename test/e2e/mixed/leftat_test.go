@@ -9,13 +9,13 @@ import (
 
 	"github.com/pion/webrtc/v4"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
-	"github.com/fjord-media/fjord/room"
 )
 
 // timedCall has the media of its peers on one node, and the websockets of some on the other. Its

@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
-	"github.com/fjord-media/fjord/room"
 )
 
 // pauseRecovery is how long after a pause the media may take to return. After a crash, a LiveKit client needs 3.1 s.

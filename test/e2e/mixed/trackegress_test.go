@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 const roomWithTracks = `{"name":"talk","egress":{"tracks":{"filepath":"t.x"}}}`

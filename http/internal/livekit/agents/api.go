@@ -9,10 +9,9 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // API is livekit.AgentDispatchService.
@@ -39,7 +38,7 @@ func (a API) open(ctx context.Context, c auth.Claims, name string, create bool) 
 	if create {
 		return a.Rooms.Ensure(ctx, &lkpb.CreateRoomRequest{Name: name})
 	}
-	return a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(name))
+	return a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(name))
 }
 
 func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDispatchRequest) (*lkpb.AgentDispatch, error) {

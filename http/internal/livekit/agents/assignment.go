@@ -14,10 +14,9 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/base/run"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -111,7 +110,7 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 func (s *Service) waiting(ctx context.Context, o dispatch.Offer) (room.Room, *lkpb.AgentDispatch, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	r, err := s.cluster.Rooms.Get(roomtype.WithAttendingPeers(ctx), o.Room)
+	r, err := s.cluster.Rooms.Get(room.WithAttendingPeers(ctx), o.Room)
 	records := dispatch.Read(r)
 	if err == nil && !records.Waits(o.Dispatch, o.Job) {
 		err = errNotWaiting

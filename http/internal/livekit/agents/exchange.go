@@ -9,8 +9,8 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/room"
 )
 
 const request = "livekit_agents"

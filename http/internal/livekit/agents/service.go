@@ -17,9 +17,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/room"
 )
 
 // callLimit bounds a request to another node.
@@ -95,7 +94,7 @@ func (s *Service) Expected(ctx context.Context, id room.ID) bool {
 	if !hasWorkers {
 		return false
 	}
-	r, err := s.cluster.Rooms.Get(roomtype.WithAttendingPeers(ctx), id)
+	r, err := s.cluster.Rooms.Get(room.WithAttendingPeers(ctx), id)
 	records := dispatch.Read(r)
 	return err == nil && s.owner.ask(ctx, func() bool { return s.owner.dispatcher.Expects(records) })
 }

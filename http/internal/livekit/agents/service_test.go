@@ -13,8 +13,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 var admin = auth.Claims{Video: auth.Grant{RoomAdmin: true, Room: "a"}}

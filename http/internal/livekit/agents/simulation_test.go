@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // No dispatch ever gets a second job (fakeWorker.begin), and each has one in the end.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
-	"github.com/fjord-media/fjord/room"
 )
 
 func TestReadsFormat2(t *testing.T) {

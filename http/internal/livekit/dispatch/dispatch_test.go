@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
-	"github.com/fjord-media/fjord/room"
 )
 
 func sample(t *testing.T) room.Room {

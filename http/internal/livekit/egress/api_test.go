@@ -17,10 +17,9 @@ import (
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 // apiLab is the API of one node with the room "talk". Its components do not run and its webhooks are
@@ -70,7 +69,7 @@ func newAPILab(t *testing.T) *apiLab {
 	return l
 }
 
-func (l *apiLab) AddComponent(_ context.Context, _ room.ID, c roomtype.ComponentConfig) (room.Component, error) {
+func (l *apiLab) AddComponent(_ context.Context, _ room.ID, c room.ComponentConfig) (room.Component, error) {
 	if err := l.refusals[c.Type]; err != nil {
 		return room.Component{}, err
 	}
@@ -199,7 +198,7 @@ func TestRefusalsOfTheRoom(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { // the recording has started by then
 			l := newAPILab(t)
-			l.refusals = map[string]error{roomtype.ComponentRTMP: c.err}
+			l.refusals = map[string]error{room.ComponentRTMP: c.err}
 			l.refuses(`"fileOutputs":[{}],`+oneStream, c.want)
 		})
 	}
@@ -216,7 +215,7 @@ func TestOnlyRefusedGoogleSettingsLoseTheNameS3(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newAPILab(t)
-			l.refusals = map[string]error{roomtype.ComponentRecording: c.err}
+			l.refusals = map[string]error{room.ComponentRecording: c.err}
 			l.refuses(`"file":{}`, c.want)
 		})
 	}

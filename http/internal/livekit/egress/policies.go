@@ -9,10 +9,9 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/base/run"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -125,7 +124,7 @@ func (e enforcer) do(work func(context.Context)) {
 
 // read returns room.ErrNotFound also if another room has taken the name.
 func (e enforcer) read(ctx context.Context, p policy) (room.Room, error) {
-	in, err := e.rooms.Get(roomtype.WithAttendingPeers(ctx), p.Room)
+	in, err := e.rooms.Get(room.WithAttendingPeers(ctx), p.Room)
 	if err == nil && livekit.Room(string(in.ID), in.Attributes).Sid != p.SID {
 		err = room.ErrNotFound
 	}
@@ -194,7 +193,7 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 	}()
 
 	a := API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}}
-	_ = a.startUnattended(ctx, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []roomtype.ComponentConfig) error { // it reports a failure
+	_ = a.startUnattended(ctx, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
 		return a.add(ctx, first, configs)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
@@ -39,7 +39,7 @@ func TestWhenASubjectNeedsAnotherEgress(t *testing.T) {
 		"was stopped":             {output{Stage: component.Ended}, after, true},
 		"stopped before the join": {output{Stage: component.Ended}, before, false},
 	} {
-		r := newRecord(roomtype.ComponentRecording).with(roomtype.ComponentRecording, c.output)
+		r := newRecord(room.ComponentRecording).with(room.ComponentRecording, c.output)
 		if r.Stopped = c.stopped; r.covers(time.Unix(0, joined)) != c.covers {
 			t.Errorf("an egress that %s: want %t", name, c.covers)
 		}

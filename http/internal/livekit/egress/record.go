@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/component"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -28,10 +28,10 @@ const (
 
 // record is an egress, in the format egress-2. Its times are in Unix nanoseconds.
 type record struct {
-	Egress string      `json:"id"`
-	Room   roomtype.ID `json:"room"`
-	Info   []byte      `json:"info"` // the EgressInfo of the first response, as protobuf
-	Hooks  []hook      `json:"hooks,omitempty"`
+	Egress string  `json:"id"`
+	Room   room.ID `json:"room"`
+	Info   []byte  `json:"info"` // the EgressInfo of the first response, as protobuf
+	Hooks  []hook  `json:"hooks,omitempty"`
 	// Subject names the participant or the track for which the room's policy has started it. It is new in egress-2.
 	Subject string `json:"subject,omitempty"`
 	// Needed is when the room's owner has last found that subject in the room. It is new in egress-2.
@@ -121,7 +121,7 @@ func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < componen
 func (r record) alerts(before record) bool {
 	for kind, o := range r.Outputs {
 		was := before.Outputs[kind]
-		fileFails := kind != roomtype.ComponentRTMP && o.Error != "" && o.Error != was.Error && !o.NoMedia
+		fileFails := kind != room.ComponentRTMP && o.Error != "" && o.Error != was.Error && !o.NoMedia
 		if fileFails || o.Lasting > was.Lasting || !slices.Equal(o.failedDestinations(), was.failedDestinations()) {
 			return true
 		}
@@ -138,8 +138,8 @@ func (o output) failedDestinations() (list []int) {
 	return list
 }
 
-func (o output) isAmong(components []roomtype.Component) bool {
-	return slices.ContainsFunc(components, func(c roomtype.Component) bool { return c.ID == o.Component })
+func (o output) isAmong(components []room.Component) bool {
+	return slices.ContainsFunc(components, func(c room.Component) bool { return c.ID == o.Component })
 }
 
 // reportedItsEnd is false while a lost component may still return.
@@ -149,7 +149,7 @@ func (r record) reportedItsEnd() bool {
 
 // outlives reports whether a component runs although the application takes its egress for ended.
 // No application would stop that one, so it would record or broadcast the room unnoticed.
-func (r record) outlives(components []roomtype.Component) bool {
+func (r record) outlives(components []room.Component) bool {
 	runs := slices.ContainsFunc(slices.Collect(maps.Values(r.Outputs)), func(o output) bool { return o.isAmong(components) })
 	return runs && (r.Stopped != 0 || r.Told == component.Ended)
 }
@@ -160,7 +160,7 @@ func (r record) at(kind string, now time.Time) output {
 	if !o.lost() {
 		return o
 	}
-	if kind != roomtype.ComponentRTMP {
+	if kind != room.ComponentRTMP {
 		wait = lostFileWait
 	}
 	o.Stage, o.Left, o.Updated, o.Error = component.Ending, cmp.Or(o.Left, o.Missing), o.Missing, "the node that ran the egress has not reported its end"
@@ -208,9 +208,9 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 		}
 		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
 		switch kind {
-		case roomtype.ComponentRecording:
+		case room.ComponentRecording:
 			o.describeFile(info)
-		case roomtype.ComponentHLS:
+		case room.ComponentHLS:
 			o.describeSegments(info)
 		default:
 			o.describeStreams(info)

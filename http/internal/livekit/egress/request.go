@@ -11,7 +11,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/rtmp"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -149,13 +149,13 @@ func setNumbers(options map[string]any, numbers map[string]float64) {
 }
 
 // components translates the outputs, and adds their results to the first description of the egress.
-func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (list []roomtype.ComponentConfig, err error) {
+func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (list []room.ComponentConfig, err error) {
 	if r.file != nil {
 		o, name, err := r.recording(names)
 		if err != nil {
 			return nil, err
 		}
-		list, info.FileResults = append(list, roomtype.ComponentConfig{Type: roomtype.ComponentRecording, Options: o}), []*lkpb.FileInfo{{Filename: name}}
+		list, info.FileResults = append(list, room.ComponentConfig{Type: room.ComponentRecording, Options: o}), []*lkpb.FileInfo{{Filename: name}}
 	}
 	if r.stream != nil {
 		o, urls := r.encoding(), []any{}
@@ -163,7 +163,7 @@ func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (lis
 			urls, info.StreamResults = append(urls, url), append(info.StreamResults, &lkpb.StreamInfo{Url: rtmp.Shown(url)})
 		}
 		o["urls"] = urls
-		list = append(list, roomtype.ComponentConfig{Type: roomtype.ComponentRTMP, Options: o})
+		list = append(list, room.ComponentConfig{Type: room.ComponentRTMP, Options: o})
 	}
 	if r.segments() != nil {
 		config, err := r.segmentComponent(info, names)

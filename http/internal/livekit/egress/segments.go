@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -136,11 +136,11 @@ func segmentNamesOf(s *lkpb.SegmentedFileOutput, names meetingfile.Names) (n seg
 }
 
 // segmentComponent translates the output, and adds its result to the first description of the egress.
-func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names) (roomtype.ComponentConfig, error) {
+func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names) (room.ComponentConfig, error) {
 	s := r.segments()
 	n, err := segmentNamesOf(s, names)
 	if err != nil {
-		return roomtype.ComponentConfig{}, err
+		return room.ComponentConfig{}, err
 	}
 	info.SegmentResults = []*lkpb.SegmentsInfo{{PlaylistName: n.playlist, LivePlaylistName: n.live}}
 
@@ -152,7 +152,7 @@ func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names
 	if credentials := credentialsOf(s); credentials != nil {
 		o["s3"] = credentials
 	}
-	return roomtype.ComponentConfig{Type: roomtype.ComponentHLS, Options: o}, nil
+	return room.ComponentConfig{Type: room.ComponentHLS, Options: o}, nil
 }
 
 func (o output) describeSegments(info *lkpb.EgressInfo) {

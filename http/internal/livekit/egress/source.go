@@ -10,9 +10,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -35,7 +34,7 @@ type source struct {
 // awaitSource returns the request's room once it has the tracks that the request names.
 func (a API) awaitSource(ctx context.Context, r *request) (room.Room, error) {
 	for began := time.Now(); ; {
-		in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
+		in, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
 		if err != nil || r.source == nil {
 			return in, err
 		}

@@ -20,10 +20,9 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -174,7 +173,7 @@ func (t *Tracker) sweep(ctx context.Context, rooms room.Operations) {
 			if known.Told == component.Ended && known.reportedItsEnd() {
 				return
 			}
-			found, err := rooms.Get(roomtype.WithAttendingPeers(ctx), known.Room)
+			found, err := rooms.Get(room.WithAttendingPeers(ctx), known.Room)
 			if err != nil && !errors.Is(err, room.ErrNotFound) {
 				return
 			}

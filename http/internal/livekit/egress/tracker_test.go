@@ -18,10 +18,10 @@ import (
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // cluster has nodes that call each other directly, and one room.

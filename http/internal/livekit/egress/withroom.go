@@ -12,9 +12,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // requestOfRoom reads the egress of a new room, under that room's name.
@@ -74,7 +73,7 @@ func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.Create
 		return err
 	}
 	own, err := a.hooksOf(ctx, r.Webhooks)
-	return cmp.Or(failure, a.startUnattended(ctx, r, record{Hooks: own}, roomSID, func(first record, configs []roomtype.ComponentConfig) error {
+	return cmp.Or(failure, a.startUnattended(ctx, r, record{Hooks: own}, roomSID, func(first record, configs []room.ComponentConfig) error {
 		if err != nil {
 			return err
 		}
@@ -84,7 +83,7 @@ func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.Create
 
 // startUnattended starts an egress for which no application may be waiting, so the list, the webhooks
 // and the log have its failure. Its record has the Hooks and the Subject of base.
-func (a API) startUnattended(ctx context.Context, r request, base record, roomSID string, launch func(record, []roomtype.ComponentConfig) error) error {
+func (a API) startUnattended(ctx context.Context, r request, base record, roomSID string, launch func(record, []room.ComponentConfig) error) error {
 	first, configs, failure := r.plan(roomSID, base.Hooks)
 	if failure != nil { // Check has passed, so a sid or an identity has made a path too long
 		first = r.unplanned(roomSID, base.Hooks)
@@ -109,7 +108,7 @@ func (a API) startUnattended(ctx context.Context, r request, base record, roomSI
 func (r request) unplanned(roomSID string, hooks []hook) record {
 	info := r.newInfo(roomSID, time.Now())
 	encoded, _ := proto.Marshal(info) // its texts have come from protobuf
-	outputs := map[string]output{roomtype.ComponentRecording: {Stage: component.Starting, Updated: info.StartedAt}}
+	outputs := map[string]output{room.ComponentRecording: {Stage: component.Starting, Updated: info.StartedAt}}
 	return record{Egress: info.EgressId, Room: rooms.ID(r.RoomName), Info: encoded, Hooks: hooks, Outputs: outputs}
 }
 
@@ -126,8 +125,8 @@ func (r record) failed(cause error, now time.Time) record {
 	return r
 }
 
-func (a API) launchInNewRoom(ctx context.Context, r request, first record, configs []roomtype.ComponentConfig) error {
-	in, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), first.Room)
+func (a API) launchInNewRoom(ctx context.Context, r request, first record, configs []room.ComponentConfig) error {
+	in, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), first.Room)
 	if err != nil {
 		return err
 	}

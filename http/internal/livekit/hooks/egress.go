@@ -8,8 +8,8 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/webhook"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // OfEgress is the webhook for an egress's status. Its id depends only on the egress, the status and the URL,

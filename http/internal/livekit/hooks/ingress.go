@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // OfIngress is the webhook for the start or the end of a stream. Its id is the same on every node.

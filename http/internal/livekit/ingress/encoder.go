@@ -11,11 +11,10 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 const kind = "ingress"
@@ -57,7 +56,7 @@ func (e *Encoder) EnsureRoom(ctx context.Context) (err error) {
 	if all := e.service.rooms; e.service.options.AutoCreate {
 		in, err = all.Ensure(ctx, &lkpb.CreateRoomRequest{Name: e.Room})
 	} else {
-		in, err = all.Service.Get(roomtype.WithAttendingPeers(ctx), e.RoomID())
+		in, err = all.Service.Get(room.WithAttendingPeers(ctx), e.RoomID())
 	}
 	e.roomSID = livekit.Room(string(in.ID), in.Attributes).Sid
 	if err == nil && e.Input == lkpb.IngressInput_RTMP_INPUT {

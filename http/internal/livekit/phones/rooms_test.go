@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 type createdRooms struct {

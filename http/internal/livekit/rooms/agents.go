@@ -3,9 +3,9 @@ package rooms
 import (
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // RecreatedAttribute marks a room that a reconnecting client has created. Its agents may reconnect too.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // leavingClient has one room, and ends the request as soon as that is created.

@@ -15,11 +15,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // AgentsAttribute has the agents that a room's creation has requested, as JSON of []*lkpb.RoomAgentDispatch.
@@ -94,7 +93,7 @@ func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Ro
 		return room.Room{}, err
 	}
 	get := func(ctx context.Context) (room.Room, error) {
-		return r.Service.Get(roomtype.WithAttendingPeers(ctx), cfg.RoomID)
+		return r.Service.Get(room.WithAttendingPeers(ctx), cfg.RoomID)
 	}
 	creation := ensure.Creation{Config: cfg, Check: r.Check}
 	if req.GetEgress() != nil {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestEachNameHasItsOwnID(t *testing.T) {

@@ -12,9 +12,8 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -50,7 +49,7 @@ func (s service) sendData(ctx context.Context, id room.ID, req *lkpb.SendDataReq
 
 // receivers are the connected peers that a request names.
 func (s service) receivers(ctx context.Context, id room.ID, req *lkpb.SendDataRequest) ([]rooms.Participant, error) {
-	r, err := s.Service.Get(roomtype.WithAttendingPeers(ctx), id)
+	r, err := s.Service.Get(room.WithAttendingPeers(ctx), id)
 	return slices.DeleteFunc(rooms.Participants(r), func(p rooms.Participant) bool {
 		return p.Peer == nil || !slices.Contains(req.DestinationIdentities, p.Name()) && !slices.Contains(req.DestinationSids, p.Participant().Sid)
 	}), err

@@ -13,10 +13,9 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -116,7 +115,7 @@ func (s service) read(ctx context.Context, ids map[room.ID]bool) (found []room.R
 		return slices.DeleteFunc(found, func(r room.Room) bool { return len(ids) > 0 && !ids[r.ID] }), err
 	}
 	for id := range ids {
-		if r, err := s.Service.Get(roomtype.WithAttendingPeers(ctx), id); err == nil {
+		if r, err := s.Service.Get(room.WithAttendingPeers(ctx), id); err == nil {
 			found = append(found, r)
 		} else if !errors.Is(err, room.ErrNotFound) {
 			return nil, err
@@ -129,7 +128,7 @@ func (s service) updateMetadata(ctx context.Context, id room.ID, req *lkpb.Updat
 	if err := rooms.CheckMetadata(req.Metadata); err != nil {
 		return nil, err
 	}
-	r, err := s.Service.Get(roomtype.WithAttendingPeers(ctx), id)
+	r, err := s.Service.Get(room.WithAttendingPeers(ctx), id)
 	if err == nil {
 		err = s.do(ctx, id, room.SetAttributes{Changes: map[string]string{livekit.MetadataAttribute: req.Metadata}})
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // fixedRoom records the actions, and never changes. Of its peers, only ana uses a LiveKit SDK.

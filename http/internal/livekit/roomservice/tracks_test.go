@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 // mutedRoom has one track, which its peer and the server can each mute. Its peer obeys any command as an unmute.

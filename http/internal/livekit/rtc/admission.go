@@ -10,12 +10,11 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	roomtype "github.com/fjord-media/fjord/internal/rooms/roomtype"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 const (
@@ -138,7 +137,7 @@ func (a Admission) resume(ctx context.Context, j *join, sid string) (room.Peer, 
 
 // currentSID is for a resume that names none, as those of older Swift SDKs do.
 func (a Admission) currentSID(ctx context.Context, j *join) (string, error) {
-	r, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), j.room)
+	r, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), j.room)
 	if err != nil {
 		return "", cmp.Or(a.checkRevocations(j), err)
 	}
@@ -165,7 +164,7 @@ func (a Admission) validate(ctx context.Context, j *join) error {
 }
 
 func (a Admission) checkPlace(ctx context.Context, j *join) error {
-	r, err := a.Rooms.Service.Get(roomtype.WithAttendingPeers(ctx), j.room)
+	r, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), j.room)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
-	"github.com/fjord-media/fjord/room"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // LimitRights returns the claims that still count in the server API. A participant's token that is outdated for

@@ -22,13 +22,14 @@ import (
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/silentmedia"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
-	"github.com/fjord-media/fjord/room"
 )
 
 var testKeys = auth.Keys{{Name: "key", Secret: "secret"}}
@@ -47,8 +48,8 @@ type media struct {
 	send   func([]byte)
 }
 
-func (m *media) NewRoom(room.MediaRoomOptions) (room.MediaRoom, error) { return m, nil }
-func (m *media) AddPeer(room.MediaPeerOptions) (room.MediaPeer, error) {
+func (m *media) NewRoom(roomactor.MediaRoomOptions) (roomactor.MediaRoom, error) { return m, nil }
+func (m *media) AddPeer(roomactor.MediaPeerOptions) (roomactor.MediaPeer, error) {
 	return &media{frames: m.frames}, nil
 }
 func (m *media) Attach(send func([]byte))   { m.send = send }
@@ -69,7 +70,7 @@ func (m *media) Receive(frame []byte) error {
 
 // lab has real rooms and websockets.
 type lab struct {
-	*room.Local
+	*roomactor.Local
 	t        *testing.T
 	ctx      context.Context
 	handler  *Handler
@@ -105,7 +106,7 @@ func start(t *testing.T, autoCreate bool) *lab {
 	l, text := &lab{t: t, ctx: ctx, frames: make(chan livekit.Inbound, 100)}, &logtest.Buffer{}
 	system, err := actor.Start(ctx, "rtc", nil)
 	l.must(err)
-	l.Local = room.NewLocal(room.LocalOptions{System: system, Media: &media{frames: l.frames}, Events: func(e room.Event) {
+	l.Local = roomactor.NewLocal(roomactor.LocalOptions{System: system, Media: &media{frames: l.frames}, Events: func(e room.Event) {
 		if deleted, _ := e.(room.PeerDeleted); deleted.Requested {
 			l.removals.Add(deleted.Peer, 1)
 		}

@@ -3,8 +3,8 @@ package rtc
 import (
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
-	"github.com/fjord-media/fjord/room"
 )
 
 // Limits of requests. The dialect notices if it needs one that is no longer there.

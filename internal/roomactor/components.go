@@ -1,0 +1,91 @@
+package roomactor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/room"
+)
+
+// AddComponent implements room.Service.
+func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+	r, err := l.Get(room.WithAttendingPeers(ctx), id)
+	if err != nil {
+		return room.Component{}, err
+	}
+	request, err := l.checkComponent(r.Config, cfg)
+	if err != nil {
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
+	if failure := l.store.Writes().Failure; failure != nil && r.Config.Persistent { // the component would report an egress before it is taken back
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w: %w", cfg.Type, id, room.ErrNotStored, failure)
+	}
+	cancel, err := component.Admit(ctx, request.kind, request.id, request.config.Options)
+	if err != nil {
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
+	v, err := l.change(ctx, id, request)
+	if errors.Is(err, room.ErrNotStored) { // the client does not learn its id
+		_, _ = l.ask(context.WithoutCancel(ctx), id, deleteComponent{request.id}) // if it was added
+	}
+	if err != nil {
+		cancel()
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
+	return v.(room.Component), nil
+}
+
+// checkComponent may read files, so it runs outside of the room's actor.
+func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig) (request addComponent, err error) {
+	request = addComponent{id: string(room.NewID()), config: cfg, kind: l.kinds[cfg.Type]}
+	if request.kind == nil {
+		return request, room.ErrComponentsDisabled
+	}
+	if room.RuleOfComponent(cfg.Type).Subscribes && !room.NamesDirectory(roomConfig.RoomID) {
+		return request, room.ErrInvalidID
+	}
+	if err := cfg.CheckLimits(); err != nil {
+		return request, err
+	}
+	if cfg.Type == room.ComponentFile || cfg.Type == room.ComponentHLS || cfg.Type == room.ComponentRecording {
+		request.config.Options = withRoomCodec(cfg.Options, roomConfig)
+	}
+	request.properties, err = request.kind.Check(request.config.Options)
+	return request, err
+}
+
+// DeleteComponent implements room.Service.
+func (l *Local) DeleteComponent(ctx context.Context, id room.ID, component string) error {
+	return l.askComponent(ctx, id, component, deleteComponent{component})
+}
+
+// Subscribe implements room.Service.
+func (l *Local) Subscribe(ctx context.Context, id room.ID, component string, origins []string) error {
+	if err := room.CheckOrigins(origins); err != nil {
+		return err
+	}
+	return l.askComponent(ctx, id, component, subscribeComponent{component, origins})
+}
+
+// Dial implements room.Service.
+func (l *Local) Dial(ctx context.Context, id room.ID, component, phoneNumber string) error {
+	return l.askComponent(ctx, id, component, callComponent{id: component, number: phoneNumber})
+}
+
+// EndCall implements room.Service.
+func (l *Local) EndCall(ctx context.Context, id room.ID, component string) error {
+	return l.askComponent(ctx, id, component, callComponent{id: component, hangUp: true})
+}
+
+func (l *Local) askComponent(ctx context.Context, id room.ID, component string, msg any) error {
+	ask := l.change
+	if _, transient := msg.(callComponent); transient {
+		ask = l.ask
+	}
+	if _, err := ask(ctx, id, msg); err != nil {
+		return fmt.Errorf("component %s of room %s: %w", component, id, err)
+	}
+	return nil
+}

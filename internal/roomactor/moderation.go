@@ -1,0 +1,100 @@
+package roomactor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/sfu"
+)
+
+// Moderate implements room.Service.
+func (l *Local) Moderate(ctx context.Context, id room.ID, action room.Action) error {
+	ask := l.change
+	switch action.(type) {
+	case room.SendMessage, room.SendPacket: // nothing is stored
+		ask = l.ask
+	}
+	if _, err := ask(ctx, id, action); err != nil {
+		return fmt.Errorf("moderate room %s: %w", id, err)
+	}
+	return nil
+}
+
+// act leaves an action to the record, unless it is for the media.
+func (r *roomActor) act(self *actor.Self, action room.Action) error {
+	switch a := action.(type) {
+	case room.SendMessage:
+		return r.sendMessage(a)
+	case room.SendPacket:
+		return r.sendPacket(a)
+	case room.Recreate:
+		return r.recreate(self, a)
+	case room.Absorb:
+		return r.absorb(self, a)
+	case room.MuteTrack:
+		action = r.entry.withSource(a)
+	case room.Retain:
+		if r.entry.local.stopped.Load() { // StopAll has decided which rooms it keeps
+			return room.ErrUnreachable
+		}
+	}
+	return r.edit(self, func(e *roomrecord.Edit) error { return e.Do(action) })
+}
+
+// WithSource extends an action to the source of its track, such as the microphone, if the media of
+// the local room have that track.
+func (l *Local) WithSource(id room.ID, a room.MuteTrack) room.MuteTrack {
+	if e, ok := l.rooms.get(id); ok {
+		return e.withSource(a)
+	}
+	return a
+}
+
+func (e *entry) withSource(a room.MuteTrack) room.MuteTrack {
+	if media := e.startedMedia(); media != nil {
+		return room.WithSource(a, media.MutedSource(a.Peer, a.Track))
+	}
+	return a
+}
+
+func (r *roomActor) sendMessage(a room.SendMessage) error {
+	media := r.entry.startedMedia()
+	switch sent := media != nil && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {
+	case sent || media == nil && a.Peer == "":
+		return nil
+	case a.Peer == "":
+		return room.ErrMessageBacklog
+	case !r.members.shows(a.Peer):
+		return room.ErrPeerNotFound
+	}
+	return room.ErrPeerNotConnected
+}
+
+// withSpeech marks the tracks on which somebody speaks. That changes too often to be part of the
+// room's state.
+func (e *entry) withSpeech(r room.Room) room.Room {
+	media := e.startedMedia()
+	if media == nil {
+		return r
+	}
+	speaking := media.Speaking()
+	if len(speaking) > 0 {
+		r.Peers = slices.Clone(r.Peers)
+	}
+	for _, t := range speaking {
+		i := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return p.ID == t.Owner() })
+		if i < 0 {
+			continue
+		}
+		p := &r.Peers[i]
+		if j := findTrack(p.Tracks, t.ID()); j >= 0 {
+			p.Tracks = slices.Clone(p.Tracks)
+			p.Tracks[j].Speaking = true
+		}
+	}
+	return r
+}
