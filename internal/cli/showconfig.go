@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/fjord-media/fjord/internal/server"
+	"github.com/fjord-media/fjord/internal/server/presetname"
 )
 
 // runConfig checks the configuration and prints what is in effect.
@@ -21,7 +22,7 @@ func runConfig(c call) int {
 	}
 
 	// The settings may be meant for another machine, so this is no failure.
-	if err := server.NamePresetNode(context.Background(), &cfg.Dist, slog.New(slog.DiscardHandler)); err != nil {
+	if err := presetname.Assign(context.Background(), &cfg.Dist, slog.New(slog.DiscardHandler)); err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "The node's address is unknown; for a running node, `fjord check` shows it:", err)
 	}
 	if err := cfg.Print(c.stdout); err != nil {

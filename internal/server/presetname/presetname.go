@@ -1,4 +1,5 @@
-package server
+// Package presetname finds the name of a node in a cluster that FJ_CLUSTER_SERVERS describes.
+package presetname
 
 import (
 	"context"
@@ -27,9 +28,9 @@ const (
 	natProbeLimit     = time.Second
 )
 
-// NamePresetNode names a node with FJ_CLUSTER_SERVERS after its address in that list. It also limits
+// Assign names a node with FJ_CLUSTER_SERVERS after its address in that list. It also limits
 // discovery to one address family, or a server with two addresses would count as two nodes.
-func NamePresetNode(ctx context.Context, d *config.Dist, log *slog.Logger) error {
+func Assign(ctx context.Context, d *config.Dist, log *slog.Logger) error {
 	if len(d.Servers) == 0 || !d.Enabled || !d.Uses(config.StrategyDNS) || d.SRVHosts || slices.Contains(d.ResourceTypes, "srv") {
 		return nil
 	}
