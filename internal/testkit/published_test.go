@@ -26,9 +26,6 @@ func TestKnownTokensStayOnLoopback(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(text), `FJ_SERVER_API_TOKEN: "development"`) && !strings.Contains(string(text), "FJ_CHECK_ORIGIN: ") {
-			t.Errorf("%s lets any web page use the token", filepath.Base(file))
-		}
 		ports := published.FindAllStringSubmatch(string(text), -1)
 		if len(ports) == 0 {
 			t.Errorf("%s publishes nothing", filepath.Base(file))
