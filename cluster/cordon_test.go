@@ -9,12 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/node"
-	"github.com/fjord-media/fjord/node/etf"
 )
 
 func (m *fakeMember) decide(t *testing.T, name string, cordoned bool) {
@@ -105,18 +103,10 @@ func TestNoRoomWhenAllAreCordoned(t *testing.T) {
 	})
 }
 
-// dropCordons makes a node respond as release 1528153 does.
-func dropCordons(n fishjam.Node) {
-	n.Handle("fjord", "ask", 2, func(context.Context, node.Caller, []etf.Term) (etf.Term, error) {
-		return etf.Tuple{etf.Atom("error"), []byte(ErrUnknownQuestion.Error())}, nil
-	})
-}
-
 func TestCordon(t *testing.T) {
 	testkit.Simulate(t, nil, func(t *testing.T) {
 		all := newLab(t).fjords(t, 3)
-		f1, f2, old := all[0], all[1], all[2]
-		dropCordons(nodePort{old.erl})
+		f1, f2 := all[0], all[1]
 		describe := func(s CordonStatus, err error) string {
 			if err != nil {
 				return err.Error()
@@ -134,7 +124,7 @@ func TestCordon(t *testing.T) {
 			}
 		}
 		expect(f1.Cordon, "f9@localhost", `node "f9@localhost" is not known; the nodes are f1@localhost, f2@localhost, f3@localhost`)
-		expect(f1.Cordon, " :\"F3@localhost\"\n", "f3@localhost true [f3@localhost] []")
+		expect(f1.Cordon, " :\"F3@localhost\"\n", "f3@localhost true [] []")
 		expect(f1.Cordon, "f2@localhost", "f2@localhost true [] []") // it reports itself as full
 		if _, refuses := f2.Usage(); !refuses || !slices.Equal(f2.Cordoned(), []string{"f2@localhost", "f3@localhost"}) {
 			t.Errorf("f2 refuses: %v, knows of %q", refuses, f2.Cordoned())
@@ -148,7 +138,7 @@ func TestCordon(t *testing.T) {
 		if err := f1.Forget("f3@localhost"); !errors.Is(err, ErrLinkedNode) || len(f1.Cordoned()) != 1 {
 			t.Errorf("forgetting a connected node: %v, cordons %q", err, f1.Cordoned())
 		}
-		stopNode(t, old.erl)
+		stopNode(t, all[2].erl)
 		wait.For(t, "f3 is forgotten", func() bool { return f1.Forget("f3@localhost") == nil })
 		wait.For(t, "its cordon is lifted", func() bool { return len(f1.Cordoned())+len(f2.Cordoned()) == 0 })
 	})

@@ -381,6 +381,13 @@ func (l *fakeLocal) Usage() room.Usage {
 	return room.Usage{Rooms: len(l.rooms), ForwardedTracks: l.tracks}
 }
 
+func (l *fakeLocal) Life(ctx context.Context, id room.ID) (int64, error) {
+	_, err := l.Get(ctx, id)
+	return 0, err
+}
+
+func (*fakeLocal) Moderate(context.Context, room.ID, room.Action) error { return room.ErrNoModeration }
+
 func (*fakeLocal) PeerCount() int { return 0 }
 
 func (l *fakeLocal) Draining() bool {
@@ -435,7 +442,7 @@ func (f *fakeNet) addMember(t testing.TB, name string) *fakeMember {
 	if err != nil {
 		t.Fatal(err)
 	}
-	handler.Requests, handler.Ready = c.cordonSync.Handlers(), func() bool { return true }
+	handler.Ready = func() bool { return true }
 	handler.Advertised = fishjam.Info{Version: "test", Address: m.local.address}
 	server := fishjam.Serve(n, handler, func() etf.Pid { return etf.Pid{Node: etf.Atom(name)} }, log)
 	for _, d := range fishjam.Dialects() {

@@ -55,11 +55,11 @@ func TestRevocationsOutlastRestartsInTheirOrder(t *testing.T) {
 
 func TestStoredIdentitiesAreConcealed(t *testing.T) {
 	folder, key := t.TempDir(), admit.SubjectKey("r", "ana")
-	for start, want := range []string{"", key, admit.ConcealKey(key)} {
+	for start := range 3 {
 		s, a := openIn(t, folder)
 		if start == 0 {
 			s.storeRevocation(key, 5) // as release 0.4.0 does
-		} else if sent := a.Deletions.Latest(9); a.Deletions.Until(key) != 5 || len(sent) != 1 || sent[0].Key != want {
+		} else if sent := a.Deletions.Latest(9); a.Deletions.Until(key) != 5 || len(sent) != 1 || sent[0].Key != admit.ConcealKey(key) {
 			t.Errorf("start %d: other nodes get %+v", start, sent)
 		}
 		if err := s.opts.Store.Close(t.Context()); err != nil {

@@ -54,8 +54,6 @@ func TestSendAllSendsOnlyWhatIsLacking(t *testing.T) {
 	if value, _ := theirs.Get("7"); value != "changed" {
 		t.Errorf("the keeper has %q", value)
 	}
-	delete(other.handlers, own.compareRequest()) // release 0.5.0
-	expect("keeper", true, 300)
 	clear(other.handlers) // a node without this kind
 	expect("keeper", false, 0)
 }

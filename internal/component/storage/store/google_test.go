@@ -140,7 +140,7 @@ func TestGoogleUploadContinuesAfterARestart(t *testing.T) {
 	n.stop()
 
 	journal, err := os.ReadFile(filepath.Join(n.root, "streams", "r", "one", "upload.json"))
-	if err != nil || bytes.Contains(journal, []byte("PRIVATE")) || !bytes.Contains(journal, []byte(`"version":5`)) {
+	if err != nil || bytes.Contains(journal, []byte("PRIVATE")) || !bytes.Contains(journal, []byte(`"version":6`)) {
 		t.Fatalf("%v: %s", err, journal)
 	}
 
