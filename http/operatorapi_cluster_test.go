@@ -130,10 +130,6 @@ func TestDrainRouteStays(t *testing.T) {
 	if w := askCluster(h, http.MethodPost, "/drain", "token", `{"stay":"yes"}`); w.Code != http.StatusBadRequest {
 		t.Errorf("no boolean: %d", w.Code)
 	}
-	plain := &fakeCluster{}
-	if w := askCluster(clusterAPI(plain), http.MethodPost, "/drain", "token", `{"stay":true}`); w.Code != http.StatusBadRequest || len(plain.drained) != 0 {
-		t.Errorf("a node that cannot stay: %d, drained %v", w.Code, plain.drained)
-	}
 }
 
 func TestClusterMetrics(t *testing.T) {

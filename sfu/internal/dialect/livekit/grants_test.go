@@ -50,7 +50,7 @@ func TestBackendsRestrictionReachesTheRefreshToken(t *testing.T) {
 	})
 	c.frame(lk.EncodeHello(lk.Hello{Profile: c.hello.Profile, Permission: everything(), Continues: true}))
 	restricted.CanUpdateMetadata = false
-	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Permission: restricted}}.Encode()})
+	c.room(dialect.PermissionsChanged{Permissions: c.call().self.Permissions, Grants: lk.Further(restricted)})
 	if latest == nil || !proto.Equal(latest.Permission, restricted) {
 		t.Errorf("%+v", latest)
 	}
