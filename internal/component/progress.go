@@ -55,6 +55,24 @@ type Progress struct {
 	// Of segments, which have the three fields above from Active on. Location is that of their playlist.
 	LiveLocation string
 	Segments     int
+	// Files are stored, and belong to the output whatever later reports say. They may include the one at
+	// Location. A report without a Stage only adds them.
+	Files []File
+}
+
+// File is a stored file or playlist of an output. Its JSON is part of the format egress-3.
+type File struct {
+	// Name is the key in the bucket, or without one the path below the export folder.
+	Name     string `json:"name"`
+	Location string `json:"location"` // as in Progress
+	Began    int64  `json:"began"`    // the time of its first sample, in Unix nanoseconds
+	Duration int64  `json:"duration"` // in nanoseconds
+	Size     int64  `json:"size,omitempty"`
+	Segments int    `json:"segments,omitempty"`
+	// Note says why the output has this file beside the requested one.
+	Note string `json:"note,omitempty"`
+	// Spare says that the file repeats the requested one, in case another run replaces that.
+	Spare bool `json:"spare,omitempty"`
 }
 
 // Destination is the state of one server of a stream. Its times are in Unix nanoseconds. Its JSON is

@@ -26,7 +26,7 @@ const (
 	lostStreamWait, lostFileWait = 30 * time.Second, time.Hour
 )
 
-// record is an egress, in the format egress-2. Its times are in Unix nanoseconds.
+// record is an egress, in the format egress-3. Its times are in Unix nanoseconds.
 type record struct {
 	Egress string  `json:"id"`
 	Room   room.ID `json:"room"`
@@ -75,6 +75,8 @@ type output struct {
 	// Of segments. Location is that of their playlist.
 	LiveLocation string `json:"liveLocation,omitempty"`
 	Segments     int    `json:"segments,omitempty"`
+
+	Files []component.File `json:"files,omitempty"` // by location
 }
 
 // ID implements sharedrecord.Record.
@@ -93,6 +95,7 @@ func (r record) Merged(other record) record {
 			return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated), len(x.Problem)-len(y.Problem), len(x.Destinations)-len(y.Destinations))
 		})
 		o.Component, o.Began, o.Left, o.Missing = max(a.Component, b.Component), earliest(a.Began, b.Began), earliest(a.Left, b.Left), max(a.Missing, b.Missing)
+		o.Files = mergedFiles(a.Files, b.Files)
 		r.Outputs[kind] = o
 	}
 	return r
@@ -207,6 +210,9 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 			failures = append(failures, o.Error)
 		}
 		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
+		for _, f := range o.further() {
+			problems, noMedia, delivered = append(problems, f.Note), false, true
+		}
 		switch kind {
 		case room.ComponentRecording:
 			o.describeFile(info)
@@ -267,6 +273,12 @@ func (o output) describeFile(info *lkpb.EgressInfo) {
 		if len(info.StreamResults) == 0 {
 			info.Result = &lkpb.EgressInfo_File{File: f}
 		}
+	}
+
+	for _, f := range o.further() {
+		info.FileResults = append(info.FileResults, &lkpb.FileInfo{
+			Filename: f.Name, StartedAt: f.Began, EndedAt: f.Began + f.Duration, Location: f.Location, Size: f.Size, Duration: f.Duration,
+		})
 	}
 }
 

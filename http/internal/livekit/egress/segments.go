@@ -163,4 +163,11 @@ func (o output) describeSegments(info *lkpb.EgressInfo) {
 			info.Result = &lkpb.EgressInfo_Segments{Segments: s}
 		}
 	}
+
+	for _, f := range o.further() {
+		info.SegmentResults = append(info.SegmentResults, &lkpb.SegmentsInfo{
+			PlaylistName: f.Name, PlaylistLocation: f.Location, StartedAt: f.Began, EndedAt: f.Began + f.Duration,
+			Size: f.Size, Duration: f.Duration, SegmentCount: int64(f.Segments),
+		})
+	}
 }

@@ -73,7 +73,11 @@ func (t *Tracker) Report(p component.Progress) {
 	o := output{
 		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
-		LiveLocation: p.LiveLocation, Segments: p.Segments,
+		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files,
+	}
+	if p.Stage == 0 { // every other field loses in a merge
+		o = given.Record.Outputs[given.Output]
+		o.Files = p.Files
 	}
 	for _, fault := range p.Faults {
 		o.Faults = append(o.Faults, textOf(fault))
@@ -116,6 +120,8 @@ func (t *Tracker) tell(change record, now time.Time) {
 	case stage <= max(r.Told, component.Starting):
 		if r.Told != component.Ended && len(before) > 0 && r.alerts(before[0]) {
 			t.send(r, "egress_updated", r.updated(now), now)
+		} else if r.Told == component.Ended && len(before) > 0 && r.countFurther() > before[0].countFurther() {
+			t.send(r, "egress_updated", int64(r.countFurther()), now)
 		}
 	case stage == component.Ended:
 		t.send(r, "egress_ended", 0, now)
