@@ -6,6 +6,9 @@ import "time"
 // means nothing to them.
 const EgressOption = "egress"
 
+// KeepExistingOption is true for an egress that its room has started. It takes another name rather than replace an object.
+const KeepExistingOption = "keepExisting"
+
 // SegmentsProperty is true for a component hls that is an egress. It is not the stream that the room's routes serve.
 const SegmentsProperty = "segments"
 

@@ -135,6 +135,9 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	}
 	if text, ok := given[component.EgressOption].(string); ok {
 		options[component.EgressOption] = text
+		if given[component.KeepExistingOption] == true {
+			options[component.KeepExistingOption] = true
+		}
 	}
 	if text, ok := given[component.SelectionOption].(string); ok {
 		options[component.SelectionOption] = text

@@ -14,6 +14,7 @@ func (f *frontend) openEgress() (err error) {
 		f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
 			Records: f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
 			URL:     string(f.cfg.LiveKit.WebhookURL), Allow: addressrule.Rule(f.cfg.WebhookAllow), Append: f.delivery.Hooks.Append,
+			Uploads: f.recordings.Uploads,
 		})
 	}
 	return err

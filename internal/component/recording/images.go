@@ -36,7 +36,7 @@ func (r *recording) writeImages() {
 		name := stillStem + "_" + suffix
 		err := r.folder.replace(name, <-r.images)
 		if err == nil && q.order.ImagePrefix != "" && q.kind.Uploads.Foreign(q.options["credentials"]) == nil && !q.kind.Environment {
-			err = q.kind.Library.export(r.folder, name, q.order.ImagePrefix+suffix)
+			err = q.kind.Library.export(r.folder, name, r.imageKey(suffix))
 		}
 		r.problems.Report("images", err)
 	}

@@ -47,37 +47,6 @@ func (j Joiner) target(d order) *store.Target {
 	return cmp.Or(j.Uploads.Foreign(d.Options["credentials"]), j.Uploads.Environment())
 }
 
-// key is that of the file in the bucket, or without one its path below ExportFolder. A recording
-// that continues after it has counted as ended gets a second file, which must not replace the first.
-func key(job ledger.Job) string {
-	d := readOrder(job.Order)
-	if d.Path == "" || len(job.Joined) == 0 {
-		return d.Path
-	}
-	return secondKey(d.Path, job.Part)
-}
-
-func secondKey(first, part string) string {
-	extension := path.Ext(first)
-	return strings.TrimSuffix(first, extension) + Started(part).Format("_20060102150405") + extension
-}
-
-// alternativeKey keeps a file that lacks a part from replacing a preliminary file, which may be the
-// only copy of that part. The node that has uploaded it may have had no other node to tell.
-// With a write-only policy, the store must support If-None-Match to report that the first key is taken.
-func alternativeKey(job ledger.Job) string {
-	if !job.Lacking || key(job) == "" || len(job.Joined) > 0 {
-		return ""
-	}
-	return secondKey(key(job), job.Part)
-}
-
-// bucketKey is key, or without a chosen path the key beside the files of the job's part.
-func bucketKey(job ledger.Job) string {
-	d := readOrder(job.Order)
-	return cmp.Or(key(job), path.Join(d.Prefix, job.Room, job.Part, d.name()))
-}
-
 // inputs are the composed files of a recording that can be read, and why others are missing.
 type inputs struct {
 	parts   []string
@@ -129,7 +98,7 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 		return r, err
 	}
 	if f.link(d.name()); j.target(d) == nil && key(job) != "" {
-		if err := j.Library.export(f, d.name(), key(job)); err != nil {
+		if err := j.Library.export(f, d.name(), j.Library.exportKey(f, job)); err != nil {
 			in.faults = append(in.faults, err.Error())
 		}
 	}

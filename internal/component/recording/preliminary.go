@@ -60,8 +60,12 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.WebM {
 		job.Order = asWebM(job.Order)
 	}
-	d, to := readOrder(job.Order), cmp.Or(alternativeKey(job), bucketKey(job))
-	if err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), to, name); err != nil {
+	d, to, alternative := readOrder(job.Order), bucketKey(job), alternativeKey(job)
+	if job.Lacking { // also in a store that cannot tell whether a key is taken
+		to, alternative = cmp.Or(alternative, to), ""
+	}
+	to, err = store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), name, to, alternative)
+	if err != nil {
 		return "", fmt.Errorf("cannot upload %s: %w", to, err)
 	}
 	return to, in.failure()

@@ -105,6 +105,8 @@ type recording struct {
 	folder   *folder
 	report   report
 	images   chan []byte // that wait for a checkpoint
+	// imagePrefix is set once the requested one has turned out to be taken.
+	imagePrefix string
 	// participants is nil for Fishjam's format.
 	participants *participants
 

@@ -175,6 +175,9 @@ func (s *Service) copyParts(ctx context.Context, m ledger.Manifest) error {
 
 func (s *Service) uploadPreliminary(ctx context.Context, u ledger.Unjoined) error {
 	key, err := s.joiner.UploadPreliminary(ctx, u.Job)
+	if key != "" && err == nil { // one that lacks a part has left the requested key alone
+		s.Ledger.NoteKey(u.Room, u.Component, key)
+	}
 	if key != "" {
 		s.main.Info("Uploaded a preliminary meeting file", "room_id", u.Room, "component_id", u.Component, "key", key)
 	}

@@ -18,7 +18,8 @@ const exchangePeriod = time.Minute
 type Registry struct {
 	CatchUp *nodes.CatchUp
 
-	sets map[string]anySet // by kind
+	sets    map[string]anySet // by kind
+	further map[string]func(context.Context, []byte) ([]byte, error)
 }
 
 // anySet is a Set of any records.
@@ -42,6 +43,17 @@ func (r *Registry) add(kind string, s anySet) {
 	}
 	r.sets[kind] = s
 	r.CatchUp.Register(s.Request(), s.copyFrom)
+}
+
+// Handle adds a request that the owner of a set serves itself.
+func (r *Registry) Handle(request string, serve func(context.Context, []byte) ([]byte, error)) {
+	if r == nil {
+		return
+	}
+	if r.further == nil {
+		r.further = map[string]func(context.Context, []byte) ([]byte, error){}
+	}
+	r.further[request] = serve
 }
 
 // Run expires the records of all sets, and compares them with those of the other nodes, until ctx is done.
@@ -74,6 +86,7 @@ func (r *Registry) Unreadable() map[string]int {
 // Handlers serve the requests of other nodes for all sets.
 func (r *Registry) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
 	handlers := map[string]func(context.Context, []byte) ([]byte, error){}
+	maps.Copy(handlers, r.further)
 	for _, s := range r.sets {
 		handlers[s.Request()] = s.Serve
 		handlers[s.compareRequest()] = s.serveCompare

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -36,6 +37,8 @@ type record struct {
 	Subject string `json:"subject,omitempty"`
 	// Needed is when the room's owner has last found that subject in the room. It is new in egress-2.
 	Needed int64 `json:"needed,omitempty"`
+	// Keys has a hash of the bucket and the key of each requested object. It is new in names-1.
+	Keys []string `json:"keys,omitempty"`
 
 	Outputs map[string]output `json:"outputs"` // by the type of their component
 	Stopped int64             `json:"stopped,omitempty"`
@@ -89,6 +92,9 @@ func (r record) Group() string { return string(r.Room) }
 func (r record) Merged(other record) record {
 	r.Stopped, r.Told, r.Outputs = earliest(r.Stopped, other.Stopped), max(r.Told, other.Told), maps.Clone(r.Outputs)
 	r.Subject, r.Needed = max(r.Subject, other.Subject), max(r.Needed, other.Needed) // a copy that release 0.7.0 has stored lacks them
+	if r.Keys == nil {
+		r.Keys = other.Keys
+	}
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
@@ -247,8 +253,8 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 // sourceNotFound matches the failure of a component whose participant or track has never appeared.
 var sourceNotFound = regexp.MustCompile(`\b(participant|track) .+ not found$`)
 
-// timeSuffix ends the name of a file that must not replace an earlier one.
-var timeSuffix = regexp.MustCompile(`_[0-9]{14}(\.[a-z0-9]+)$`)
+// timeSuffix is what a component adds to the name of a file that must not replace an earlier one.
+var timeSuffix = regexp.MustCompile(`^(_[0-9]{14})+\.[a-z0-9]+$`)
 
 // deliveredName adds the suffix of a location to the requested name. It also takes the container of a
 // copied video from there, which the request may not have known.
@@ -259,7 +265,7 @@ func deliveredName(requested, location string) string {
 	folder, name := path.Split(requested)
 	unescaped, _ := url.PathUnescape(path.Base(location)) // that of a bucket is a URL, and a local one a path
 	for _, delivered := range []string{path.Base(location), unescaped} {
-		if timeSuffix.ReplaceAllString(delivered, "$1") == name {
+		if added, found := strings.CutPrefix(delivered, meetingfile.WithoutExtension(name)); found && timeSuffix.MatchString(added) {
 			return folder + delivered
 		}
 	}

@@ -24,6 +24,10 @@ type request struct {
 	// original is what the application has sent, and what responses repeat.
 	original proto.Message
 	source   *source // nil: the whole room
+
+	// Of an egress that a room starts. suffix ends its names, if another egress has the requested ones.
+	keepsExisting bool
+	suffix        string
 }
 
 func readRequest(req *lkpb.RoomCompositeEgressRequest) request {
@@ -180,7 +184,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 	if r.ogg() {
 		container = "ogg"
 	}
-	if filename, err = names.Path(r.file.Filepath, r.source.extension(container)); err != nil {
+	if filename, err = names.Path(r.file.Filepath, r.suffix+r.source.extension(container)); err != nil {
 		return nil, "", twirp.Errorf(twirp.InvalidArgument, "filepath %v", err)
 	}
 	maps.Copy(o, map[string]any{"meetingFile": true, "participantFiles": false, "stopWhenEmpty": false, "container": container, "filePath": meetingfile.Literal(filename)})
@@ -195,7 +199,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 		if err != nil {
 			return nil, "", twirp.Errorf(twirp.InvalidArgument, "filename_prefix %v", err)
 		}
-		o["imagePrefix"] = meetingfile.Literal(prefix)
+		o["imagePrefix"] = meetingfile.Literal(prefix + r.suffix)
 		setNumbers(o, map[string]float64{"imageInterval": float64(cmp.Or(r.images.CaptureInterval, 10)), "imageWidth": float64(r.images.Width), "imageHeight": float64(r.images.Height)})
 	}
 	return o, filename, nil

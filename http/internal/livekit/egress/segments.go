@@ -78,6 +78,16 @@ func (r request) checkSegments() error {
 // segmentNames are the paths of the playlists, and the prefix of the segments relative to their folder.
 type segmentNames struct{ playlist, live, prefix string }
 
+func (n segmentNames) withSuffix(suffix string) segmentNames {
+	for _, name := range []*string{&n.playlist, &n.live} {
+		if stem, exists := strings.CutSuffix(*name, playlistExtension); exists {
+			*name = stem + suffix + playlistExtension
+		}
+	}
+	n.prefix += suffix
+	return n
+}
+
 // expand leaves an empty name empty, also after a folder.
 func expand(names meetingfile.Names, field, template string) (folder, name string, err error) {
 	template = strings.TrimSpace(template)
@@ -97,8 +107,9 @@ func expand(names meetingfile.Names, field, template string) (folder, name strin
 // segmentNamesOf follows LiveKit: the playlist and the prefix supply each other's folder and name, and a prefix
 // in another folder is below that of the playlist.
 func segmentNamesOf(s *lkpb.SegmentedFileOutput, names meetingfile.Names) (n segmentNames, _ error) {
-	folder, playlist, playlistErr := expand(names, "playlist_name", s.PlaylistName)
-	liveFolder, live, liveErr := expand(names, "live_playlist_name", s.LivePlaylistName)
+	stem := func(template string) string { return meetingfile.WithoutExtension(strings.TrimSpace(template)) }
+	folder, playlist, playlistErr := expand(names, "playlist_name", stem(s.PlaylistName))
+	liveFolder, live, liveErr := expand(names, "live_playlist_name", stem(s.LivePlaylistName))
 	segmentFolder, prefix, prefixErr := expand(names, "filename_prefix", s.FilenamePrefix)
 	if err := cmp.Or(playlistErr, liveErr, prefixErr); err != nil {
 		return n, err
@@ -111,15 +122,14 @@ func segmentNamesOf(s *lkpb.SegmentedFileOutput, names meetingfile.Names) (n seg
 		return n, twirp.Errorf(twirp.InvalidArgument, "live_playlist_name must be in the same folder as playlist_name")
 	}
 
-	if playlist = cmp.Or(meetingfile.WithoutExtension(playlist), prefix); playlist == "" {
-		names.RoomName, names.Identity = strings.ReplaceAll(names.RoomName, "/", "_"), strings.ReplaceAll(names.Identity, "/", "_")
+	if playlist = cmp.Or(playlist, prefix); playlist == "" {
 		var err error
-		if _, playlist, err = expand(names, "playlist_name", cmp.Or(names.Default, "{room_name}-{time}")); err != nil {
+		if _, playlist, err = expand(names.WithoutFolders(), "playlist_name", cmp.Or(names.Default, "{room_name}-{time}")); err != nil {
 			return n, err
 		}
 	}
 	n.playlist = path.Join(folder, playlist+playlistExtension)
-	if live = meetingfile.WithoutExtension(live); live != "" {
+	if live != "" {
 		n.live = path.Join(folder, live+playlistExtension)
 	}
 	if n.prefix = cmp.Or(prefix, playlist); meetingfile.Key(segmentFolder) != "" {
@@ -142,6 +152,7 @@ func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names
 	if err != nil {
 		return room.ComponentConfig{}, err
 	}
+	n = n.withSuffix(r.suffix)
 	info.SegmentResults = []*lkpb.SegmentsInfo{{PlaylistName: n.playlist, LivePlaylistName: n.live}}
 
 	o := r.encoding()

@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -38,6 +39,7 @@ type Options struct {
 	URL     string                // FJ_LIVEKIT_WEBHOOK_URL
 	Allow   addressrule.Rule      // FJ_WEBHOOK_ALLOW
 	Append  func(eventlog.Record) // queues a webhook, and must not block
+	Uploads *store.Uploads        // knows the node's own bucket; nil: there is none
 }
 
 // Tracker keeps the records of egresses, and sends their webhooks.
@@ -45,6 +47,7 @@ type Tracker struct {
 	options  Options
 	records  *sharedrecord.Set[record]
 	policies *policies
+	starting reservations
 	changed  chan struct{}
 	telling  sync.Mutex // keeps webhooks in the order of their stages
 }
@@ -59,7 +62,11 @@ type tag struct {
 func Open(o Options) (*Tracker, error) {
 	records, err := sharedrecord.Open[record]("egress", o.Records)
 	policies, failure := openPolicies(o.Records)
-	return &Tracker{options: o, records: records, policies: policies, changed: make(chan struct{}, 1)}, cmp.Or(err, failure)
+	o.Uploads = cmp.Or(o.Uploads, &store.Uploads{})
+
+	t := &Tracker{options: o, records: records, policies: policies, changed: make(chan struct{}, 1)}
+	o.Records.Registry.Handle(holdersRequest, t.serveHolders)
+	return t, cmp.Or(err, failure)
 }
 
 // Report is a component.Reporter.

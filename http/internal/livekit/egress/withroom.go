@@ -81,16 +81,13 @@ func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.Create
 	}))
 }
 
+// launcher starts an egress that has been planned.
+type launcher func(first record, configs []room.ComponentConfig) error
+
 // startUnattended starts an egress for which no application may be waiting, so the list, the webhooks
 // and the log have its failure. Its record has the Hooks and the Subject of base.
-func (a API) startUnattended(ctx context.Context, r request, base record, roomSID string, launch func(record, []room.ComponentConfig) error) error {
-	first, configs, failure := r.plan(roomSID, base.Hooks)
-	if failure != nil { // Check has passed, so a sid or an identity has made a path too long
-		first = r.unplanned(roomSID, base.Hooks)
-	}
-	if first.Subject = base.Subject; failure == nil {
-		failure = launch(first, configs)
-	}
+func (a API) startUnattended(ctx context.Context, r request, base record, roomSID string, launch launcher) error {
+	first, failure := a.launchApart(ctx, r, base, roomSID, launch)
 	if failure == nil || (first.Subject != "" && errors.Is(failure, room.ErrNotFound)) { // a room that has ended lacks nothing
 		return nil
 	}

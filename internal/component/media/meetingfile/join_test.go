@@ -228,14 +228,18 @@ func TestPaths(t *testing.T) {
 		{"2026-03-09T14:15:02.123Z-{room_name}.mp4", "ü 1", "2026-03-09T14:15:02.123Z-ü 1.mp4"},
 		{"{room_name}", " yard", " yard.mp4"},
 		{"v1.2", "yard", "v1.2.mp4"},
-		{"./a/{room_name}/b", "../../etc", "a/__/__/etc/b.mp4"},
-		{"a/{room_name}/b", "..", "a/__/b.mp4"},
-		{"a/.{room_name}/b", ".", "a/__/b.mp4"},
-		{"/out//{room_name}", "..\\x\n{time}", "out/.._x_{time}.mp4"},
+		{"{room_name}", "eve.ts", "eve.ts.mp4"},
+		{"{room_name}", "school/7b", "school/7b.mp4"},
+		{"{room_name}", strings.Repeat("a", 190), strings.Repeat("a", 190) + ".mp4"},
+		{"./a/{room_name}/b", "../../etc", "a/.._.._etc-74ccf3c5b4c1/b.mp4"},
+		{"a/{room_name}/b", "..", "a/..-5ec1f7e700f3/b.mp4"},
+		{"a/./b", "yard", "a/_/b.mp4"},
+		{"/out//{room_name}", "..\\x\n{time}", "out/.._x_{time}-3ecc0e7ac4c6.mp4"},
 		{"a/../b", "yard", ""},
 		{"a\\..\\b", "yard", ""},
 		{"a\x00b", "yard", ""},
-		{"{room_name}", strings.Repeat("a", 221), ""},
+		{strings.Repeat("a", 221), "yard", ""},
+		{strings.Repeat("a/", 481), "yard", ""},
 	} {
 		names := Names{RoomName: c.room, RoomID: "RM_1", Time: at}
 		got, err := names.Path(c.template, ".mp4")

@@ -42,6 +42,9 @@ type Manifest struct {
 	Abandoned string `json:"abandoned,omitempty"`
 	// Joined are the parts whose composed files are whole in a meeting file that has reached its destination.
 	Joined []string `json:"joined,omitempty"`
+	// Key has a preliminary or partial meeting file of this recording, so the whole one may replace that object.
+	// It is new in names-1.
+	Key string `json:"key,omitempty"`
 }
 
 // merged does not modify the slices of its operands, so manifests can be shared.
@@ -53,6 +56,7 @@ func (m Manifest) merged(o Manifest) Manifest {
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
 	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))
 	o.Last, o.Abandoned, o.Reported = max(m.Last, o.Last), max(m.Abandoned, o.Abandoned), m.Reported || o.Reported
+	o.Key = min(cmp.Or(m.Key, o.Key), cmp.Or(o.Key, m.Key)) // the requested key sorts before those with a time
 	return o
 }
 

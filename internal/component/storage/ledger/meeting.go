@@ -192,6 +192,9 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 		o.Err = store.ErrNoMedia
 	}
 	l.options.Joiner.Notified(order, r, o)
+	if o.Retrying {
+		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: file.Key})
+	}
 	if !o.Retrying && r.Size > 0 {
 		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Joined: r.Joined})
 	}

@@ -54,7 +54,7 @@ func (j joiner) Join(_ context.Context, job Job) (r Result, err error) {
 
 func (j joiner) Deliver(Job) {
 	j.delivered = j.written
-	j.node.Settle(store.Outcome{Room: "r", Component: "c", Kind: MeetingKind, Location: "file"})
+	j.node.Settle(store.Outcome{Room: "r", Component: "c", Kind: MeetingKind, Location: "file", Key: "key"})
 }
 
 func (j joiner) Release(_, part string) {

@@ -44,3 +44,12 @@ func (l *Ledger) Stop() (list []Unjoined) {
 	}
 	return list
 }
+
+// NoteKey sets Manifest.Key, after the upload of a preliminary file.
+func (l *Ledger) NoteKey(room, component, key string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e, changed := l.merge(Manifest{Room: room, Component: component, Key: key}); changed {
+		l.publish(e)
+	}
+}

@@ -81,3 +81,24 @@ func TestStopNamesTheCopyOfAnotherNodesPart(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesLearnTheKeyOfAnUnfinishedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisks(t)
+		a, b := d.nodes[0], d.nodes[1]
+		d.record(a, true)
+		d.pass(0)
+		a.NoteKey("r", "c", "key_1")
+		d.pass(0)
+		if got := b.entries["c"].Key; got != "key_1" {
+			t.Errorf("after a preliminary file, the key is %q", got)
+		}
+
+		a.down = true
+		d.record(b, false)
+		d.pass(continueWait)
+		if got := b.entries["c"].Key; got != "key" {
+			t.Errorf("after a partial file, the key is %q", got)
+		}
+	})
+}

@@ -23,7 +23,7 @@ var errEarlierUpload = errors.New("an earlier egress or recording with the same 
 // bucketID is equal for uploads with the same store and bucket. The prefix follows it in Upload.destination.
 func (up *Upload) bucketID() string {
 	target, _ := up.target() // the attempt reports a missing one
-	return fmt.Sprint(target.Google != nil, target.Endpoint, "\x00", target.Bucket, "\x00")
+	return target.bucketID()
 }
 
 // listedKeys are the keys that a finished upload of segments or of one file will replace, in sorted order.

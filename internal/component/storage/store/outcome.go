@@ -10,6 +10,8 @@ type Outcome struct {
 	Location string
 	// Uploaded is whether Location is in a bucket.
 	Uploaded bool
+	// Key is that of the file of Selection.Only, after its upload.
+	Key string
 	// Err is nil when the recording is complete at Location.
 	Err error
 	// Problem says what the files lack although the recording has not failed, such as a video that could not be decoded.

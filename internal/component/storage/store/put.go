@@ -2,31 +2,49 @@ package store
 
 import (
 	"context"
+	"errors"
 	"io"
-	"os"
 	"time"
 )
 
-// Put replaces an object with a file while the node stops. It writes no journal and reports no
-// Outcome, so a later start cannot replace a newer object with this file. Like Flush, it retries
-// until the store refuses, or until it has made no progress for FlushIdle.
-func Put(ctx context.Context, t Target, headers Headers, key, name string) error {
+// Put stores a file while the node stops, and returns its key: the alternative, if there is one and the
+// first key is taken. It writes no journal and reports no Outcome, so a later start cannot replace a newer object
+// with this file. Like Flush, it retries until the store refuses, or until it has made no progress for FlushIdle.
+func Put(ctx context.Context, t Target, headers Headers, name, key, alternative string) (string, error) {
 	b, err := openStore(t, headers)
 	if err != nil {
-		return err
+		return key, err
 	}
-	source, err := os.Open(name)
-	if err != nil {
+
+	err = withContent(file{path: name}, func(data *io.SectionReader) error {
+		err := putPatiently(ctx, b, key, data, alternative == "")
+		if errors.Is(err, errTaken) {
+			key = alternative
+			err = putPatiently(ctx, b, key, data, true)
+		}
 		return err
-	}
-	defer source.Close()
-	info, err := source.Stat()
-	if err != nil {
-		return err
-	}
+	})
+	return key, err
+}
+
+// putPatiently may return errTaken, unless replace is set.
+func putPatiently(ctx context.Context, b objectStore, key string, data *io.SectionReader, replace bool) error {
 	var parts multipart
 	for progressed := time.Now(); ; {
-		err := b.put(ctx, key, io.NewSectionReader(source, 0, info.Size()), true, &parts, func() { progressed = time.Now() })
+		var found presence
+		var err error
+		if !replace { // a store may ignore If-None-Match
+			found, err = b.compare(ctx, key, data)
+		}
+		if err == nil && found != different && found != identical {
+			err = b.put(ctx, key, data, replace, &parts, func() { progressed = time.Now() })
+		}
+
+		// A policy may refuse the replacement before the store looks at the condition.
+		if taken := (err == nil && found == different) || exists(err) || (refused(err) && !replace); taken {
+			b.abort(ctx, key, &parts)
+			return errTaken
+		}
 		if err == nil || refused(err) || time.Since(progressed) >= FlushIdle {
 			return err
 		}

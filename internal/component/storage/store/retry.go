@@ -141,6 +141,7 @@ func (up *Upload) arrived(x *transfer) {
 	prefix := x.prefix()
 	if only := up.entry.Selection.Only; only != "" {
 		prefix, _ = x.key(only)
+		o.Key = prefix
 	}
 	o.Location, o.Uploaded = "s3://"+x.bucketName+"/"+prefix, true
 	up.uploads.options.Ending(up.journal, o)

@@ -69,7 +69,7 @@ func (x *transfer) save() {
 
 func (x *transfer) prefix() string {
 	e := x.upload.entry
-	if x.Apart {
+	if x.Apart && e.Alternative == "" {
 		return path.Join(e.Prefix, "stream_"+e.Began.UTC().Format("2006-01-02T15-04-05.000000Z"))
 	}
 	return e.Prefix
@@ -90,7 +90,7 @@ func (x *transfer) key(name string) (key string, replace bool) {
 		return x.secondKey(), false
 	}
 	if e.Alternative != "" && x.Apart {
-		return e.Alternative, true
+		e.Selection.To = e.Alternative
 	}
 	key, replace = e.Selection.key(x.prefix(), name)
 	return key, replace && !x.spares()

@@ -1,0 +1,122 @@
+package recording
+
+import (
+	"encoding/json"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+const (
+	keepingOrder = `{"path":"talk.mp4","options":{"keepExisting":true}}`
+	keyWithTime  = "talk_20270101120100.mp4"
+)
+
+func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
+	const part = "part_2027-01-01 12:01:00.000000Z"
+	for _, c := range []struct {
+		order, own, key, alternative string
+		lacking                      bool
+	}{
+		{order: keepingOrder, key: "talk.mp4", alternative: keyWithTime},
+		{order: keepingOrder, own: "talk.mp4", key: "talk.mp4"},
+		{order: keepingOrder, own: "talk_1.mp4", key: "talk_1.mp4"},
+		{order: keepingOrder, own: "talk.mp4", lacking: true, key: "talk.mp4", alternative: keyWithTime},
+		{order: `{"path":"talk.mp4"}`, own: "talk_1.mp4", key: "talk.mp4"},
+	} {
+		job := ledger.Job{Manifest: ledger.Manifest{Key: c.own}, Order: c.order, Part: part, Lacking: c.lacking}
+		if key(job) != c.key || alternativeKey(job) != c.alternative {
+			t.Errorf("%+v: %q, else %q", c, key(job), alternativeKey(job))
+		}
+	}
+}
+
+func TestStoredManifestNamesItsOwnObject(t *testing.T) {
+	job := ledger.Job{Order: keepingOrder}
+	text, err := os.ReadFile("../../../testdata/formats/names-1/parts.json")
+	if err != nil || json.Unmarshal(text, &job.Manifest) != nil || key(job) != keyWithTime || alternativeKey(job) != "" {
+		t.Errorf("%s: %q, %v", text, key(job), err)
+	}
+}
+
+func TestPreliminaryFileSparesAnEarlierRecording(t *testing.T) {
+	j, job := lastPartOnly(t, false, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch {
+		case r.Method != http.MethodPut:
+			w.WriteHeader(http.StatusForbidden)
+		case r.URL.Path != "/media/talk.mp4":
+		case r.Header.Get("If-None-Match") == "*":
+			w.WriteHeader(http.StatusPreconditionFailed)
+		default:
+			t.Error("the earlier recording is replaced")
+		}
+	})
+	job.Order = strings.Replace(job.Order, `"options":{`, `"options":{"keepExisting":true,`, 1)
+	if key, err := j.UploadPreliminary(t.Context(), job); key != keyWithTime || err != nil {
+		t.Errorf("the key is %q: %v", key, err)
+	}
+}
+
+func TestExportSparesAnEarlierRecording(t *testing.T) {
+	for _, c := range []struct {
+		order, want string
+		taken       bool
+	}{{keepingOrder, "talk.mp4", false}, {keepingOrder, keyWithTime, true}, {`{"path":"talk.mp4"}`, "talk.mp4", true}} {
+		j, job := lastPartOnly(t, false, nil)
+		job.Order = c.order
+		folder := filepath.Join(j.Library.Root, ExportFolder)
+		if c.taken {
+			writeExport(t, j.Library, "talk.mp4")
+		}
+
+		for range 2 { // a crash repeats the join
+			if _, err := j.Join(t.Context(), job); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var location string
+		j.Progress = func(p component.Progress) { location = p.Location }
+		order := strings.Replace(c.order, `{"path":"talk.mp4"`, `{"options":{"egress":"a"},"path":"talk.mp4"`, 1)
+		j.Notified(order, ledger.Result{Size: 1}, store.Outcome{Location: filepath.Join(KeptFolder, "r", job.Part, "meeting.mp4")})
+
+		first, _ := os.ReadFile(filepath.Join(folder, "talk.mp4"))
+		if spared := string(first) == "earlier"; location != filepath.Join(folder, c.want) || spared != (c.want == keyWithTime) {
+			t.Errorf("%+v: the file is %s; the earlier one is spared: %t", c, location, spared)
+		}
+	}
+}
+
+func writeExport(t *testing.T, l *Library, name string) {
+	t.Helper()
+	folder := filepath.Join(l.Root, ExportFolder)
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(folder, name), []byte("earlier"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestImagesSpareThoseOfAnEarlierRecording(t *testing.T) {
+	for keeps, want := range map[bool]string{false: "still_", true: "still_20270101120000_"} {
+		l := &Library{Root: t.TempDir()}
+		q := &sequence{kind: Kind{Library: l}, order: order{ImagePrefix: "still_", Options: component.Options{component.KeepExistingOption: keeps}}}
+		q.state.Began = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+		r := &recording{sequence: q, folder: l.begin("r", "part_1", slog.Default())}
+		writeExport(t, l, "still_1")
+
+		if free, taken, later := r.imageKey("0"), r.imageKey("1"), r.imageKey("2"); free != "still_0" || taken != want+"1" || later != want+"2" {
+			t.Errorf("keeps: %t; the images are %s, %s and %s", keeps, free, taken, later)
+		}
+	}
+}
