@@ -324,7 +324,7 @@ func TestEgressThroughACrash(t *testing.T) {
 	n.publishWHIP(room, n.person(room).token, "black", numberedBeeps)
 	n.awaitComposed(room, 2, 3)
 	n.twirp("RoomService/DeleteRoom", `{"room":"../../up"}`, http.StatusOK)
-	info, name := n.awaitEgress(started.ID, hasStatus("COMPLETE")), filepath.Join(n.resources, "meeting_files/out/__/__/up.ogg")
+	info, name := n.awaitEgress(started.ID, hasStatus("COMPLETE")), filepath.Join(n.resources, "meeting_files/out/.._.._up-29b18949100a.ogg")
 	hooks.expect(t, "/all first", completeWebhooks()...)
 	m := avsync.Decode(t, name)
 	if numbers := m.BeepNumbers(); info.FileResults[0].Location != name || len(m.Errors) > 0 || len(numbers) < 4 || slices.IsSorted(numbers) {
