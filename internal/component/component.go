@@ -72,6 +72,10 @@ var (
 	ErrTwoPrefixes       = roomerr.New("two_s3_prefixes", 400, "", "a path prefix for S3 in the request and in the environment")
 )
 
+// RestoredOption is true in Kind.Check for a component that moves or is restored. No server's refusal or
+// silence may end or delay that one.
+const RestoredOption = "restored"
+
 // Waiting is a property that is true while a component only waits for publishers to return.
 // A new component of its type replaces it.
 const Waiting = "waiting"

@@ -34,7 +34,7 @@ func (l *Local) RestoreComponent(ctx context.Context, id room.ID, c room.StoredC
 }
 
 func (l *Local) checkStored(room room.Config, c room.StoredComponent) (addComponent, error) {
-	request, err := l.checkComponent(room, c.Config)
+	request, err := l.checkComponent(room, c.Config, true)
 	request.id, request.restored, request.previous = c.ID, true, c.Saved
 	if err == nil && c.Replaceable {
 		request.properties = asReplaceable(request.properties)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
@@ -15,7 +16,7 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 	if err != nil {
 		return room.Component{}, err
 	}
-	request, err := l.checkComponent(r.Config, cfg)
+	request, err := l.checkComponent(r.Config, cfg, false)
 	if err != nil {
 		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
@@ -38,7 +39,7 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 }
 
 // checkComponent may read files, so it runs outside of the room's actor.
-func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig) (request addComponent, err error) {
+func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig, restored bool) (request addComponent, err error) {
 	request = addComponent{id: string(room.NewID()), config: cfg, kind: l.kinds[cfg.Type]}
 	if request.kind == nil {
 		return request, room.ErrComponentsDisabled
@@ -52,7 +53,13 @@ func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig)
 	if cfg.Type == room.ComponentFile || cfg.Type == room.ComponentHLS || cfg.Type == room.ComponentRecording {
 		request.config.Options = withRoomCodec(cfg.Options, roomConfig)
 	}
-	request.properties, err = request.kind.Check(request.config.Options)
+
+	checked := request.config.Options
+	if restored {
+		checked = map[string]any{component.RestoredOption: true}
+		maps.Copy(checked, request.config.Options)
+	}
+	request.properties, err = request.kind.Check(checked)
 	return request, err
 }
 

@@ -52,7 +52,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 		"playable": false, "s3": nil, "lowLatency": o.Is("lowLatency"), "persistent": o.Is("persistent"), "targetWindowDuration": nil,
 		"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto"),
 	}
-	warning, err := store.CheckTarget("s3", store.TargetOf(o["s3"]), "")
+	warning, err := store.CheckTarget(o, "s3", store.TargetOf(o["s3"]), "")
 	if err != nil {
 		return nil, err
 	}

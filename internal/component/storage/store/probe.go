@@ -1,12 +1,14 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"path"
+	"strconv"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -15,14 +17,18 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 )
 
-// probeTimeout stays below the 5 s for which another node waits for a response.
-const probeTimeout = 2 * time.Second
+const (
+	// probeTimeout stays below the 5 s for which another node waits for a response.
+	probeTimeout = 2 * time.Second
+	// trackProbeTimeout applies to an egress that a room starts for a participant, who is not recorded meanwhile.
+	trackProbeTimeout = 250 * time.Millisecond
+)
 
 const probeKey = "fjord-probe"
 
-// CheckTarget refuses the bucket of a request option if it cannot work. A store that does not
+// CheckTarget refuses the bucket that an option of a component names if it cannot work. A store that does not
 // respond may be back when the recording ends, so it only causes a warning.
-func CheckTarget(option string, t *Target, prefix string) (warning string, err error) {
+func CheckTarget(o component.Options, option string, t *Target, prefix string) (warning string, err error) {
 	if t == nil {
 		return "", nil
 	}
@@ -33,14 +39,34 @@ func CheckTarget(option string, t *Target, prefix string) (warning string, err e
 
 	wrong := t.validate()
 	if wrong == nil {
-		if err := probe(context.Background(), *t, prefix); err != nil && !errors.As(err, &wrong) {
+		if err := probeFor(o, *t, prefix); err != nil && !errors.As(err, &wrong) {
 			return fmt.Sprintf("the %s was unreachable when the component was added: %v", kind, err), nil
 		}
 	}
-	if wrong != nil {
-		return "", fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, wrong)
+	switch {
+	case wrong == nil:
+		return "", nil
+	case wrong.field == "":
+		return "", fmt.Errorf("%w: %s %w", component.ErrS3Settings, option, wrong.cause)
 	}
-	return "", nil
+	return "", fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, wrong)
+}
+
+// probeFor prefers the recording to the probe where media would be lost. The upload then reports any fault.
+func probeFor(o component.Options, t Target, prefix string) error {
+	if o.Is(component.RestoredOption) {
+		return nil
+	}
+	if !o.Is(component.KeepExistingOption) || o.Text(component.SelectionOption) == "" {
+		return probe(context.Background(), t, prefix)
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), trackProbeTimeout)
+	defer cancel()
+	if err := probe(ctx, t, prefix); ctx.Err() == nil {
+		return err
+	}
+	return nil // the store may only be far away
 }
 
 // probe reads a key that does not exist. S3 checks credentials, region and bucket before the
@@ -75,10 +101,30 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 	if field != "" {
 		return &settingError{field, fmt.Errorf("was rejected by the store (%s)", response.Code)}
 	}
-	if response.StatusCode == 0 || response.StatusCode >= 500 {
+	switch {
+	case isOutage(response):
 		return err
+	case showsWorkingSettings(response):
+		return nil
 	}
-	return nil
+	code := cmp.Or(response.Code, strconv.Itoa(response.StatusCode))
+	return &settingError{"", fmt.Errorf("was rejected by the store (%.80s: %.200s)", code, response.Message)}
+}
+
+// isOutage reports whether a later request may succeed with the same settings.
+func isOutage(response minio.ErrorResponse) bool {
+	status := response.StatusCode
+	isOverloaded := status == http.StatusTooManyRequests || status == http.StatusRequestTimeout || response.Code == "RequestTimeout"
+	return status == 0 || status >= http.StatusInternalServerError || isOverloaded
+}
+
+// showsWorkingSettings accepts a missing key and a denied read. Each store has its own codes for the
+// faults, so these are the only refusals that can be listed. Google's have no code.
+func showsWorkingSettings(response minio.ErrorResponse) bool {
+	if response.Code == "" {
+		return response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusForbidden
+	}
+	return response.Code == "NoSuchKey" || response.Code == "AccessDenied"
 }
 
 // rejectedField is the field of a Target that a response blames, if any.
@@ -158,6 +204,7 @@ func (u *Uploads) EnvironmentFault() error {
 
 func variableOf(field string) string {
 	return map[string]string{ //nolint:gosec // names of variables, not their values
+		"":         "the request",
 		"endpoint": "FJ_S3_ENDPOINT", "bucket": "FJ_S3_BUCKET", "region": "FJ_S3_REGION", "accessKeyId": "FJ_S3_ACCESS_KEY_ID",
 		"secretAccessKey": "FJ_S3_SECRET_ACCESS_KEY", "sessionToken": "FJ_S3_SESSION_TOKEN",
 	}[field]

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -20,7 +22,7 @@ func TestCheckTarget(t *testing.T) {
 	check := func(field string, value any) (string, error) {
 		fields := map[string]any{"endpoint": s.target.Endpoint, "region": "us-east-1", "bucket": "media", "accessKeyId": "id", "secretAccessKey": "secret"}
 		fields[field] = value
-		return CheckTarget("s3", TargetOf(fields), "")
+		return CheckTarget(nil, "s3", TargetOf(fields), "")
 	}
 	for field, values := range map[string][]string{
 		"endpoint":        {s.target.Endpoint + "/path", "ftp://127.0.0.1", "http://user:hunter2@127.0.0.1", "http://", "127.0.0.1:99999", "http://a b", s.target.Endpoint + "?a"},
@@ -126,6 +128,82 @@ func TestRole(t *testing.T) {
 					t.Error(s.headers)
 				}
 			})
+		})
+	}
+}
+
+func TestOnlyKnownResponsesPassTheProbe(t *testing.T) {
+	const passes, outage = "", "unreachable"
+	for _, c := range []struct {
+		status     int
+		code, want string
+	}{
+		{404, "NoSuchKey", passes}, {403, "AccessDenied", passes},
+		{429, "TooManyRequests", outage}, {408, "Timeout", outage}, {400, "RequestTimeout", outage},
+		{401, "Unauthorized", "was rejected by the store (Unauthorized: from the test)"},
+		{400, "InvalidRegionName", "(InvalidRegionName: "}, {403, "RequestTimeTooSkewed", "(RequestTimeTooSkewed: "}, {403, "AllAccessDisabled", "(AllAccessDisabled: "},
+	} {
+		s := newFakeStore(t)
+		s.failAll(c.status, c.code)
+		warning, err := CheckTarget(nil, "s3", &s.target, "")
+		isRefusal := c.want != passes && c.want != outage
+		if errors.Is(err, component.ErrS3Settings) != isRefusal || (warning != "") != (c.want == outage) || !strings.Contains(fmt.Sprint(warning, err), c.want) {
+			t.Errorf("%+v: %q, %v", c, warning, err)
+		}
+		if isRefusal && !strings.Contains(fmt.Sprint(err), ": s3 was rejected") {
+			t.Errorf("%+v: %v", c, err)
+		}
+
+		fault := probeEnvironment(t.Context(), s.target, "")
+		if (fault == nil) != (c.want == passes) || !strings.Contains(fmt.Sprint(fault), c.want) {
+			t.Errorf("%+v, for the node's bucket: %v", c, fault)
+		}
+	}
+}
+
+func TestGoogleMayDenyTheProbe(t *testing.T) {
+	g := testkit.StartGoogleStorage(t)
+	target := New(t.Context(), googleOptions(g)).Foreign(googleOption("media", g.Account))
+	for status, passes := range map[int]bool{http.StatusForbidden: true, http.StatusNotFound: true, http.StatusUnauthorized: false} {
+		g.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method == http.MethodGet {
+				w.WriteHeader(status)
+			}
+			return r.Method == http.MethodGet
+		})
+		if warning, err := CheckTarget(nil, "s3", target, ""); (err == nil) != passes || warning != "" {
+			t.Errorf("%d: %q, %v", status, warning, err)
+		}
+	}
+}
+
+func TestProbeCostsARunningCallNoMedia(t *testing.T) {
+	ofTrack := component.Options{component.KeepExistingOption: true, component.SelectionOption: "{}"}
+	for name, c := range map[string]struct {
+		options component.Options
+		wait    time.Duration
+	}{
+		"a request for a track": {component.Options{component.SelectionOption: "{}"}, probeTimeout},
+		"a new room":            {component.Options{component.KeepExistingOption: true}, probeTimeout},
+		"a new track":           {ofTrack, trackProbeTimeout},
+		"a move":                {component.Options{component.RestoredOption: true}, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			target := Target{Endpoint: "http://127.0.0.1:1", Region: "r", Bucket: "media", AccessKeyID: "id", SecretAccessKey: "secret"}
+			target.transport = network(func(r *http.Request) (*http.Response, error) {
+				<-r.Context().Done()
+				return nil, r.Context().Err()
+			})
+			began := time.Now()
+			warning, err := CheckTarget(c.options, "s3", &target, "")
+			if err != nil || time.Since(began) != c.wait || (warning != "") != (c.wait == probeTimeout) {
+				t.Errorf("%s, with a store that hangs: after %s, %q, %v", name, time.Since(began), warning, err)
+			}
+
+			target.transport = network(func(r *http.Request) (*http.Response, error) { return refusal(r, 401, "Unauthorized"), nil })
+			if _, err := CheckTarget(c.options, "s3", &target, ""); (err != nil) != (c.wait > 0) {
+				t.Errorf("%s, with a wrong key: %v", name, err)
+			}
 		})
 	}
 }
