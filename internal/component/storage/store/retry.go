@@ -59,7 +59,7 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			if err := up.awaitEarlier(ctx, up.keys...); err != nil {
 				return err
 			}
-			return u.inSlot(ctx, x.attempt)
+			return u.slots.run(ctx, x.target, x.attempt)
 		})
 		if err == nil {
 			up.arrived(x)
@@ -124,17 +124,6 @@ func (up *Upload) progressed() {
 	up.failure, up.refused = nil, false
 }
 
-// inSlot runs an attempt. An upload holds no slot during its backoff.
-func (u *Uploads) inSlot(ctx context.Context, attempt func(context.Context) error) error {
-	select {
-	case u.slots <- struct{}{}:
-		defer func() { <-u.slots }()
-		return attempt(ctx)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // arrived deletes what is not kept, now that the bucket has all files.
 func (up *Upload) arrived(x *transfer) {
 	o := up.outcome(nil)
@@ -143,7 +132,7 @@ func (up *Upload) arrived(x *transfer) {
 		prefix, _ = x.key(only)
 		o.Key = prefix
 	}
-	o.Location, o.Uploaded = "s3://"+x.bucketName+"/"+prefix, true
+	o.Location, o.Uploaded = "s3://"+x.target.Bucket+"/"+prefix, true
 	up.uploads.options.Ending(up.journal, o)
 	if err := up.forget(!up.entry.Keep); err != nil {
 		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
@@ -154,11 +143,11 @@ func (up *Upload) arrived(x *transfer) {
 	case o.NothingElse:
 		up.log().Info("Part of a recording finished. It stays on disk until the meeting file is joined")
 	case o.Err != nil:
-		up.log().Error("Uploaded an incomplete recording", "bucket", x.bucketName, "prefix", prefix, "reason", o.Err)
+		up.log().Error("Uploaded an incomplete recording", "bucket", x.target.Bucket, "prefix", prefix, "reason", o.Err)
 	case o.Excepted:
-		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.bucketName, "prefix", prefix)
+		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.target.Bucket, "prefix", prefix)
 	default:
-		up.log().Info("Uploaded", "bucket", x.bucketName, "prefix", prefix)
+		up.log().Info("Uploaded", "bucket", x.target.Bucket, "prefix", prefix)
 	}
 	up.end(o)
 }

@@ -37,15 +37,12 @@ type Options struct {
 	Paused func(*Upload, Entry)
 }
 
-// atOnce is the number of uploads that send data at the same time.
-const atOnce = 4
-
 // Uploads are the recordings of a node that have not reached their destination yet.
 type Uploads struct {
 	options Options
 	keys    keyring
 	group   *run.Group
-	slots   chan struct{}
+	slots   slots
 	failed  atomic.Int64
 
 	mu               sync.Mutex
@@ -90,7 +87,7 @@ func New(ctx context.Context, o Options) *Uploads {
 	}
 	return &Uploads{
 		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
-		group: run.NewGroup(ctx, "uploads", o.Logger), slots: make(chan struct{}, atOnce), open: map[string]*Upload{},
+		group: run.NewGroup(ctx, "uploads", o.Logger), slots: slots{pools: map[string]*pool{}}, open: map[string]*Upload{},
 	}
 }
 

@@ -30,10 +30,10 @@ type progress struct {
 // so a stream first claims the prefix by creating its media playlist. If another stream has
 // the prefix, this one moves to a prefix of its own.
 type transfer struct {
-	upload     *Upload
-	bucket     objectStore
-	bucketName string
-	files      []file
+	upload *Upload
+	bucket objectStore
+	target Target
+	files  []file
 	progress
 	// repeated says that the next file may be in the bucket from an attempt whose response was lost.
 	repeated bool
@@ -49,7 +49,7 @@ func newTransfer(up *Upload, t Target) (*transfer, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &transfer{upload: up, bucket: b, bucketName: t.Bucket}
+	x := &transfer{upload: up, bucket: b, target: t}
 	if x.files, err = up.files(); err != nil {
 		return nil, err
 	}
