@@ -179,7 +179,7 @@ func (a *Archive) Get(ctx context.Context, room, part string) (Recording, error)
 }
 
 // Delete deletes all parts of a recording from the nodes' disks. fs.ErrNotExist, ErrRunning,
-// ErrUploading without force, ErrNodeFailed. force skips parts whose node is down.
+// ErrUploading without force, ErrNodeFailed. force skips the nodes that are down.
 func (a *Archive) Delete(ctx context.Context, room, part string, force bool) error {
 	r, err := a.Get(ctx, room, part)
 	if err != nil || r.Component == "" {
@@ -192,16 +192,20 @@ func (a *Archive) Delete(ctx context.Context, room, part string, force bool) err
 		}
 	}
 	var failures []Failure
+	var incomplete error
 	result := fs.ErrNotExist
 	for _, p := range r.Parts {
 		if p.State == Unavailable && !force {
 			failures = append(failures, Failure{Node: p.Node, Err: errors.New("it is down, and has " + p.Name)})
 		} else if p.onDisk() {
-			if err := a.deleteDirectory(ctx, room, p.Name, force); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			switch err := a.deleteDirectory(ctx, room, p.Name, force); {
+			case errors.Is(err, ErrNodeFailed): // the other parts are deleted all the same
+				incomplete = err
+			case err != nil && !errors.Is(err, fs.ErrNotExist):
 				return err
 			}
 			result = nil
 		}
 	}
-	return cmp.Or(failed(failures), result)
+	return cmp.Or(failed(failures), incomplete, result)
 }

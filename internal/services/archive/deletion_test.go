@@ -1,0 +1,56 @@
+package archive
+
+import (
+	"io/fs"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/state/nodes"
+)
+
+func TestDeletionWhileANodeMayHaveACopy(t *testing.T) {
+	for name, leave := range map[string]func(*Archive, *testNode){
+		"silent": func(_ *Archive, c *testNode) { c.err = nodes.ErrSilent },
+		"down": func(archive *Archive, _ *testNode) {
+			archive.Nodes, archive.Down = archive.Nodes.(testPeers)[:1], func() []string { return []string{"c"} }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			archive, a, b, c, _ := threeNodes(t)
+			for _, n := range []*testNode{a, c} {
+				n.record("r", "copied", 1, Finished)
+				n.record("r", "forced", 2, Finished)
+				n.stream("copied")
+				n.stream("forced")
+			}
+			leave(archive, c)
+
+			for _, attempt := range []string{"first", "repeated"} {
+				expect(t, attempt, archive.Delete(t.Context(), "r", "copied", false), ErrNodeFailed)
+				expect(t, attempt+" of the stream", archive.DeleteStream(t.Context(), "copied", false), ErrNodeFailed)
+			}
+			expect(t, "forced", archive.Delete(t.Context(), "r", "forced", true), nil)
+			expect(t, "forced stream", archive.DeleteStream(t.Context(), "forced", true), nil)
+			if len(a.stored) > 0 || a.hasStream("copied") {
+				t.Errorf("the node that responds still has %v", a.stored)
+			}
+
+			archive.Nodes, archive.Down, c.err = testPeers{b, c}, nil, nil
+			expect(t, "after the return", archive.Delete(t.Context(), "r", "copied", false), nil)
+			expect(t, "at last", archive.Delete(t.Context(), "r", "copied", false), fs.ErrNotExist)
+		})
+	}
+}
+
+func TestNodesThatFailNoDeletion(t *testing.T) {
+	archive, a, _, _, _ := threeNodes(t)
+	archive.Down = func() []string { return []string{"d"} }
+	expect(t, "forced, and not found", archive.Delete(t.Context(), "r", "1", true), fs.ErrNotExist)
+
+	a.stream("r")
+	archive.Spanning = false
+	expect(t, "a stream that only one node has", archive.DeleteStream(t.Context(), "r", false), nil)
+
+	a.record("r", "1", 1, Finished)
+	archive.Removed = func(node string) bool { return node == "d" }
+	expect(t, "a node that has left for good", archive.Delete(t.Context(), "r", "1", false), nil)
+}
