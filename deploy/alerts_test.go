@@ -40,6 +40,7 @@ func TestAlerts(t *testing.T) {
 		"a node restarts":               {target(`job="fjord",instance="n1"`, "up 1x38 0 0", "fjord_sockets 0x38 stale"), ""},
 		"another program is down":       {append(node(), `up{job="postgres",instance="db"} 0x40`), ""},
 		"a node is missing":             {node("fjord_cluster_members 2x40", "fjord_cluster_expected_nodes 3x40"), "FjordNodeMissing"},
+		"an egress has failed":          {node("fjord_livekit_egresses_failed_total 0x38 1 1"), "FjordEgressesFailing"},
 		"uploads fail":                  {node("fjord_uploads_failing 1x40"), "FjordUploadsFailing"},
 		"webhooks fail":                 {node("fjord_webhook_dropped_total 0x40", "fjord_webhook_failed_total 0+1x40"), "FjordWebhooksDropped"},
 		"a receiver is down":            {node("fjord_webhook_oldest_seconds 0+30x40"), "FjordWebhookBacklog"},

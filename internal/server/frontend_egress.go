@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/component"
@@ -42,4 +44,9 @@ func (f *frontend) reportProgress(p component.Progress) {
 		return
 	}
 	f.egress.Report(p)
+}
+
+func (f *frontend) egressCollector() prometheus.Collector {
+	failed := prometheus.CounterOpts{Name: "fjord_livekit_egresses_failed_total", Help: "Egresses that have ended with EGRESS_FAILED"}
+	return prometheus.NewCounterFunc(failed, func() float64 { return float64(f.egress.Failed()) })
 }

@@ -73,6 +73,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot upload recordings. Keep its disk; fjord check names the directories and the cause."
+      - alert: FjordEgressesFailing
+        expr: increase(fjord_livekit_egresses_failed_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Egresses have failed on {{ $labels.instance }}, so calls are not recorded or streamed. ListEgress has each one's error."
       - alert: FjordCertificateFailing
         expr: fjord_certificate_renewal_failing > 0
         for: 15m

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
@@ -24,6 +25,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 const (
@@ -48,6 +50,7 @@ type Tracker struct {
 	records  *sharedrecord.Set[record]
 	policies *policies
 	starting reservations
+	failed   atomic.Int64
 	changed  chan struct{}
 	telling  sync.Mutex // keeps webhooks in the order of their stages
 }
@@ -145,6 +148,9 @@ func (t *Tracker) tell(change record, now time.Time) {
 
 func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
 	info := r.describe(now)
+	if event == "egress_ended" && info.Status == lkpb.EgressStatus_EGRESS_FAILED {
+		t.failed.Add(1)
+	}
 	if t.options.URL != "" {
 		t.options.Append(hooks.OfEgress(r.Room, event, info, revision, t.options.URL, now))
 	}
@@ -154,6 +160,9 @@ func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
 		}
 	}
 }
+
+// Failed counts the egresses whose failure this node has reported.
+func (t *Tracker) Failed() int64 { return t.failed.Load() }
 
 // Run passes changes to the other nodes and looks for lost components, until ctx is done.
 func (t *Tracker) Run(ctx context.Context, rooms room.Operations) error {
