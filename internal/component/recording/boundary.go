@@ -38,6 +38,10 @@ type ending struct {
 	Marks     map[uint32][]mark `json:"marks,omitempty"`     // by the checksum of the track's id, which a later track may have too
 	Wallclock int64             `json:"wallclock,omitempty"` // the end of the composed file, in ns since 1970
 	MixLead   time.Duration     `json:"mixLead,omitempty"`   // see boundary.mixLead
+	// Time is Wallclock on the recording's clock. It and the next two are a mediafile.Clock, and part of the format meeting-2.
+	Time   int64 `json:"time,omitempty"`
+	Since  int64 `json:"since,omitempty"`
+	Jumped bool  `json:"jumped,omitempty"`
 
 	at int64 // the same on the next part's clock
 }
@@ -192,6 +196,9 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	}
 	asked := b.seat.Now()
 	previous := endPrevious()
+	if previous.Wallclock == 0 && ctx.Err() != nil { // the component has ended with the previous part
+		return nil
+	}
 	begin := int64(1) // the previous part has not said where it ends, so everything is kept
 	if now := b.seat.Now(); previous.Wallclock != 0 {
 		begin = min(max(now+previous.Wallclock-time.Now().UnixNano(), asked), now)

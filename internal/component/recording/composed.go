@@ -73,7 +73,7 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := mediafile.Options{Audio: mix.Codec()}
+	file := mediafile.Options{Audio: mix.Codec(), Clock: r.clockAt}
 	if usesOpus(o) {
 		file.Audio = nil
 	}

@@ -71,6 +71,12 @@ func (l *Library) exported(name string, links ...string) string {
 	return absolute
 }
 
+// exportName is the path below ExportFolder of a result of exported.
+func (l *Library) exportName(location string) string {
+	folder, _ := filepath.Abs(filepath.Join(l.Root, ExportFolder)) // it fails only without a working directory
+	return strings.TrimPrefix(location, folder+string(filepath.Separator))
+}
+
 // isExport reports whether a path below ExportFolder has a part's file. A move to another machine may have
 // turned the link into a copy. One with further names belongs to a later recording, even if its content is equal.
 func isExport(file, link string) (bool, error) {

@@ -100,6 +100,17 @@ func (f *folder) replace(name string, text []byte) error {
 	return nil
 }
 
+// keep gives a finished draft its name, and returns its size.
+func (f *folder) keep(draft, name string) (int64, error) {
+	info, err := os.Stat(draft)
+	if err = cmp.Or(err, durable.Rename(draft, filepath.Join(f.path, name))); err != nil {
+		return 0, err
+	}
+
+	f.link(name)
+	return info.Size(), nil
+}
+
 // link ignores errors: the mirror is only a second name, and may have been deleted.
 func (f *folder) link(name string) {
 	if f.mirror == "" {

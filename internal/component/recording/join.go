@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
@@ -79,9 +78,9 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 	d, f := readOrder(job.Order), j.Library.begin(job.Room, job.Part, j.Logger)
 	defer j.Library.end(job.Room, job.Part)
 	defer f.removeIfEmpty()
-	draft := filepath.Join(f.path, d.name()+unfinishedSuffix)
-	defer os.Remove(draft)
-	result, err := j.write(ctx, job, in, draft)
+	files := drafts{first: filepath.Join(f.path, d.name()+unfinishedSuffix)}
+	defer files.remove()
+	result, err := j.write(ctx, job, in, &files)
 	if err != nil {
 		return r, err
 	}
@@ -89,41 +88,44 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 		job.Order = asWebM(job.Order)
 		d = readOrder(job.Order)
 	}
-	r.Joined = in.noteFaults(result)
-	if r.Duration = result.Duration; r.Duration == 0 {
+	if r.Joined = in.noteFaults(result); len(result.Files) == 0 {
 		return r, nil
 	}
-	info, err := os.Stat(draft)
-	if err = cmp.Or(err, durable.Rename(draft, filepath.Join(f.path, d.name()))); err != nil {
-		return r, err
-	}
-	if f.link(d.name()); j.target(d) == nil && key(job) != "" {
-		if err := j.Library.export(f, d.name(), j.Library.exportKey(f, job)); err != nil {
-			in.faults = append(in.faults, err.Error())
+
+	list := describeFiles(job, result.Files)
+	for i := range list {
+		if list[i].Size, err = f.keep(files.name(i), list[i].Name); err != nil {
+			return r, err
+		}
+		if i == 0 {
+			list[i].Key = j.Library.exportKey(f, job)
+		}
+		if j.target(d) == nil && d.Path != "" {
+			if err := j.Library.export(f, list[i].Name, list[i].Key); err != nil {
+				in.faults = append(in.faults, err.Error())
+			}
 		}
 	}
-	r.Size = info.Size()
+
+	r.Began, r.Duration, r.Size, r.Further = list[0].Began, list[0].Duration, list[0].Size, list[1:]
+	r.Notes = component.JoinProblems(result.Notes...)
 	return r, nil
 }
 
 // write needs as much space as the parts have. On a disk without it, the composed file of a
 // recording with one part becomes the meeting file: it plays, but some players seek slowly in it.
-func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, name string) (r meetingfile.Result, err error) {
+func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, files *drafts) (r meetingfile.Result, err error) {
 	o := readOrder(job.Order).Options
-	_ = os.Remove(name) // a crash may have left a link to the composed file
+	_ = os.Remove(files.first) // a crash may have left a link to the composed file
 	if spare, free := j.Space(); spare < uint64(max(in.size, 0)) {
 		r, err = meetingfile.Describe(in.sources[0])
 		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) || r.WebM {
 			return r, fmt.Errorf("the disk lacks the space for %d MiB", in.size>>20+1)
 		}
-		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(name), composedName), name))
+		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(files.first), composedName), files.first))
 	}
-	file, err := os.Create(name)
-	if err != nil {
-		return r, err
-	}
-	r, err = meetingfile.Join(ctx, file, in.sources, meetingfile.Options{Ogg: isOgg(o), NoAudio: o.Is("videoOnly"), NoVideo: o.Is("audioOnly")})
-	return r, cmp.Or(err, file.Close())
+	r, err = meetingfile.Join(ctx, files.create, in.sources, meetingfile.Options{Ogg: isOgg(o), NoAudio: o.Is("videoOnly"), NoVideo: o.Is("audioOnly")})
+	return r, cmp.Or(err, files.close())
 }
 
 func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
@@ -158,12 +160,20 @@ func (j Joiner) Deliver(job ledger.Job) {
 	if _, err := os.Stat(filepath.Join(f.path, webmName)); err == nil {
 		job.Order = asWebM(job.Order)
 	}
+	for _, further := range job.Further {
+		j.deliver(job, f, further.Name, further.Key, "")
+	}
+	j.deliver(job, f, readOrder(job.Order).name(), bucketKey(job), alternativeKey(job))
+}
+
+// deliver brings one file of a folder to a key.
+func (j Joiner) deliver(job ledger.Job, f *folder, name, key, alternative string) {
 	d := readOrder(job.Order)
 	prefix := path.Join(d.Prefix, job.Room, job.Part)
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
 		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: store.HeadersOf(d.Options["credentials"]), Local: j.target(d) == nil,
-		Selection: store.Selection{Only: d.name(), Rename: d.name(), To: bucketKey(job)}, Alternative: alternativeKey(job),
+		Selection: store.Selection{Only: name, Rename: name, To: key}, Alternative: alternative,
 	})
 	if err == nil { // Begin has reported a failure
 		upload.Finish(nil)
@@ -191,12 +201,15 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 	if o.Retrying {
 		p.Stage = component.Ending
 	}
-	switch target := j.target(d); {
-	case r.Size == 0:
-	case target != nil && o.Uploaded:
-		p.Location = target.URL(strings.TrimPrefix(o.Location, "s3://"+target.Bucket+"/"))
-	case target == nil:
-		p.Location = j.Library.exported(o.Location, d.Path, secondKey(d.Path, filepath.Base(filepath.Dir(o.Location))))
+	if r.Size > 0 {
+		p.Location = j.locate(d, o.Location, o.Uploaded, d.Path, secondKey(d.Path, filepath.Base(filepath.Dir(o.Location))))
+	}
+	if p.Location != "" && !o.Retrying {
+		p.Files = j.reportFiles(d, r, cmp.Or(o.Key, j.Library.exportName(p.Location)), p.Location)
+	}
+	if r.Late { // the egress keeps its result
+		j.Progress.Report(d.Options, component.Progress{Component: o.Component, Files: p.Files})
+		return
 	}
 	// A file that plays and is where the request wanted it has not failed, whatever it lacks. One without a link is still at o.Location.
 	arrived := p.Location != "" && (o.Uploaded || d.Path == "" || !strings.HasSuffix(p.Location, o.Location))
@@ -204,4 +217,16 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 		p.Err, p.NoMedia, p.Problem = nil, false, component.JoinProblems(o.Err.Error(), o.Problem)
 	}
 	j.Progress.Report(d.Options, p)
+}
+
+// locate turns the location of an outcome into that of an egress; "": the file has not reached its bucket.
+// keys are those that the file may have below ExportFolder.
+func (j Joiner) locate(d order, location string, uploaded bool, keys ...string) string {
+	switch target := j.target(d); {
+	case target == nil:
+		return j.Library.exported(location, keys...)
+	case uploaded:
+		return target.URL(strings.TrimPrefix(location, "s3://"+target.Bucket+"/"))
+	}
+	return ""
 }

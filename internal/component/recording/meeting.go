@@ -82,7 +82,7 @@ func asWebM(text string) string {
 // newCopy makes the file of a track that is not transcoded. It takes the place of the composed file,
 // so that its parts are joined and delivered in the same way.
 func newCopy(r *recording) *mediaFile {
-	f := newMediaFile(r, composedStem, mediafile.Options{AlwaysMP4: true})
+	f := newMediaFile(r, composedStem, mediafile.Options{AlwaysMP4: true, Clock: r.clockAt})
 	f.unlisted = true
 	f.began = func(at int64) { r.sequence.progress.report(component.Progress{Stage: component.Active, Began: at}) }
 	return f

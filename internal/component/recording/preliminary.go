@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,18 +42,18 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if len(in.sources) == 0 {
 		return "", in.failure()
 	}
-	job.Lacking = len(in.faults) > 0
+	job.Lacking = job.Lacking || len(in.faults) > 0
 	f := j.Library.begin(job.Room, job.Part, j.Logger)
 	defer j.Library.end(job.Room, job.Part)
 	defer f.removeIfEmpty()
-	name := filepath.Join(f.path, preliminaryName)
-	defer os.Remove(name)
-	result, err := j.write(ctx, job, in, name)
+	files := drafts{first: filepath.Join(f.path, preliminaryName)}
+	defer files.remove()
+	result, err := j.write(ctx, job, in, &files)
 	if err != nil {
 		return "", fmt.Errorf("cannot join the parts: %w", err)
 	}
 	in.noteFaults(result)
-	if result.Duration == 0 {
+	if len(result.Files) == 0 {
 		return "", in.failure()
 	}
 	if result.WebM {
@@ -64,9 +63,21 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if job.Lacking { // also in a store that cannot tell whether a key is taken
 		to, alternative = cmp.Or(alternative, to), ""
 	}
-	to, err = store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), name, to, alternative)
-	if err != nil {
-		return "", fmt.Errorf("cannot upload %s: %w", to, err)
+
+	put := func(i int, key, alternative string) (string, error) {
+		key, err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), files.name(i), key, alternative)
+		if err != nil {
+			return "", fmt.Errorf("cannot upload %s: %w", key, err)
+		}
+		return key, nil
+	}
+	if to, err = put(0, to, alternative); err != nil {
+		return "", err
+	}
+	for i, further := range describeFiles(job, result.Files)[1:] {
+		if _, err := put(i+1, further.Key, ""); err != nil {
+			return to, err
+		}
 	}
 	return to, in.failure()
 }

@@ -35,6 +35,7 @@ type Kind struct {
 	HasSpace    func(folder string) bool // nil: always
 
 	rejoinWait time.Duration // 0: the constant rejoinWait
+	clockStep func() time.Duration // is added to the node's clock; may be nil
 }
 
 // Check implements component.Kind.
@@ -117,6 +118,8 @@ type recording struct {
 	endPrevious func() ending // nil: no earlier part is running
 	boundary    boundary
 	split       atomic.Bool // the next part is on this node
+	clock       clock
+	clockJumps  chan struct{} // is closed by watchClock
 
 	writers sync.WaitGroup
 	mu      sync.Mutex
@@ -176,6 +179,7 @@ func (r *recording) record(stop context.Context) {
 	defer r.writers.Wait()
 	defer cancel()
 	r.start(ctx, "checkpoints", func() error { return r.checkpoints(ctx) })
+	r.start(ctx, "clock", func() error { return r.watchClock(ctx) })
 	followed := make(chan struct{})
 	if r.endPrevious == nil || !r.start(ctx, "takeover", func() error {
 		defer close(followed)

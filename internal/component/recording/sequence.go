@@ -48,6 +48,7 @@ func (Kind) Overlaps() {}
 func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
 	q := &sequence{kind: k, seat: s, options: o, progress: progress{seat: s, options: o, reporter: k.Progress}}
 	s.Restore(&q.state)
+	jumped := time.Duration(q.state.Ending.Wallclock-k.wallclock(time.Now())) >= minJump // back to before the previous part's end
 	q.state.Ending = ending{}
 	if err := q.prepareMeeting(); err != nil {
 		return err
@@ -57,7 +58,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		endPrevious = q.takeOver
 	}
 	for {
-		r, upload, err := q.begin(endPrevious)
+		r, upload, err := q.begin(endPrevious, jumped)
 		if err != nil {
 			return err
 		}
@@ -77,6 +78,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		case <-done:
 			return r.failure
 		case <-upload.Split():
+			jumped = false
+		case <-r.clockJumps:
+			jumped = true
 		}
 		endPrevious = func() ending {
 			r.split.Store(true)
@@ -118,10 +122,11 @@ func nextName(earlier []ledger.Part, now time.Time) string {
 }
 
 // begin creates the directory and the journal of a part.
-func (q *sequence) begin(endPrevious func() ending) (*recording, *store.Upload, error) {
+func (q *sequence) begin(endPrevious func() ending, clockJumped bool) (*recording, *store.Upload, error) {
 	k, s, o := q.kind, q.seat, q.options
 	r := &recording{seat: s, sequence: q, problems: component.NewProblems(s), endPrevious: endPrevious, boundary: boundary{seat: s, overlaps: endPrevious != nil}}
 	r.images = make(chan []byte, maxWaitingImages)
+	r.clock, r.clockJumps = q.newClock(clockJumped), make(chan struct{})
 	q.update(func(s *state) {
 		r.name, r.resumed = k.Library.reserve(q.seat.Room(), nextName(s.Parts, time.Now())), s.Recorded
 		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
@@ -164,6 +169,8 @@ func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload
 	r.fail(r.checkpoint(true))
 	if r.boundary.end.Load() != 0 {
 		end = r.boundary.ending()
+		c := r.clockAt(r.boundary.end.Load())
+		end.Time, end.Since, end.Jumped = c.Start, c.Since, c.Jumped
 	}
 	if r.hasTakenOver() && !r.split.Load() {
 		q.update(func(s *state) { s.Ending = end })

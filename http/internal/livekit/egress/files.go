@@ -17,6 +17,14 @@ func mergedFiles(a, b []component.File) []component.File {
 	return slices.CompactFunc(all, func(x, y component.File) bool { return x.Location == y.Location })
 }
 
+// delivered is the file at Location, or zero. Its start is that of its position 0, which Began is not if the first part is lost.
+func (o output) delivered() component.File {
+	if i := slices.IndexFunc(o.Files, func(f component.File) bool { return f.Location == o.Location }); i >= 0 {
+		return o.Files[i]
+	}
+	return component.File{}
+}
+
 // further lists the files beside the one at Location, by their start. A single spare one only repeats that.
 func (o output) further() []component.File {
 	files := slices.DeleteFunc(slices.Clone(o.Files), func(f component.File) bool { return f.Location == o.Location })

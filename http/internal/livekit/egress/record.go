@@ -275,7 +275,7 @@ func deliveredName(requested, location string) string {
 func (o output) describeFile(info *lkpb.EgressInfo) {
 	for _, f := range info.FileResults {
 		f.StartedAt, f.EndedAt, f.Location, f.Size, f.Duration = o.Began, o.Left, o.Location, o.Size, o.Duration
-		f.Filename = deliveredName(f.Filename, o.Location)
+		f.Filename, f.StartedAt = deliveredName(f.Filename, o.Location), cmp.Or(o.delivered().Began, o.Began)
 		if len(info.StreamResults) == 0 {
 			info.Result = &lkpb.EgressInfo_File{File: f}
 		}

@@ -26,6 +26,7 @@ const (
 type mp4File struct {
 	video      *videoInfo
 	audioCodec codecs.Codec
+	clock      func() Clock // may be nil
 
 	init       []byte
 	durationAt int // in init
@@ -43,7 +44,12 @@ func (m *mp4File) header(duration time.Duration) ([]byte, error) {
 		}
 	}
 	binary.BigEndian.PutUint64(m.init[m.durationAt:], uint64(duration.Milliseconds()))
-	return m.init, nil
+	if m.clock == nil {
+		return m.init, nil
+	}
+
+	afterFileType := binary.BigEndian.Uint32(m.init)
+	return slices.Concat(m.init[:afterFileType], m.clock().box(), m.init[afterFileType:]), nil
 }
 
 // makeInit adds a mehd box for the duration to the library's header, which ends with mvex.

@@ -28,6 +28,7 @@ type output struct {
 	frames, packets []sample   // not written yet
 	pendingBytes    int
 
+	clock     func() Clock // nil: the file has none
 	file      File // nil: not created yet
 	container container
 	size      int64
@@ -56,7 +57,7 @@ func (o *output) create(options Options, fill func() error) error {
 	if webm {
 		o.container = &webmFile{video: o.video, noAudio: options.NoAudio}
 	} else {
-		o.container = &mp4File{video: o.video, audioCodec: options.Audio}
+		o.container = &mp4File{video: o.video, audioCodec: options.Audio, clock: o.clock}
 	}
 	header, err := o.container.header(0)
 	if err != nil {
@@ -128,6 +129,10 @@ func (o *output) update(options Options, write func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
+	return o.writeHeader()
+}
+
+func (o *output) writeHeader() error {
 	header, err := o.container.header(o.duration)
 	if err == nil {
 		_, err = o.file.WriteAt(header, 0)

@@ -44,9 +44,6 @@ const (
 	maxPendingBytes = 8 << 20
 )
 
-// opusSilence is a packet of timeline.Step.
-var opusSilence = []byte{0xf8, 0xff, 0xfe}
-
 // File is what a Writer writes into.
 type File interface {
 	// Append adds a unit whole or not at all.
@@ -66,11 +63,13 @@ type Storage interface {
 type Options struct {
 	Storage Storage
 	WebM    bool         // is the container until the video decides it
-	Audio   codecs.Codec // of 48 kHz; nil: Opus. Gaps in any other are not filled.
+	Audio   codecs.Codec // of 48 kHz; nil: Opus
 	// AlwaysMP4 keeps that container also for VP8, VP9 and AV1, which fewer players open in it.
 	AlwaysMP4 bool
 	// NoAudio leaves the audio track out of a WebM file.
 	NoAudio bool
+	// Clock, if set, gives an MP4 file its Clock. It gets the time of position 0, and is asked at each Flush.
+	Clock func(start int64) Clock
 }
 
 // sample is a video frame or an audio packet, at a time since the start of the file.
@@ -102,7 +101,13 @@ type Writer struct {
 }
 
 // NewWriter makes one that has not created its file yet.
-func NewWriter(o Options) *Writer { return &Writer{options: o} }
+func NewWriter(o Options) *Writer {
+	w := &Writer{options: o}
+	if o.Clock != nil {
+		w.output.clock = func() Clock { return o.Clock(w.start) }
+	}
+	return w
+}
 
 // Start is the time of the file's beginning.
 func (w *Writer) Start() int64 { return w.start }
@@ -209,12 +214,25 @@ func (w *Writer) startEarlier(by time.Duration) {
 }
 
 func (w *Writer) fill(from, gap time.Duration) {
-	if gap > 0 && w.options.Audio != nil { // a new fragment states its own time
-		w.fail(w.output.flush(w.options))
+	if w.options.Audio == nil {
+		w.queueSilence(OpusSilence, from, gap)
 		return
 	}
-	for at := from; at < from+gap && w.err == nil; at += timeline.Step {
-		w.output.queueAudio(sample{at: at, duration: timeline.Step, key: true, data: opusSilence})
+
+	// The mix has no gaps unless the process has stood still. Some players would skip that time.
+	if _, aac := w.options.Audio.(*codecs.MPEG4Audio); aac && gap > maxStretch {
+		w.queueSilence(AACSilence, from, gap)
+	}
+	if gap > 0 { // a new fragment states its own time
+		w.fail(w.output.flush(w.options))
+	}
+}
+
+// queueSilence adds as many units as fit a gap.
+func (w *Writer) queueSilence(s Silence, from, gap time.Duration) {
+	duration := audioTime(uint64(s.Samples))
+	for at := from; at+duration <= from+gap && w.err == nil; at += duration {
+		w.output.queueAudio(sample{at: at, duration: duration, key: true, data: s.Data})
 		w.limitPending()
 	}
 }
@@ -246,6 +264,9 @@ func (w *Writer) Flush() error {
 	if w.err == nil && w.newest != nil && !w.hasVideo && !w.provisional {
 		w.provisional = true
 		w.fail(w.output.writeAlone(w.options, *w.newest))
+	}
+	if w.err == nil && w.output.clock != nil && w.output.file != nil { // it runs during a mute too
+		w.fail(w.output.writeHeader())
 	}
 	w.hasVideo = false
 	return w.err

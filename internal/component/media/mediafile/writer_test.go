@@ -277,7 +277,7 @@ func FuzzKeyframe(f *testing.F) {
 			frame.Data, frame.NALs = nil, slices.DeleteFunc(bytes.Split(data, []byte{0, 0, 1}), func(nal []byte) bool { return len(nal) == 0 })
 		}
 		w := NewWriter(Options{Storage: &memory{}})
-		check(t, errors.Join(w.AddAudio(zero, opusSilence, packetGap, false), w.Flush()))
+		check(t, errors.Join(w.AddAudio(zero, OpusSilence.Data, packetGap, false), w.Flush()))
 		if _, err := w.AddVideo(codec, frame); !errors.Is(err, ErrDamaged) {
 			check(t, err)
 		}

@@ -9,92 +9,81 @@ import (
 	"time"
 )
 
-// Options say what the file has.
+// Options say what the files have.
 type Options struct {
 	Ogg              bool // and not MP4; the sources have Opus
 	NoAudio, NoVideo bool
 }
 
-// Result describes the file.
+// File describes a file. A position in it is the real time since Began.
+type File struct {
+	Began    int64 // in Unix nanoseconds; 0: its first source has no clock
+	Duration time.Duration
+	Cause    Cause // "" for the first
+}
+
+// Result describes a join.
 type Result struct {
-	Duration time.Duration // 0: no source had media
-	WebM     bool          // and not MP4, because the video is VP8, VP9 or AV1
-	// Faults has, for each source, why some or all of it is not in the file, or nil.
+	Files []File // in the order of their creation; none if no source had media
+	WebM  bool   // and not MP4, because the video is VP8, VP9 or AV1
+	// Notes name the gaps and the overlaps that faults have caused.
+	Notes []string
+	// Faults has, for each source, why some or all of it is in no file, or nil.
 	Faults []error
 }
 
-// container writes samples whose times continue through all sources.
-type container interface {
-	add(video, audio []sample) error
-	finish() error
+// Join writes each source at its time, with silence and a held frame between. A source without a
+// clock continues the audio of the previous one. What cannot be at its time in the first file goes to
+// further ones, see Cause. create makes each empty file, and the caller closes it.
+//
+// A damaged source costs only its own media. Any other failure is an error, after which the caller may try again.
+func Join(ctx context.Context, create func() (*os.File, error), sources []Source, o Options) (result Result, err error) {
+	result.Faults = make([]error, len(sources))
+	parts, whole, err := probeAll(sources, result.Faults, o)
+	if err != nil || whole.audio == nil || o.NoAudio && whole.video == nil {
+		return result, err
+	}
+	result.WebM = !o.Ogg && webmCodec(whole) != ""
+
+	for _, d := range plan(parts) {
+		result.Notes = append(result.Notes, d.notes()...)
+		if d.cause == Overlap && d.pieces[0].isBlank(ctx, whole.video != nil) {
+			continue
+		}
+
+		out, err := create()
+		if err != nil {
+			return result, err
+		}
+		file, err := d.write(ctx, out, whole, o)
+		if err != nil {
+			return result, err
+		}
+		result.Files = append(result.Files, file)
+	}
+	return result, nil
 }
 
-// Join writes the sources one after the other into an empty file. A damaged source costs only its
-// own media. Any other failure is an error, after which the caller may try again.
-//
-// The audio of each source continues where the previous one ends, and its video keeps its place
-// relative to that audio. Time in which nothing was recorded is therefore left out.
-func Join(ctx context.Context, out *os.File, sources []Source, o Options) (result Result, err error) {
-	result.Faults = make([]error, len(sources))
-	headers, whole := make([]*header, len(sources)), header{}
+// probeAll returns the sources that fit into one file, and the header of that. It notes the faults of the others.
+func probeAll(sources []Source, faults []error, o Options) (parts []*part, whole header, _ error) {
 	for i, s := range sources {
 		h, err := probe(s)
 		switch {
 		case errors.Is(err, io.EOF):
 		case errors.Is(err, ErrDamaged):
-			result.Faults[i] = err
+			faults[i] = err
 		case err != nil:
-			return result, err
+			return nil, whole, err
 		case whole.audio != nil && h.opus != whole.opus, o.Ogg && !h.opus:
-			result.Faults[i] = errors.New("it has another audio codec")
+			faults[i] = errors.New("it has another audio codec")
 		case whole.video != nil && h.video != nil && h.videoEntry() != whole.videoEntry():
-			result.Faults[i] = errors.New("it has another video codec")
+			faults[i] = errors.New("it has another video codec")
 		default:
-			headers[i] = &h
+			parts = append(parts, &part{header: h, source: s, fault: &faults[i]})
 			whole.extend(h, o)
 		}
 	}
-	if whole.audio == nil || o.NoAudio && whole.video == nil {
-		return result, nil
-	}
-	var c container
-	switch codec := webmCodec(whole); {
-	case o.Ogg:
-		c = newOgg(out)
-	case codec != "":
-		c, result.WebM = newWebM(out, codec), true
-	default:
-		m, err := newMP4(out, whole, o.NoAudio)
-		if err != nil {
-			return result, err
-		}
-		defer m.close()
-		c = m
-	}
-	var audioEnd, videoEnd int64
-	for i, h := range headers {
-		if h == nil {
-			continue
-		}
-		offset := audioEnd - h.audioStart
-		if o.NoAudio { // after a crash, the silence beside a copied video is shorter than that
-			offset = max(audioEnd, videoEnd*audioRate/videoRate) - h.audioStart
-		}
-		err := copySource(ctx, sources[i], func(video, audio []sample) error {
-			if whole.video == nil {
-				video = nil
-			}
-			videoEnd, audioEnd = max(videoEnd, shift(video, offset*videoRate/audioRate)), max(audioEnd, shift(audio, offset))
-			return c.add(video, audio)
-		})
-		if errors.Is(err, ErrDamaged) {
-			result.Faults[i] = fmt.Errorf("%w after %s", err, ticks(audioEnd-offset, audioRate).Round(time.Second))
-		} else if err != nil {
-			return result, err
-		}
-	}
-	result.Duration = max(ticks(audioEnd, audioRate), ticks(videoEnd, videoRate))
-	return result, c.finish()
+	return parts, whole, nil
 }
 
 // extend keeps the first description of each track. Keyframes carry their own parameter sets.
@@ -105,42 +94,28 @@ func (h *header) extend(next header, o Options) {
 	if h.video == nil && !o.NoVideo {
 		h.video, h.videoSize = next.video, next.videoSize
 	}
-	h.duration += next.duration
 }
 
-func copySource(ctx context.Context, s Source, add func(video, audio []sample) error) error {
-	r, err := open(s)
-	if err != nil {
-		return err
+func (d draft) notes() (notes []string) {
+	if first := d.pieces[0]; d.cause == Overlap {
+		return []string{fmt.Sprintf("%s, %s", Overlap, span(first.begins(), first.length()))}
 	}
-	defer r.Close()
-	for ctx.Err() == nil {
-		video, audio, err := r.next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = add(video, audio)
-		}
-		if err != nil {
-			return err
+
+	for i, next := range d.pieces[1:] {
+		p := d.pieces[i]
+		if gap := p.gapBefore(next); gap > tolerance && p.interruptedBefore(next) {
+			notes = append(notes, "an interruption has left a gap "+span(next.begins()-int64(gap), gap))
 		}
 	}
-	return ctx.Err()
+	return notes
 }
 
-// shift moves samples in time, and returns the end of the last.
-func shift(samples []sample, by int64) (end int64) {
-	for i := range samples {
-		samples[i].at += by
-		end = samples[i].at + samples[i].duration
-	}
-	return end
+func span(from int64, length time.Duration) string {
+	return fmt.Sprintf("for %s from %s", length.Round(tolerance), TimeText(from))
 }
 
-func ticks(n, rate int64) time.Duration {
-	return time.Duration(n/rate)*time.Second + time.Duration(n%rate)*time.Second/time.Duration(rate)
-}
+// TimeText is a time in Unix nanoseconds as the notes have it.
+func TimeText(at int64) string { return time.Unix(0, at).UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // Describe is the result of a join of one source, by what that says of itself.
 func Describe(s Source) (Result, error) {
@@ -148,5 +123,10 @@ func Describe(s Source) (Result, error) {
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	return Result{Duration: h.duration, WebM: webmCodec(h) != "", Faults: []error{nil}}, err
+
+	result := Result{WebM: webmCodec(h) != "", Faults: []error{nil}}
+	if h.duration > 0 {
+		result.Files = []File{{Began: h.clock.Start, Duration: h.duration}}
+	}
+	return result, err
 }

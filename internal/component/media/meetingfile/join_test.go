@@ -31,8 +31,8 @@ func sourceOf(data []byte) Source {
 	return func() (io.ReadSeekCloser, error) { return memoryFile{bytes.NewReader(data)}, nil }
 }
 
-// part has a flash and a beep in each of three seconds. The beeps have the numbers from first on.
-func part(t testing.TB, first int, size, audio string) []byte {
+// clip has a flash and a beep in each of three seconds. The beeps have the numbers from first on.
+func clip(t testing.TB, first int, size, audio string) []byte {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg", "ffprobe")
 	name := filepath.Join(t.TempDir(), "part.mp4")
@@ -57,18 +57,27 @@ func part(t testing.TB, first int, size, audio string) []byte {
 	return append(data[:at:at], b.Bytes()...)
 }
 
+// joinAll returns the names of the files.
+func joinAll(t testing.TB, o Options, sources ...Source) (names []string, _ Result, _ error) {
+	t.Helper()
+	dir := t.TempDir()
+	r, err := Join(t.Context(), func() (*os.File, error) {
+		names = append(names, filepath.Join(dir, fmt.Sprint("meeting", len(names))))
+		out, err := os.Create(names[len(names)-1])
+		t.Cleanup(func() { _ = out.Close() })
+		return out, err
+	}, sources, o)
+	return names, r, err
+}
+
+// join is for sources that fit into one file.
 func join(t testing.TB, o Options, sources ...Source) (string, Result) {
 	t.Helper()
-	out, err := os.Create(filepath.Join(t.TempDir(), "meeting"))
-	if err != nil {
-		t.Fatal(err)
+	names, r, err := joinAll(t, o, sources...)
+	if err != nil || len(names) != 1 || len(r.Files) != 1 {
+		t.Fatalf("%+v: %v", r, err)
 	}
-	defer out.Close()
-	r, err := Join(t.Context(), out, sources, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return out.Name(), r
+	return names[0], r
 }
 
 func ffprobe(t testing.TB, args ...string) string {
@@ -93,14 +102,14 @@ func TestJoinedFilePlaysAndSeeks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			file, r := join(t, c.Options, sourceOf(part(t, 0, "160x90", c.audio)), sourceOf(nil), sourceOf(part(t, 3, "320x180", c.audio)), sourceOf(part(t, 6, "160x90", c.audio)))
+			file, r := join(t, c.Options, sourceOf(clip(t, 0, "160x90", c.audio)), sourceOf(nil), sourceOf(clip(t, 3, "320x180", c.audio)), sourceOf(clip(t, 6, "160x90", c.audio)))
 			m := avsync.Decode(t, file)
 			if got := m.BeepNumbers(); !slices.Equal(got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8}) || len(m.Errors) > 0 || errors.Join(r.Faults...) != nil {
 				t.Errorf("beeps %v, errors %q, faults %v", got, m.Errors, r.Faults)
 			}
 			stated, _ := strconv.ParseFloat(ffprobe(t, "-show_entries", "format=duration", file), 64)
-			if got := ffprobe(t, "-show_entries", "stream=codec_name", file); got != c.streams || math.Abs(stated-r.Duration.Seconds()) > 0.03 || math.Abs(stated-9) > 0.15 {
-				t.Errorf("streams %q; %.3f s, and %s in the result", got, stated, r.Duration)
+			if got := ffprobe(t, "-show_entries", "stream=codec_name", file); got != c.streams || math.Abs(stated-r.Files[0].Duration.Seconds()) > 0.03 || math.Abs(stated-9) > 0.15 {
+				t.Errorf("streams %q; %.3f s, and %s in the result", got, stated, r.Files[0].Duration)
 			}
 			if c.NoVideo {
 				return
@@ -121,12 +130,12 @@ func TestJoinedFilePlaysAndSeeks(t *testing.T) {
 
 func TestDamageCostsOnlyItsPart(t *testing.T) {
 	t.Parallel()
-	cut, zeroed := part(t, 0, "160x90", "aac"), part(t, 3, "160x90", "aac")
+	cut, zeroed := clip(t, 0, "160x90", "aac"), clip(t, 3, "160x90", "aac")
 	twoSeconds := func(data []byte) int {
 		return len(bytes.Join(bytes.Split(data, []byte("moof"))[:5], []byte("moof"))) - 4
 	}
 	clear(zeroed[twoSeconds(zeroed):])
-	file, r := join(t, Options{}, sourceOf(cut[:twoSeconds(cut)+300]), sourceOf([]byte("\x00\x00\x00\x01 not MP4")), sourceOf(zeroed), sourceOf(part(t, 6, "160x90", "aac")))
+	file, r := join(t, Options{}, sourceOf(cut[:twoSeconds(cut)+300]), sourceOf([]byte("\x00\x00\x00\x01 not MP4")), sourceOf(zeroed), sourceOf(clip(t, 6, "160x90", "aac")))
 	if f := r.Faults; f[0] != nil || !errors.Is(f[1], ErrDamaged) || !errors.Is(f[2], ErrDamaged) || f[3] != nil {
 		t.Errorf("faults %v", f)
 	}
@@ -147,11 +156,9 @@ func (f failingFile) Read(p []byte) (int, error) {
 
 func TestFailedReadIsNoEndOfFile(t *testing.T) {
 	t.Parallel()
-	data := part(t, 0, "160x90", "aac")
-	out, _ := os.Create(filepath.Join(t.TempDir(), "meeting"))
-	defer out.Close()
+	data := clip(t, 0, "160x90", "aac")
 	source := func() (io.ReadSeekCloser, error) { return failingFile{memoryFile{bytes.NewReader(data)}}, nil }
-	if r, err := Join(t.Context(), out, []Source{source}, Options{}); err == nil {
+	if _, r, err := joinAll(t, Options{}, source); err == nil {
 		t.Errorf("no error: %+v", r)
 	}
 }
@@ -165,7 +172,7 @@ func joinHours(t testing.TB, hours float64) (file string, heap int64) {
 		runtime.ReadMemStats(&stats)
 		return int64(stats.HeapAlloc)
 	}
-	data, opened := part(t, 0, "32x32", "aac -b:a 16k"), 0
+	data, opened := clip(t, 0, "32x32", "aac -b:a 16k"), 0
 	sources := make([]Source, int(hours*1200))
 	for i := range sources {
 		sources[i] = sourceOf(data)
@@ -211,10 +218,18 @@ func FuzzJoin(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+	timed, err := os.ReadFile(timedSample)
+	if err != nil {
+		f.Fatal(err)
+	}
 	f.Add(sample, false)
+	f.Add(timed, true)
 	f.Fuzz(func(t *testing.T, data []byte, ogg bool) {
-		if _, r := join(t, Options{Ogg: ogg}, sourceOf(data), sourceOf(sample)); !ogg && r.Faults[1] == nil && r.Duration == 0 {
-			t.Error("the intact part is lost")
+		for _, intact := range [][]byte{sample, timed} {
+			_, r, err := joinAll(t, Options{Ogg: ogg}, sourceOf(data), sourceOf(intact))
+			if err != nil || !ogg && r.Faults[1] == nil && len(r.Files) == 0 {
+				t.Errorf("the intact part is lost: %v", err)
+			}
 		}
 	})
 }

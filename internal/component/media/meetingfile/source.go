@@ -1,4 +1,4 @@
-// Package meetingfile joins the composed files of a recording's parts into one file, without
+// Package meetingfile joins the composed files of a recording's parts, each at its time, without
 // transcoding. Its memory does not depend on the length of the recording.
 package meetingfile
 
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
 )
 
 // The tracks and clocks of package mediafile.
@@ -47,6 +49,7 @@ type header struct {
 	opus         bool
 	duration     time.Duration
 	audioStart   int64
+	clock        mediafile.Clock // zero before the format meeting-2
 }
 
 // videoEntry is the type of the video's sample entry, such as "avc1"; "": there is no video.
@@ -204,6 +207,11 @@ func (h *header) parse(data []byte) error {
 	}
 	if mehd := descend(moov, "mvex", "mehd"); len(mehd) == 20 {
 		h.duration = time.Duration(binary.BigEndian.Uint32(mehd[16:])) * time.Millisecond
+	}
+	for _, free := range boxes(data, "free") {
+		if clock, ok := mediafile.ReadClock(free); ok && clock.Start > 0 {
+			h.clock = clock
+		}
 	}
 	if h.audio == nil {
 		return ErrDamaged

@@ -15,7 +15,7 @@ func TestCopiedVideoIsJoinedAsWebM(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	name, r := join(t, Options{NoAudio: true}, sourceOf(sample), sourceOf(part(t, 0, "160x90", "libopus")), sourceOf(sample))
+	name, r := join(t, Options{NoAudio: true}, sourceOf(sample), sourceOf(clip(t, 0, "160x90", "libopus")), sourceOf(sample))
 	if !r.WebM || r.Faults[0] != nil || r.Faults[2] != nil || r.Faults[1] == nil || !strings.Contains(r.Faults[1].Error(), "another video codec") {
 		t.Errorf("%+v", r)
 	}

@@ -65,7 +65,7 @@ func (l *Ledger) Open(o Options) {
 	written := true
 	for _, e := range l.entries {
 		l.hold()
-		if adopted != nil || !e.closed() { // also seals with the current key
+		if adopted != nil || !e.closed() || e.mayReopen() { // also seals with the current key
 			written = l.write(e) && written
 		}
 	}
@@ -134,10 +134,11 @@ func (l *Ledger) close() {
 // write reports whether the entry is on disk. l.mu is held.
 func (l *Ledger) write(e *entry) bool {
 	var err error
-	if e.Webhook = nil; e.webhook != "" && !e.closed() {
+	done := e.closed() && !e.mayReopen()
+	if e.Webhook = nil; e.webhook != "" && !done {
 		e.Webhook, err = l.options.Uploads.Seal(e.webhook)
 	}
-	if e.closed() {
+	if done {
 		e.Meeting = nil
 	} else if e.Meeting != nil && err == nil {
 		e.Meeting.Order, err = l.options.Uploads.Seal(e.Meeting.order)

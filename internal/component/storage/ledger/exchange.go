@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -88,6 +87,7 @@ func (l *Ledger) Run(ctx context.Context, others nodes.Cluster) error {
 
 // Sync exchanges the manifests that need it, and sends the notifications that are due.
 func (l *Ledger) Sync(ctx context.Context, others nodes.Cluster, now time.Time) {
+	l.noteSilence(others)
 	if l.exchange(ctx, others, now) {
 		l.exchange(ctx, others, now) // the others learn of the notification, also if this node stops now
 	}
@@ -117,7 +117,7 @@ func (l *Ledger) dueManifests() (due []Manifest, revisions map[string]int) {
 	defer l.mu.Unlock()
 	revisions = map[string]int{}
 	for id, e := range l.entries {
-		if e.sent < e.revision || len(e.Own) > 0 && !e.closed() {
+		if e.sent < e.revision || len(e.Own) > 0 && !e.closed() || e.holds() {
 			due, revisions[id] = append(due, e.Manifest), e.revision
 		}
 	}
@@ -171,6 +171,7 @@ func (l *Ledger) decide(e *entry, busy, complete bool, now time.Time) bool {
 	if busy || e.idleSince.IsZero() {
 		e.idleSince = now
 	}
+	l.releaseHeld(e, complete, now.Sub(e.idleSince))
 	if !e.notifies() {
 		return false
 	}
@@ -196,7 +197,7 @@ func (l *Ledger) decide(e *entry, busy, complete bool, now time.Time) bool {
 
 // notifies reports whether a notification is outstanding, and is this node's duty.
 func (e *entry) notifies() bool {
-	return !e.closed() && slices.Contains(e.Own, cmp.Or(e.Last, e.Newest()))
+	return !e.closed() && slices.Contains(e.Own, e.finalPart())
 }
 
 // notify sends the final notification, or with o.Retrying the one warning. l.mu is held.
@@ -204,7 +205,7 @@ func (l *Ledger) notify(e *entry, o store.Outcome) {
 	if o.Retrying {
 		e.Warned = true
 	} else {
-		e.Reported, e.Abandoned = e.Last != "", e.Newest()
+		e.Reported, e.Abandoned, e.Covered = e.Last != "", e.Newest(), e.offers()
 	}
 	if o.Webhook = e.webhook; o.Err != nil {
 		l.options.Logger.Warn("A recording is incomplete", "room_id", e.Room, "component_id", e.Component, "reason", o.Err)

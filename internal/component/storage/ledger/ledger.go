@@ -74,7 +74,7 @@ type entry struct {
 
 // ordinary reports whether the recording has ended in its first part. It is remembered for a
 // short time, for a run that was starting on another node at that moment.
-func (e *entry) ordinary() bool { return e.Reported && len(e.Parts) == 1 }
+func (e *entry) ordinary() bool { return e.Reported && len(e.Parts) == 1 && !e.holds() }
 
 // merge reports whether the manifest was new in any way. l.mu is held.
 func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
@@ -87,6 +87,7 @@ func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
 		l.byRoom[m.Room] = append(l.byRoom[m.Room], e)
 	}
 	m = e.merged(m)
+	m.Returned = union(m.Returned, slices.DeleteFunc(slices.Clone(m.Missed), func(p string) bool { return !slices.Contains(e.Own, p) }))
 	if len(m.Joined) > len(e.Joined) {
 		l.releaseJoined(m)
 	}

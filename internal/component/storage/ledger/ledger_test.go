@@ -29,6 +29,8 @@ type node struct {
 	root, name string
 	open       int // parts without an outcome
 	down       bool
+	cutOff     bool     // it reaches only the nodes that are cut off too
+	silent     []string // the nodes that it has not declared dead yet
 	joiner     Joiner
 }
 
@@ -63,7 +65,7 @@ func (n *node) begin(continued bool) func() {
 	w.saved = n.Note("r", "c", append(w.saved, n.NewPart(name)))
 	n.open++
 	return func() {
-		n.Settle(store.Outcome{Room: "r", Component: "c", Kind: kind, Part: name, Location: "at/" + name, Continued: continued, Webhook: "hook"})
+		n.Settle(store.Outcome{Room: "r", Component: "c", Kind: kind, Part: name, Location: "at/" + name, Continued: continued, Webhook: "hook", Excepted: n.joiner != nil})
 		n.open--
 	}
 }
@@ -80,11 +82,22 @@ type othersOf struct {
 	node *node
 }
 
-func (othersOf) Silent() []string { return nil }
+func (c othersOf) Silent() []string { return c.node.silent }
+
+func (c othersOf) Others() (runs []nodes.Run) {
+	for _, o := range c.node.world.nodes {
+		if c.node.reaches(o) {
+			runs = append(runs, nodes.Run{Node: o.name})
+		}
+	}
+	return runs
+}
+
+func (n *node) reaches(o *node) bool { return o != n && !o.down && o.cutOff == n.cutOff }
 
 func (c othersOf) AskAll(ctx context.Context, _ string, request []byte) (replies []nodes.Reply) {
 	for _, o := range c.node.world.nodes {
-		if o != c.node && !o.down {
+		if c.node.reaches(o) {
 			body, err := o.Serve(ctx, request)
 			replies = append(replies, nodes.Reply{Node: o.name, Body: body, Err: err})
 		}

@@ -45,6 +45,11 @@ type Manifest struct {
 	// Key has a preliminary or partial meeting file of this recording, so the whole one may replace that object.
 	// It is new in names-1.
 	Key string `json:"key,omitempty"`
+	// Covered is the offers that the last final notification has known of. Missed are the parts whose composed files it
+	// has given up, because their nodes were down. A node adds its own of those to Returned. All are new in meeting-2.
+	Covered  int      `json:"covered,omitempty"`
+	Missed   []string `json:"missed,omitempty"`
+	Returned []string `json:"returned,omitempty"`
 }
 
 // merged does not modify the slices of its operands, so manifests can be shared.
@@ -54,10 +59,15 @@ func (m Manifest) merged(o Manifest) Manifest {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations, strings.Compare(b.Problem, a.Problem))
 	})
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
-	o.Joined = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Joined, o.Joined))))
+	o.Joined, o.Missed, o.Returned = union(m.Joined, o.Joined), union(m.Missed, o.Missed), union(m.Returned, o.Returned)
 	o.Last, o.Abandoned, o.Reported = max(m.Last, o.Last), max(m.Abandoned, o.Abandoned), m.Reported || o.Reported
 	o.Key = min(cmp.Or(m.Key, o.Key), cmp.Or(o.Key, m.Key)) // the requested key sorts before those with a time
+	o.Covered = max(m.Covered, o.Covered)
 	return o
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // Newest is the name of the newest part, or "".
@@ -69,10 +79,13 @@ func (m Manifest) Newest() string {
 }
 
 // Ended reports whether no further part is expected.
-func (m Manifest) Ended() bool { return m.Last != "" || m.closed() }
+func (m Manifest) Ended() bool { return m.Last != "" || m.reported() }
 
-// closed reports whether the final notification has been sent.
-func (m Manifest) closed() bool { return m.Reported || m.Last == "" && m.Abandoned == m.Newest() }
+// reported reports whether a final notification has been sent.
+func (m Manifest) reported() bool { return m.Reported || m.Last == "" && m.Abandoned == m.Newest() }
+
+// closed reports whether no further notification is due.
+func (m Manifest) closed() bool { return m.reported() && m.latePart() == "" }
 
 func (m Manifest) settled() bool {
 	return !slices.ContainsFunc(m.Parts, func(p Part) bool { return p.Location == "" })

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -31,8 +32,10 @@ type Job struct {
 	Part  string // this node's, whose directory gets the file
 	// Partial allows a file without the parts whose nodes are down.
 	Partial bool
-	// Lacking tells Deliver that the file lacks a part.
+	// Lacking says that the file lacks a part, or that another node may have recorded one.
 	Lacking bool
+	// Further tells Deliver the files of Result.Further.
+	Further []File
 }
 
 // Result describes a meeting file.
@@ -43,13 +46,33 @@ type Result struct {
 	Size     int64         `json:"size,omitempty"`   // 0: no file was written
 	Lacking  bool          `json:"-"`                // a part could not be read at all
 	Duration time.Duration `json:"duration,omitempty"`
+
+	// These are new in meeting-2.
+	Began   int64  `json:"began,omitempty"` // the time of position 0 in Unix nanoseconds; 0: unknown
+	Notes   string `json:"notes,omitempty"` // on gaps and overlaps
+	Further []File `json:"further,omitempty"`
+	// Late says that the file has only parts which have appeared after the recording's own file was final.
+	Late   bool     `json:"late,omitempty"`
+	Basis  int      `json:"basis,omitempty"`  // Manifest.basis of the job
+	Missed []string `json:"missed,omitempty"` // see Manifest
+}
+
+// File is a file beside the meeting file, with what cannot be at its time in that.
+type File struct {
+	Name     string        `json:"name"` // in the directory of the job's part
+	Key      string        `json:"key"`
+	Began    int64         `json:"began"`
+	Duration time.Duration `json:"duration"`
+	Size     int64         `json:"size"`
+	Note     string        `json:"note"`               // why it exists, and when it begins
+	Location string        `json:"location,omitempty"` // as in store.Outcome; "": it is being delivered
 }
 
 // Joiner makes meeting files.
 type Joiner interface {
 	// Join writes the file.
 	Join(context.Context, Job) (Result, error)
-	// Deliver brings it to its destination, and passes an outcome of MeetingKind to Ledger.Settle.
+	// Deliver brings it and the further files to their destination, and passes an outcome of MeetingKind for each to Ledger.Settle.
 	Deliver(Job)
 	// Release deletes the composed file of a part, if this node has it.
 	Release(room, part string)
@@ -61,7 +84,12 @@ type Joiner interface {
 type meeting struct {
 	Order  []byte `json:"order"`           // sealed
 	Result Result `json:"result,omitzero"` // of the file that is being delivered
+	// Silent names the nodes that may have continued the recording, and Held is the Result.Joined of a file
+	// that was delivered meanwhile. Both are new in meeting-2.
+	Silent []string `json:"silent,omitempty"`
+	Held   []string `json:"held,omitempty"`
 
+	arrived *store.Outcome // of the meeting file, while further files are being delivered
 	order   string
 	joining bool
 	retryAt time.Time
@@ -73,7 +101,7 @@ func (l *Ledger) Expect(room, component string, parts []Part, order string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, _ := l.merge(Manifest{Room: room, Component: component, Parts: parts})
-	e.Meeting = &meeting{order: order}
+	e.Meeting = &meeting{order: order, Silent: cmp.Or(e.Meeting, &meeting{}).Silent}
 	l.publish(e)
 }
 
@@ -82,7 +110,7 @@ func (l *Ledger) AwaitsJoin(room, part string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.byRoom[room] {
-		if e.Meeting != nil && slices.ContainsFunc(e.Parts, func(p Part) bool { return p.Name == part }) {
+		if e.Meeting != nil && !e.closed() && slices.ContainsFunc(e.Parts, func(p Part) bool { return p.Name == part }) {
 			return true
 		}
 	}
@@ -109,7 +137,8 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 		return
 	}
 	overdue, warns := idle >= missingWait, idle >= continueWait && !e.Warned
-	job := Job{Manifest: e.Manifest, Order: m.order, Part: cmp.Or(e.Last, e.Newest()), Partial: overdue || warns}
+	job := Job{Manifest: e.Manifest, Order: m.order, Part: e.finalPart(), Partial: overdue || warns}
+	inDoubt := len(m.Silent) > 0 && !e.Warned // after a warning, the key may have this recording's partial file
 	m.retryAt = now
 	m.joining = l.joins.GoOwned("join", nil, func(ctx context.Context) error {
 		finished := false
@@ -127,9 +156,12 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 			result, err = l.options.Joiner.Join(ctx, job)
 			return err
 		})
-		result.Absent = result.Absent && !overdue
+		if result.Absent && overdue {
+			result.Absent, result.Missed = false, job.without(result.Joined)
+		}
+		result.Basis, result.Late = job.basis(), job.latePart() != "" && len(job.Joined) > 0
 		if ctx.Err() == nil && l.joined(e, m, job.Partial, overdue, result, err) {
-			job.Lacking = result.Lacking
+			job.Lacking, job.Further = result.Lacking || inDoubt, slices.Clone(result.Further)
 			l.options.Joiner.Deliver(job)
 		}
 		finished = true
@@ -149,7 +181,7 @@ func (l *Ledger) joined(e *entry, m *meeting, partial, overdue bool, r Result, f
 			l.conclude(e, Result{Faults: "cannot write the meeting file: " + failure.Error(), Absent: !overdue}, store.Outcome{})
 		}
 	case r.Size > 0:
-		m.Result = r
+		m.Result, m.arrived = r, nil
 		l.write(e)
 		return true
 	case !r.Absent || partial:
@@ -173,8 +205,32 @@ func (l *Ledger) settleMeeting(o store.Outcome) {
 	case o.Err != nil:
 		l.conclude(e, Result{Faults: o.Err.Error()}, store.Outcome{})
 	default:
-		l.conclude(e, e.Meeting.Result, o)
+		l.arrived(e, o)
 	}
+}
+
+// arrived concludes when the last file of a result has reached its destination. l.mu is held.
+func (l *Ledger) arrived(e *entry, o store.Outcome) {
+	m := e.Meeting
+	r := m.Result
+	if i := slices.IndexFunc(r.Further, func(f File) bool { return f.Name == o.File }); i >= 0 {
+		r.Further[i].Location = o.Location
+		l.write(e)
+	} else {
+		m.arrived = &o
+	}
+
+	if m.arrived == nil || slices.ContainsFunc(r.Further, func(f File) bool { return f.Location == "" }) {
+		return // if a restart has lost an outcome, the join is repeated
+	}
+
+	// A part has appeared meanwhile, on this node or on another, so the file was only a preliminary one.
+	if r.Size == 0 || !r.Absent && r.Basis != 0 && r.Basis < e.basis() {
+		e.Manifest, m.Result = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: m.arrived.Key}), Result{}
+		l.publish(e)
+		return
+	}
+	l.conclude(e, r, *m.arrived)
 }
 
 // conclude notifies. file is the outcome of the delivery, if there was one. l.mu is held.
@@ -191,13 +247,23 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 	case o.Err == nil && r.Size == 0:
 		o.Err = store.ErrNoMedia
 	}
+	o.Key, o.Problem = file.Key, component.JoinProblems(r.Notes, o.Problem)
 	l.options.Joiner.Notified(order, r, o)
-	if o.Retrying {
-		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: file.Key})
+	for _, f := range slices.Backward(r.Further) { // first, because the text may be cut
+		o.Problem = component.JoinProblems(f.Note+": "+f.Location, o.Problem)
 	}
-	if !o.Retrying && r.Size > 0 {
+
+	switch {
+	case r.Size == 0:
+	case o.Retrying:
+		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: file.Key})
+	case len(e.Meeting.Silent) > 0:
+		e.Manifest, e.Meeting.Held = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: file.Key}), r.Joined
+		e.idleSince = time.Time{}
+	default:
 		e.Manifest = e.merged(Manifest{Room: e.Room, Component: e.Component, Joined: r.Joined})
 	}
+	e.Missed = union(e.Missed, r.Missed)
 	l.notify(e, o)
 	l.releaseJoined(e.Manifest) // after the notification is stored, because a repeated join needs the files
 }

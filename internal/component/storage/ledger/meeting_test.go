@@ -22,6 +22,11 @@ type disks struct {
 	written   []string
 	delivered []string
 	full      bool
+	jobs      []Job // of Deliver
+	further   []File
+	// pending has the outcomes of deliveries while the bucket hangs.
+	hangs   bool
+	pending []func()
 }
 
 // joiner is that of one node.
@@ -32,9 +37,12 @@ type joiner struct {
 
 func (j joiner) Join(_ context.Context, job Job) (r Result, err error) {
 	for _, p := range job.Parts {
+		if slices.Contains(job.Joined, p.Name) {
+			continue
+		}
 		if at := j.composed[p.Name]; at == nil {
 			j.t.Errorf("%s was deleted before it was joined", p.Name)
-		} else if at.down {
+		} else if at != j.node && !j.node.reaches(at) {
 			r.Absent, r.Faults = true, "lacks "+p.Name
 		} else {
 			r.Joined = append(r.Joined, p.Name)
@@ -47,14 +55,24 @@ func (j joiner) Join(_ context.Context, job Job) (r Result, err error) {
 		j.t.Errorf("the order is %q", job.Order)
 	}
 	if job.Partial || !r.Absent {
-		r.Size, j.written = 1, r.Joined
+		r.Size, r.Further, j.written = 1, slices.Clone(j.further), r.Joined
 	}
 	return r, nil
 }
 
-func (j joiner) Deliver(Job) {
-	j.delivered = j.written
-	j.node.Settle(store.Outcome{Room: "r", Component: "c", Kind: MeetingKind, Location: "file", Key: "key"})
+func (j joiner) Deliver(job Job) {
+	j.delivered, j.jobs = j.written, append(j.jobs, job)
+	for _, f := range append([]File{{Name: "file"}}, job.Further...) {
+		settle := func() {
+			j.node.Settle(store.Outcome{Room: "r", Component: "c", Kind: MeetingKind, Location: f.Name, File: f.Name, Key: "key"})
+		}
+		if !j.hangs {
+			settle()
+			continue
+		}
+		j.node.open++
+		j.pending = append(j.pending, func() { settle(); j.node.open-- })
+	}
 }
 
 func (j joiner) Release(_, part string) {
@@ -119,11 +137,13 @@ func TestMeetingFileWaitsForANode(t *testing.T) {
 				d.expect(t, "retrying, file of 2 to hook")
 			} else {
 				d.pass(missingWait)
+				d.expect(t, "retrying, failed")
 				d.start(a)
 				d.pass(period)
-				d.expect(t, "retrying, failed")
+				d.expect(t, "retrying, failed, file of 2 to hook")
 			}
-			if _, kept := d.composed["part_0"]; kept == returns || len(d.delivered)+len(d.composed) != 2 || a.AwaitsJoin("r", "part_0") {
+			// A node that returns after the final file delivers its part as a further one.
+			if (len(d.delivered) == 2) != returns || d.delivered[0] != "part_0" || len(d.composed) > 0 || a.AwaitsJoin("r", "part_0") {
 				t.Errorf("delivered %q, on disk %v", d.delivered, d.composed)
 			}
 		})

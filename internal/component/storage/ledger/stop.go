@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"slices"
 )
 
@@ -34,10 +33,11 @@ func (l *Ledger) Stop() (list []Unjoined) {
 		if e.closed() || e.Meeting == nil && !slices.ContainsFunc(e.Parts, stored) {
 			continue
 		}
-		u := Unjoined{Job: Job{Manifest: e.Manifest, Part: cmp.Or(e.Last, e.Newest()), Partial: true}}
+		u := Unjoined{Job: Job{Manifest: e.Manifest, Part: e.finalPart(), Partial: true}}
 		if m := e.Meeting; m != nil {
 			uploading := func(p Part) bool { return p.Name == u.Part && p.Location == "" && p.Node == l.options.Node }
 			u.Order, u.Latest = m.order, slices.Contains(e.Own, u.Part) || slices.ContainsFunc(e.Parts, uploading)
+			u.Lacking = len(m.Silent) > 0
 			u.Delivering = m.joining || m.Result.Size > 0 && slices.Contains(busy, e.Component)
 		}
 		list = append(list, u)

@@ -24,6 +24,8 @@ type Outcome struct {
 	Webhook string
 	// Part is the name of the directory.
 	Part string
+	// File is Selection.Only.
+	File string `json:",omitempty"`
 	// Parts is the number of directories with media, if the recording was continued.
 	Parts int
 	// Continued means that the component did not end with these files: it was suspended or killed.

@@ -244,7 +244,7 @@ func (up *Upload) outcome(err error) Outcome {
 		o.Location, _ = filepath.Rel(up.uploads.options.Root, up.Folder())
 	}
 	if e.Selection.Only != "" {
-		o.Location = filepath.Join(o.Location, e.Selection.Only)
+		o.Location, o.File = filepath.Join(o.Location, e.Selection.Only), e.Selection.Only
 	}
 	if o.Excepted = up.hasExcepted(); o.Excepted {
 		o.NothingElse = !up.hadFiles

@@ -1,0 +1,84 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
+)
+
+const (
+	clockPeriod = time.Second
+	// minJump is the least step of the node's clock that begins a further file.
+	minJump = 2 * time.Second
+	// minStall is the shortest standstill of the process that the result names. Buffers cover a shorter one.
+	minStall = 5 * time.Second
+)
+
+// clock is the node's clock as it was when a part began. Later changes of that do not move the part's samples.
+type clock struct {
+	opened   time.Time
+	wall, at int64 // the same moment in Unix nanoseconds, and on the room's clock
+	jumped   bool  // the node's clock has jumped since the previous part
+}
+
+// wallclock is a reading of the node's clock in Unix nanoseconds.
+func (k Kind) wallclock(now time.Time) int64 {
+	if k.clockStep != nil {
+		now = now.Add(k.clockStep())
+	}
+	return now.UnixNano()
+}
+
+func (q *sequence) newClock(jumped bool) clock {
+	now := time.Now()
+	return clock{opened: now, wall: q.kind.wallclock(now), at: q.seat.Now(), jumped: jumped}
+}
+
+// clockAt places a sample of the room's clock in the recording.
+//
+// A part that has taken over in order continues the clock of the previous one, because the boundary says
+// which of their samples are the same. So a move does not depend on the agreement of two nodes' clocks.
+func (r *recording) clockAt(sample int64) mediafile.Clock {
+	c := mediafile.Clock{Since: r.clock.wall, Jumped: r.clock.jumped}
+	epoch := r.clock.wall - r.clock.at
+
+	if previous := r.boundary.previous.Load(); previous != nil && previous.Since != 0 && !r.clock.jumped {
+		begin := cmp.Or(r.boundary.begin.Load(), previous.at) // the marks may not have arrived yet
+		epoch, c.Since, c.Jumped = previous.Time-begin, previous.Since, previous.Jumped
+	}
+
+	c.Start, c.Until = epoch+sample, epoch+r.clock.at+int64(time.Since(r.clock.opened))
+	return c
+}
+
+// watchClock notes a standstill of the process, and asks for another part when the node's clock jumps.
+func (r *recording) watchClock(ctx context.Context) error {
+	tick := time.NewTicker(clockPeriod)
+	defer tick.Stop()
+
+	for last := time.Now(); ; last = time.Now() {
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+
+		if stall := time.Since(last) - clockPeriod; stall >= minStall {
+			from := meetingfile.TimeText(r.clockAt(r.clock.at + int64(last.Sub(r.clock.opened))).Start)
+			r.seat.NoteLoss("stall", fmt.Errorf("the node stood still for %s from %s, so media may be missing", stall.Round(time.Second), from))
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+
+		now := time.Now()
+		step := time.Duration(r.sequence.kind.wallclock(now)-r.clock.wall) - now.Sub(r.clock.opened)
+		if step.Abs() >= minJump && r.sequence.options.Is("meetingFile") && r.hasTakenOver() {
+			close(r.clockJumps)
+			return nil
+		}
+	}
+}
