@@ -90,3 +90,29 @@ func TestEgressReplacesARecordingThatYields(t *testing.T) {
 		t.Errorf("the room has %+v: %v", shown, err)
 	}
 }
+
+// rejected is a kind whose server refuses it by now.
+type rejected struct{ idle }
+
+func (rejected) Check(o component.Options) (map[string]any, error) {
+	if o.Is(component.RestoredOption) {
+		return map[string]any{}, nil
+	}
+	return nil, component.ErrS3Settings
+}
+
+func TestCheckKnowsARestoredComponent(t *testing.T) {
+	n, _ := withCounter(t)
+	n.kinds[room.ComponentRecording] = rejected{}
+	config := room.ComponentConfig{Type: room.ComponentRecording, Options: map[string]any{}}
+	if _, err := n.AddComponent(t.Context(), "r", config); err == nil {
+		t.Error("a new component is added")
+	}
+
+	must(t, n.RestoreComponent(t.Context(), "r", room.StoredComponent{ID: "c", Config: config}, nil))
+	_, saved, err := n.SavedComponents(t.Context(), "r")
+	must(t, err)
+	if len(saved) != 1 || saved[0].Config.Options[component.RestoredOption] != nil {
+		t.Errorf("the room has %+v", saved)
+	}
+}

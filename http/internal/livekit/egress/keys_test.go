@@ -21,7 +21,7 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
-// namesNode has every room. It exchanges no records with its peer, as if they were still on their way.
+// namesNode has every room. It exchanges no records with its peer, as if they were still in flight.
 type namesNode struct {
 	nodes.Cluster
 	t        *testing.T
