@@ -1,6 +1,9 @@
 package component
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // EgressOption is the option by which LiveKit's Egress service recognizes its components. Its text
 // means nothing to them.
@@ -61,7 +64,23 @@ type Progress struct {
 	// Files are stored, and belong to the output whatever later reports say. They may include the one at
 	// Location. A report without a Stage only adds them.
 	Files []File
+	// Claim orders the runs of an output of segments: the greatest writes its playlists. A report without a Stage passes it on too.
+	Claim int64
 }
+
+// Standing is what the cluster knows about the runs of an output.
+type Standing struct {
+	Claim   int64 // the greatest
+	Stopped bool  // a request has ended the egress
+	// Of the report that counts. Updated is its time in Unix nanoseconds.
+	Stage    Stage
+	Reporter int64 // its claim
+	Updated  int64
+	Location string
+}
+
+// Standings looks up the output with the text of an EgressOption. With ask, it first asks the other nodes.
+type Standings func(ctx context.Context, egress string, ask bool) Standing
 
 // File is a stored file or playlist of an output. Its JSON is part of the format egress-3.
 type File struct {

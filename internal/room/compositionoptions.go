@@ -3,6 +3,7 @@ package room
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 const maxStreamURLs = 8
@@ -34,7 +35,21 @@ func segmentOptions() []option {
 	return append(encodingOptions(),
 		text("playlist"), text("livePlaylist"), text("segmentPrefix"),
 		sparseRange("segmentDuration", 1, 60), sparseFlag("timestampSuffix"), sparseFlag("audioOnly"),
+		sparseFlag(TransportOption), text("mpegtsPlaylist"), text("mpegtsLivePlaylist"),
 	)
+}
+
+// TransportOption asks an egress of segments for MPEG-TS.
+const TransportOption = "mpegts"
+
+// StoreTransportNames turns TransportOption into its stored form, on the node that begins the egress. A node that
+// writes only fragmented MP4 may continue it in a rolling upgrade. It then finds the name of a playlist of its own.
+func StoreTransportNames(options map[string]any) {
+	if playlist, _ := options["playlist"].(string); options[TransportOption] == true {
+		options["mpegtsPlaylist"], options["mpegtsLivePlaylist"] = playlist, options["livePlaylist"]
+		options["playlist"], options["livePlaylist"] = strings.TrimSuffix(playlist, ".m3u8")+"_continued.m3u8", ""
+	}
+	delete(options, TransportOption)
 }
 
 // meetingOptions are those that need meetingFile.

@@ -50,3 +50,11 @@ func (f *frontend) egressCollector() prometheus.Collector {
 	failed := prometheus.CounterOpts{Name: "fjord_livekit_egresses_failed_total", Help: "Egresses that have ended with EGRESS_FAILED"}
 	return prometheus.NewCounterFunc(failed, func() float64 { return float64(f.egress.Failed()) })
 }
+
+// egressStanding is a component.Standings.
+func (f *frontend) egressStanding(ctx context.Context, egress string, ask bool) component.Standing {
+	if f.egress == nil {
+		return component.Standing{}
+	}
+	return f.egress.Standing(ctx, egress, ask)
+}

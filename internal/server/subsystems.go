@@ -45,7 +45,10 @@ func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 		Config: s.cfg, Spans: s.spans(), Logger: s.log, Disk: s.disk, Nodes: &s.nodes, Group: s.group, OldKeys: s.keys.OldUploadKeys(),
 		Cluster: s.nodes.cluster.Load, Draining: func() bool { return s.rooms.Draining() }, Publish: s.delivery.Publish,
 		State: s.state, FlushEvents: s.delivery.FlushEvents,
-		Progress:      func(p component.Progress) { s.frontend.reportProgress(p) },
+		Progress: func(p component.Progress) { s.frontend.reportProgress(p) },
+		Standings: func(ctx context.Context, egress string, ask bool) component.Standing {
+			return s.frontend.egressStanding(ctx, egress, ask)
+		},
 		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },
 	})
 }

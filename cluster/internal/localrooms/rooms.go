@@ -296,6 +296,7 @@ func (c *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 	}
 	switch {
 	case err == nil:
+		room.StoreTransportNames(cfg.Options)
 		return c.Local.AddComponent(ctx, id, cfg)
 	case !c.Holds(id): // as in REST, this fault comes first
 		err = room.ErrNotFound

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -16,9 +15,9 @@ import (
 )
 
 // Each run of an egress writes its segments into a directory of its own (egresswrite.go). From there it brings
-// them to the destination, and then the playlists (egresspublish.go). Only the newest run writes to the
-// destination: it collects what earlier ones have left (egresscollect.go). The last run gives the rest to the
-// node's uploads, which outlast it (egressend.go).
+// them to the destination, and then the playlists (egresspublish.go). Only the run with the greatest claim writes
+// there (egresstenure.go, egressfence.go), and it collects what others have left (egresscollect.go). The node's
+// uploads store the rest and the final playlists, because they outlast the run (egressconclusion.go).
 
 // flushTime is how long a run that ends may still publish. The video takes the rest of component.Grace.
 const flushTime = 500 * time.Millisecond
@@ -26,24 +25,22 @@ const flushTime = 500 * time.Millisecond
 // egress is one run of a component that has component.EgressOption.
 type egress struct {
 	Kind
-	layout
+	*catalog
 	seat     *component.Seat
 	options  component.Options
 	problems *component.Problems
-	upload   *store.Upload
-	local    bool          // the destination is this node's disk
 	wake     chan struct{} // there may be something to publish
-	writing  sync.Mutex    // for the manifest
 
-	mu         sync.Mutex
-	state      egressState // without its series
-	list       entries
-	ownFirst   int       // the number of this run's first segment
-	collected  []int     // the numbers of collected segments, until the publisher has looked at them
-	earlier    string    // state.Problem at the start of the run
-	awaitUntil time.Time // for the files of earlier runs
-	active     bool      // a playlist is stored
-	ended      bool
+	// guarded by catalog.mu
+	ownFirst   int          // the number of this run's first segment
+	growing    map[int]bool // the numbers of its segments that are not listed yet
+	hasBegun   bool         // it has had a sample
+	merged     bool         // it has collected another run, until the publisher has looked
+	succeeded  bool         // see tenure.yielded
+	collected  []int        // the numbers of collected segments, until the publisher has looked at them
+	earlier    string       // state.Problem at the start of the run
+	awaitUntil time.Time    // for the files of earlier runs
+	active     bool         // a playlist is stored
 	reportedAt time.Time
 }
 
@@ -96,19 +93,35 @@ func (k Kind) Overwrites(_ string, o, other component.Options) bool {
 }
 
 func (k Kind) newEgress(s *component.Seat, o component.Options) *egress {
-	return &egress{Kind: k, layout: layoutOf(o), seat: s, options: o, problems: component.NewProblems(s), wake: make(chan struct{}, 1)}
+	return &egress{
+		Kind: k, catalog: &catalog{runs: k.Streams.Runs, tag: o.Text(component.EgressOption)},
+		seat: s, options: o, problems: component.NewProblems(s), wake: make(chan struct{}, 1), growing: map[int]bool{},
+	}
+}
+
+// previous is the state of the previous run, and the layout that continues it.
+func (e *egress) previous() (st egressState, l layout, found bool) {
+	var saved savedState
+	found, l = e.seat.Restore(&saved), layoutOf(e.options)
+	switch {
+	case saved.Folder != "":
+		return saved.egressState, fragmentedLayoutOf(e.options), found
+	case saved.Transport != nil && l.Transport:
+		return *saved.Transport, l, found
+	}
+	return egressState{}, l, found
 }
 
 func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Options) error {
 	e := k.newEgress(s, o)
 
 	// The segments begin with the room's first track, as a file does.
-	var previous egressState
-	hasBegun := s.Restore(&previous) && len(previous.Series) > 0
+	previous, requested, _ := e.previous()
+	hasBegun := len(previous.Series) > 0
 	preparing, prepared := context.WithTimeout(ctx, component.MaxOverlap-time.Second/2)
 	defer prepared()
 	writer := &segmentWriter{egress: e, origin: time.Now().Add(-time.Duration(s.Now()))}
-	splice := &splicer{audioOnly: o.Is("audioOnly"), duration: e.duration(), ready: prepared}
+	splice := &splicer{audioOnly: o.Is("audioOnly"), duration: requested.duration(), ready: prepared}
 	splice.template.Emit = writer.add
 	awaitMux := goAwaited(s, "mux", func() error {
 		if !hasBegun && !awaitTrack(ctx, s) {
@@ -128,11 +141,12 @@ func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Opti
 		k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Ended, Err: err})
 		return err
 	}
-	writer.open(splice, orderly)
+	writer.open(splice)
 	e.report(true)
 
 	awaitDisk := goAwaited(s, "disk", func() error { return writer.disk.run(ctx) })
-	stopPublishing := e.startPublishing(ctx)
+	publisher := e.newPublisher()
+	stopPublishing := publisher.start(ctx)
 	s.WatchProblem(func(component.ProblemState) { e.report(true) })
 
 	awaitMux()
@@ -144,7 +158,7 @@ func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Opti
 	if s.Suspended() {
 		e.leave()
 	} else {
-		e.finish(cmp.Or(err, component.Failure(ctx)))
+		publisher.finish(cmp.Or(err, component.Failure(ctx)))
 	}
 	return err
 }
@@ -170,15 +184,21 @@ func (e *egress) open(orderly bool) (err error) {
 	parent, name := filepath.Join(e.Resources, TemporaryFolder, s.Room()), s.ID()+"."+rand.Text()[:8]
 	e.upload, err = e.Uploads.Begin(filepath.Join(parent, name), store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: store.KindSegments, Target: target, Local: e.local, Headers: store.HeadersOf(e.options["s3"]),
+		Webhook: receipt{Egress: e.tag, OnlyFiles: true}.text(),
 	})
 	if err != nil {
 		return fmt.Errorf("folder of the segments: %w", err)
 	}
 
-	crashed := s.Restore(&e.state) && !orderly
-	e.list, e.earlier, e.awaitUntil = unpack(e.state.Series), e.state.Problem, time.Now().Add(awaitTime)
+	previous, requested, found := e.previous()
+	e.layout = requested
+	e.restore(previous)
+	e.earlier, e.awaitUntil = e.state.Problem, time.Now().Add(awaitTime)
+	e.state.Claim = newClaim(max(previous.Claim, e.runs.standing(context.Background(), e.tag, false).Claim))
+
+	crashed := found && !orderly
 	if crashed {
-		e.state.Next += spareNumbers
+		e.state.Next, e.state.Contested = e.runs.Members().ownBlock(e.state.Next+spareNumbers), true
 	}
 	if crashed && len(e.list) > 0 {
 		s.NoteLoss("crash", errInterrupted)
@@ -190,27 +210,30 @@ func (e *egress) open(orderly bool) (err error) {
 		for i := range e.list {
 			e.list[i].stored, e.list[i].skipped = false, i < len(e.list)-liveWindow
 		}
+		for i := range e.aside {
+			e.aside[i].stored = false
+		}
 	}
 
 	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.ownFirst, e.state.Folder, e.state.Series = e.state.Next, name, nil
+	e.ownFirst, e.state.Folder = e.state.Next, name
 	e.save()
+	e.mu.Unlock()
+
+	// If this run has no segment, the manifest still lets its conclusion end the playlists.
+	e.problems.Report("write", e.writeManifest())
 	return nil
 }
 
-// startPublishing also starts the collector. Its result returns when both have ended.
-func (e *egress) startPublishing(ctx context.Context) (stop func()) {
+// start also starts the collector. Its result returns when both have ended.
+func (p *publisher) start(ctx context.Context) (stop func()) {
+	e := p.egress
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	collecting, stopCollecting := context.WithCancel(ctx)
 	closing := make(chan struct{})
 
-	awaitCollector := func() {}
-	var previous egressState
-	if e.seat.Restore(&previous) {
-		awaitCollector = goAwaited(e.seat, "collect", func() error { e.collect(collecting); return nil })
-	}
-	awaitPublisher := goAwaited(e.seat, "publish", func() error { e.publish(ctx, closing); return nil })
+	awaitCollector := goAwaited(e.seat, "collect", func() error { e.collect(collecting); return nil })
+	awaitPublisher := goAwaited(e.seat, "publish", func() error { p.publish(ctx, closing); return nil })
 
 	return func() {
 		defer cancel()
@@ -225,9 +248,30 @@ func (e *egress) startPublishing(ctx context.Context) (stop func()) {
 // save is called with e.mu held.
 func (e *egress) save() {
 	e.state.Problem = component.JoinProblems(e.earlier, e.seat.Problem().Past)
-	st := e.state
-	st.Series = e.list.pack()
-	e.seat.Save(st)
+	if st := e.packed(); e.Transport {
+		e.seat.Save(savedState{Transport: &st})
+	} else {
+		e.seat.Save(st)
+	}
+}
+
+// claim lets this run write in place of those with lower claims.
+func (e *egress) claim(claim int64) {
+	e.change(func(st *egressState) { st.Claim = claim })
+	e.Progress.Report(e.options, component.Progress{Component: e.seat.ID(), Claim: claim})
+}
+
+func (e *egress) setSucceeded(succeeded bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.succeeded = succeeded
+}
+
+func (e *egress) takeMerged() (merged bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	merged, e.merged = e.merged, false
+	return merged
 }
 
 func (e *egress) signal() {
@@ -235,15 +279,4 @@ func (e *egress) signal() {
 	case e.wake <- struct{}{}:
 	default:
 	}
-}
-
-// sizeOf is 0 for a file that is not in the run's directory.
-func (e *egress) sizeOf(name string) int64 { return fileSize(e.upload.Folder(), name) }
-
-func fileSize(folder, name string) int64 {
-	info, err := os.Lstat(filepath.Join(folder, name))
-	if err != nil {
-		return 0
-	}
-	return info.Size()
 }

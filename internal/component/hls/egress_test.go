@@ -1,179 +1,21 @@
 package hls
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
-	"github.com/fjord-media/fjord/internal/state/nodes"
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 )
-
-// checkingBucket takes objects, and fails its test for a playlist that is invalid or names a missing one.
-type checkingBucket struct {
-	t *testing.T
-
-	mu        sync.Mutex
-	objects   map[string]bool
-	playlists map[string]*hlscheck.Playlist
-	refuses   func() bool
-}
-
-func (b *checkingBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.refuses != nil && b.refuses() {
-		w.WriteHeader(http.StatusServiceUnavailable)
-		return
-	}
-
-	name := path.Base(r.URL.Path)
-	if b.objects[name] = true; path.Ext(name) != ".m3u8" {
-		return
-	}
-	p, err := hlscheck.Parse(string(body))
-	if before := b.playlists[name]; before != nil && p.Event && !p.Ended {
-		err = errors.Join(err, p.Follows(before))
-	}
-	if err != nil || slices.ContainsFunc(p.Segments, func(s hlscheck.Segment) bool { return !b.objects[s.URI] || !b.objects[s.Map] }) {
-		b.t.Errorf("%s is invalid, or names a missing object: %v\n%s", name, err, body)
-	}
-	b.playlists[name] = p
-}
-
-func (b *checkingBucket) refuse(when func() bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.refuses = when
-}
-
-// numbers are those in the names of a playlist's segments.
-func (b *checkingBucket) numbers(playlist string) string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var numbers []string
-	for _, s := range b.playlists[playlist].Segments {
-		numbers = append(numbers, strings.TrimSuffix(strings.TrimPrefix(s.URI, "part_0"), ".m4s"))
-	}
-	return strings.Join(numbers, " ")
-}
-
-type noNodes struct{ nodes.Cluster }
-
-func (noNodes) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
-
-// egressLab runs an egress step by step, with chunks in place of media.
-type egressLab struct {
-	*publisher
-	t       *testing.T
-	kind    Kind
-	options component.Options
-	bucket  *checkingBucket
-	ends    chan component.Progress
-	writer  *segmentWriter
-	origin  time.Time
-	at      time.Duration // of the next chunk
-	header  *mp4.Header   // likewise
-}
-
-func newEgressLab(t *testing.T, withBucket bool) *egressLab {
-	l := &egressLab{t: t, ends: make(chan component.Progress, 1), origin: time.Now(), options: component.Options{
-		component.EgressOption: "tag", "playlist": "out/all.m3u8", "livePlaylist": "out/live.m3u8", "segmentPrefix": "part", "segmentDuration": 1,
-	}}
-	if withBucket {
-		l.bucket = &checkingBucket{t: t, objects: map[string]bool{}, playlists: map[string]*hlscheck.Playlist{}}
-		server := httptest.NewServer(l.bucket)
-		t.Cleanup(server.Close)
-		l.options["s3"] = map[string]any{"endpoint": server.URL + "/s3", "region": "us-east-1", "bucket": "media", "accessKeyId": "a", "secretAccessKey": "b"}
-	}
-
-	l.kind = Kind{Resources: t.TempDir(), Streams: &Streams{Nodes: noNodes{}}, Progress: func(p component.Progress) {
-		if p.Stage == component.Ended {
-			l.ends <- p
-		}
-	}}
-	l.kind.Uploads = store.New(t.Context(), store.Options{Root: l.kind.Resources, Report: func(o store.Outcome) { ReportOutcome(l.kind.Progress, o) }})
-	t.Cleanup(func() { _ = l.kind.Uploads.Close(context.Background()) })
-	l.begin(component.Saved{}, false)
-	return l
-}
-
-func (l *egressLab) begin(previous component.Saved, orderly bool) {
-	e := l.kind.newEgress(component.NewSeat(component.SeatOptions{Room: "r", ID: "c", Previous: previous}), l.options)
-	if err := e.open(orderly); err != nil {
-		l.t.Fatal(err)
-	}
-	l.publisher, l.writer, l.header = &publisher{egress: e, storedInit: -1}, &segmentWriter{egress: e, origin: l.origin}, &mp4.Header{Data: []byte("init")}
-
-	var p splicer
-	l.writer.open(&p, orderly)
-	p.begin(int64(l.at))
-	l.writer.disk.close() // run then returns when it is idle
-}
-
-func (l *egressLab) cut(segments int) {
-	for range segments {
-		l.writer.add(mp4.Chunk{Data: []byte("media"), Duration: 1, At: int64(l.at), Header: l.header, EndsSegment: true})
-		l.at, l.header = l.at+time.Second, nil
-		_ = l.writer.disk.run(l.t.Context())
-	}
-}
-
-func (l *egressLab) publishAll() {
-	for worked := true; worked; {
-		var err error
-		if worked, err = l.step(l.t.Context()); err != nil {
-			return
-		}
-	}
-}
-
-// move begins the next run. After a crash, that has an earlier state.
-func (l *egressLab) move(afterCrash *component.Saved) {
-	l.leave()
-	if afterCrash != nil {
-		l.begin(*afterCrash, false)
-	} else {
-		l.begin(l.seat.Saved(), true)
-	}
-}
-
-func (l *egressLab) collectOnce() {
-	ctx, cancel := context.WithCancel(l.t.Context())
-	cancel()
-	l.collect(ctx)
-}
-
-func (l *egressLab) end() component.Progress {
-	l.t.Helper()
-	l.finish(nil)
-	testkit.Within(l.t, time.Minute, "the egress ends", func() bool { l.kind.Uploads.Retry(); return len(l.ends) > 0 })
-	return <-l.ends
-}
-
-func (l *egressLab) expect(playlist, numbers string) {
-	l.t.Helper()
-	if got := l.bucket.numbers(playlist); got != numbers {
-		l.t.Errorf("%s has %s, want %s", playlist, got, numbers)
-	}
-}
 
 func always() bool { return true }
 
@@ -190,13 +32,13 @@ func TestPlaylistsWaitForTheSegmentsOfAnEarlierRun(t *testing.T) {
 	l.awaitUntil = time.Now().Add(time.Hour)
 	l.cut(2)
 	l.publishAll()
-	l.expect("all.m3u8", "0000 0001")
+	l.expect("all.m3u8", "0 1")
 
 	l.collectOnce()
 	l.publishAll()
-	l.expect("all.m3u8", "0000 0001 0002 0003 0004 0005")
-	l.expect("live.m3u8", "0001 0002 0003 0004 0005")
-	if p := l.end(); p.Err != nil || p.Problem != "" || p.Segments != 6 || p.Size != 30 || p.Duration != 6*time.Second || !strings.HasSuffix(p.LiveLocation, "/media/out/live.m3u8") {
+	l.expect("all.m3u8", "0 1 2 3 4 5")
+	l.expect("live.m3u8", "1 2 3 4 5")
+	if p := l.end(); p.Err != nil || p.Problem != "" || p.Segments != 6 || p.Size != 42 || p.Duration != 6*time.Second || !strings.HasSuffix(p.LiveLocation, "/media/out/live.m3u8") {
 		t.Errorf("%+v", p)
 	}
 }
@@ -214,28 +56,30 @@ func TestOnlyTheFinalPlaylistHasLateSegments(t *testing.T) {
 		l.awaitUntil = time.Time{}
 		l.cut(1)
 		l.publishAll()
-		l.expect("live.m3u8", "1003")
+		l.expect("live.m3u8", "0 - 4")
 		if returns {
 			l.collectOnce()
 		}
-		l.cut(1)
-		l.publishAll()
-		l.expect("all.m3u8", "0000 1003 1004")
+		l.send(1)
+		l.expect("all.m3u8", "0 - 4 5")
 
 		p := l.end()
-		l.expect("live.m3u8", "1003 1004")
+		l.expect("live.m3u8", "0 - 4 5 .")
 		if returns {
-			l.expect("all.m3u8", "0000 0001 0002 0003 1003 1004")
+			l.expect("all.m3u8", "0 1 2 3 4 5 .")
+			if strings.Contains(p.Problem, "gap") {
+				t.Errorf("%+v", p)
+			}
 			continue
 		}
-		if !strings.HasPrefix(p.Problem, "2 segments are missing") {
+		if !strings.HasPrefix(p.Problem, "2 segments are missing") || !strings.Contains(p.Problem, "a gap of 3.0 s") {
 			t.Errorf("%+v", p)
 		}
 
-		l.kind.Streams.Leftovers.Sweep(0, func(string, string) bool { return true })
-		testkit.Within(t, time.Minute, "the rest is stored", func() bool { return l.kind.Uploads.Unfinished() == 0 })
-		l.expect("all.m3u8", "0000 1003 1004")
-		l.expect("all_until_00003.m3u8", "0000 0001 0002 0003")
+		l.abandon()
+		l.expect("all.m3u8", "0 - - - 4 5 .")
+		l.expect("all_until_00003.m3u8", "0 1 2 3 .")
+		l.expectFiles("0 - - - 4 5 .", "0 1 2 3 .")
 	}
 }
 
@@ -267,9 +111,16 @@ func TestNoSegmentIsLostInRandomFaults(t *testing.T) {
 		}
 
 		l.collectOnce()
-		if p := l.end(); p.Err != nil || p.Segments != cut || len(strings.Fields(l.bucket.numbers("all.m3u8"))) != cut {
+		l.bucket.refuse(nil)
+		if p := l.end(); p.Err != nil || p.Segments != cut {
 			t.Errorf("seed %d: of %d segments: %+v", number, cut, p)
 		}
+
+		want := ""
+		for second := range cut {
+			want += fmt.Sprint(second, " ")
+		}
+		l.expect("all.m3u8", want+".")
 	}
 }
 
@@ -298,7 +149,7 @@ func TestLivePlaylistKeepsThreeTargetDurations(t *testing.T) {
 		list = append(list, entry{number: n, init: n / 5 * 5, begun: list.duration().Milliseconds(), duration: duration})
 	}
 
-	p, err := hlscheck.Parse(string(layout{Prefix: "a", Seconds: 2}.liveText(list, false)))
+	p, err := hlscheck.Parse(string(naming{layout: layout{Prefix: "a", Seconds: 2}}.liveText(list, 0, false)))
 	if err != nil || p.Sequence != 2 || p.Discontinuities != 0 || !p.Segments[3].Discontinuity {
 		t.Errorf("%v: %+v", err, p)
 	}

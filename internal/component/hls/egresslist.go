@@ -9,6 +9,8 @@ import (
 // liveWindow is the number of segments in a live playlist, as in LiveKit's. Short ones around a move add to it.
 const liveWindow = 5
 
+const dateTag, dateLayout = "#EXT-X-PROGRAM-DATE-TIME:", "2006-01-02T15:04:05.000Z"
+
 // entry is a complete segment of an egress.
 type entry struct {
 	number   int
@@ -19,21 +21,39 @@ type entry struct {
 	// skipped says that the playlists have continued without it. If it is stored later, only the final one has
 	// it, because players count the entries of a playlist that grows.
 	skipped bool
+	filler  bool // it has silence and a held frame, and is made when it is stored
+	apart   bool // it is stored under the second prefix, see naming
 }
 
 func (e entry) end() int64 { return e.begun + e.duration }
 
 func (e entry) waits() bool { return !e.stored && !e.skipped }
 
+func (e entry) isStored() bool { return e.stored }
+
 func (e entry) continues(previous entry) bool {
-	return e.number == previous.number+1 && e.init == previous.init
+	return e.begun == previous.end() && e.init == previous.init && e.apart == previous.apart
 }
 
-// entries are sorted by their numbers.
+// entries are in the order of their times.
 type entries []entry
 
-func (list entries) find(number int) (int, bool) {
-	return slices.BinarySearchFunc(list, number, func(e entry, number int) int { return e.number - number })
+// find returns nil if no entry has the number.
+func (list entries) find(number int) *entry {
+	for i := len(list) - 1; i >= 0; i-- { // the wanted ones are recent
+		if list[i].number == number {
+			return &list[i]
+		}
+	}
+	return nil
+}
+
+// end is 0 without an entry.
+func (list entries) end() int64 {
+	if len(list) == 0 {
+		return 0
+	}
+	return list[len(list)-1].end()
 }
 
 // listed are the entries of the playlists of a running egress. They end before the first that waits.
@@ -55,18 +75,26 @@ func (list entries) duration() (sum time.Duration) {
 	return sum
 }
 
-// fullText is the playlist with all of some entries.
-func (l layout) fullText(list entries, ended bool) []byte {
-	b := fmt.Appendf(nil, "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-PLAYLIST-TYPE:EVENT\n#EXT-X-TARGETDURATION:%d\n#EXT-X-MEDIA-SEQUENCE:0\n", l.Seconds)
-	return l.appendEntries(b, list, ended)
+// header has the version that EXT-X-MAP needs, or else the one that every player knows.
+func (n naming) header() []byte {
+	if n.Transport {
+		return []byte("#EXTM3U\n#EXT-X-VERSION:3\n")
+	}
+	return []byte("#EXTM3U\n#EXT-X-VERSION:7\n")
 }
 
-// liveText is the playlist with the last of some entries. Their media sequence numbers are their own
-// numbers, so that a player never finds two segments under one, whatever a crashed run has published.
-func (l layout) liveText(list entries, ended bool) []byte {
+// fullText is the playlist with all of some entries.
+func (n naming) fullText(list entries, ended bool) []byte {
+	b := fmt.Appendf(n.header(), "#EXT-X-PLAYLIST-TYPE:EVENT\n#EXT-X-TARGETDURATION:%d\n#EXT-X-MEDIA-SEQUENCE:0\n", n.Seconds)
+	return n.appendEntries(b, list, ended)
+}
+
+// liveText is the playlist with the last of some entries. Their media sequence numbers are their positions
+// after so many omitted ones, because players stall or stop at a jump.
+func (n naming) liveText(list entries, omitted int, ended bool) []byte {
 	first := len(list) - 1
-	isTooShort := func() bool { return len(list)-first < liveWindow || list[first:].duration() < 3*l.duration() } // RFC 8216 §6.2.2
-	for first > 0 && list[first-1].number == list[first].number-1 && isTooShort() {
+	isTooShort := func() bool { return len(list)-first < liveWindow || list[first:].duration() < 3*n.duration() } // RFC 8216 §6.2.2
+	for first > 0 && isTooShort() {
 		first--
 	}
 
@@ -77,21 +105,20 @@ func (l layout) liveText(list entries, ended bool) []byte {
 		}
 	}
 
-	b := fmt.Appendf(nil, "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:%d\n#EXT-X-MEDIA-SEQUENCE:%d\n#EXT-X-DISCONTINUITY-SEQUENCE:%d\n",
-		l.Seconds, list[first].number, discontinuities)
-	return l.appendEntries(b, list[first:], ended)
+	b := fmt.Appendf(n.header(), "#EXT-X-TARGETDURATION:%d\n#EXT-X-MEDIA-SEQUENCE:%d\n#EXT-X-DISCONTINUITY-SEQUENCE:%d\n", n.Seconds, omitted+first, discontinuities)
+	return n.appendEntries(b, list[first:], ended)
 }
 
-func (l layout) appendEntries(b []byte, list entries, ended bool) []byte {
+func (n naming) appendEntries(b []byte, list entries, ended bool) []byte {
 	for i, e := range list {
 		if i > 0 && !e.continues(list[i-1]) {
 			b = append(b, "#EXT-X-DISCONTINUITY\n"...)
 		}
-		if i == 0 || e.init != list[i-1].init {
-			b = fmt.Appendf(b, "#EXT-X-MAP:URI=\"%s\"\n", uriOf(l.initName(e)))
+		if needsMap := i == 0 || e.init != list[i-1].init || e.apart != list[i-1].apart; needsMap && !n.Transport {
+			b = fmt.Appendf(b, "#EXT-X-MAP:URI=\"%s\"\n", uriOf(n.initName(e)))
 		}
-		b = time.UnixMilli(e.begun).UTC().AppendFormat(append(b, "#EXT-X-PROGRAM-DATE-TIME:"...), "2006-01-02T15:04:05.000Z")
-		b = fmt.Appendf(b, "\n#EXTINF:%d.%03d,\n%s\n", e.duration/1000, e.duration%1000, uriOf(l.segmentName(e)))
+		b = time.UnixMilli(e.begun).UTC().AppendFormat(append(b, dateTag...), dateLayout)
+		b = fmt.Appendf(b, "\n#EXTINF:%d.%03d,\n%s\n", e.duration/1000, e.duration%1000, uriOf(n.segmentName(e)))
 	}
 	if ended {
 		b = append(b, endList...)

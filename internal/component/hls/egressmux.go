@@ -3,6 +3,7 @@ package hls
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +24,8 @@ const (
 	spliceTime = component.MaxOverlap + time.Second
 	// maxHeld bounds the samples that wait for the first keyframe.
 	maxHeld = 10 * time.Second
+	// leastPause is the shortest pause of the process that a result names. Buffers cover most of a shorter one.
+	leastPause = 3 * time.Second
 	// shortestFirst is the least duration of a run's first segment. A shorter one is added to the second.
 	shortestFirst = 300 * time.Millisecond
 )
@@ -52,15 +55,15 @@ type splicer struct {
 	held  []sample
 	first int64 // the first such sample, from which the encoder counts segments; 0: there was none
 	from  int64
-	// begin learns the time of the first sample, and returns its timestamp; nil: the samples are held.
-	begin     func(at int64) time.Duration
+	// begin learns of the first sample, and returns its timestamp; nil: the samples are held.
+	begin     func(first sample) time.Duration
 	segmenter segmenter
 }
 
 func (p *splicer) canBeginWith(s sample) bool { return p.audioOnly || h264.IsRandomAccess(s.video) }
 
 // open lets the segments begin, at a time or soon after it.
-func (p *splicer) open(from int64, begin func(at int64) time.Duration) {
+func (p *splicer) open(from int64, begin func(first sample) time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.from, p.begin = from, begin
@@ -90,13 +93,15 @@ func (p *splicer) start() error {
 	}
 
 	first, m := p.held[i], p.template
-	m.Duration, m.Offset = p.duration, p.begin(first.at)
+	m.Duration, m.Offset = p.duration, p.begin(first)
 	if rest := p.duration - time.Duration(first.at-p.first)%p.duration; rest >= shortestFirst {
 		m.First = rest
 	}
 	p.segmenter = &m
 	if p.audioOnly {
-		p.segmenter = &mp4.AudioSegmenter{Emit: m.Emit, Audio: m.Audio, AudioName: m.AudioName, Duration: m.Duration, Offset: m.Offset}
+		p.segmenter = &mp4.AudioSegmenter{
+			Emit: m.Emit, Audio: m.Audio, AudioName: m.AudioName, Duration: m.Duration, Offset: m.Offset, Silence: m.Silence, SilenceFrames: m.SilenceFrames,
+		}
 	}
 
 	err := p.pass(first)
@@ -141,7 +146,13 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 	}
 
 	awaitAudio := goAwaited(s, "mixer", func() error {
+		var mixedAt time.Time
 		return mix.Run(ctx, s, roommix.Broadcast(roommix.Batched), func(unit []byte, at int64, d time.Duration) error {
+			if paused := time.Since(mixedAt); paused > leastPause && !mixedAt.IsZero() {
+				s.NoteLoss("pause", fmt.Errorf("the node has not run for %s from %s", seconds(paused.Milliseconds()), dateOf(mixedAt.UnixMilli())))
+			}
+			mixedAt = time.Now()
+
 			return p.add(sample{at: at, audio: unit, frames: int((d*sound.Rate + time.Second/2) / time.Second)})
 		})
 	})

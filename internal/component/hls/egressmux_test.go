@@ -35,7 +35,7 @@ func TestSegmentsBeginWhereThePreviousRunEnded(t *testing.T) {
 
 		for at := -500 * ms; at < 13*time.Second; at += step {
 			if at == 5*time.Second {
-				p.open(int64(zero+c.from), func(int64) time.Duration { return time.Minute })
+				p.open(int64(zero+c.from), func(sample) time.Duration { return time.Minute })
 			}
 			samples := []sample{{at: int64(zero + at), audio: []byte{0xf8}, frames: 960}}
 			if !c.audioOnly && at >= 0 && at%(2*step) == 0 {

@@ -15,19 +15,32 @@ import (
 // defaultSegmentDuration is LiveKit's, in seconds.
 const defaultSegmentDuration = 4
 
-// layout has the names and the length that an egress has asked for. It is part of the format segments-1.
+// layout has the names and the length that an egress has asked for. It is part of the format segments-2.
 type layout struct {
 	Playlist  string `json:"playlist"`      // its key
 	Live      string `json:"live,omitzero"` // the key of the live playlist, in the same folder; "": there is none
 	Prefix    string `json:"prefix"`        // of segments, relative to that folder
 	Timestamp bool   `json:"timestamp,omitzero"`
 	Seconds   int    `json:"seconds"`
+	// Transport says that the segments are MPEG-TS, and not fragmented MP4.
+	Transport bool `json:"mpegts,omitzero"`
+	// KeepExisting says that no object of an earlier egress may be replaced.
+	KeepExisting bool `json:"keepExisting,omitzero"`
 }
 
 func layoutOf(o component.Options) layout {
+	l := fragmentedLayoutOf(o)
+	if playlist := o.Text("mpegtsPlaylist"); playlist != "" {
+		l.Playlist, l.Live, l.Transport = playlist, o.Text("mpegtsLivePlaylist"), true
+	}
+	return l
+}
+
+// fragmentedLayoutOf is the layout of an egress whose previous run has written fragmented MP4, see room.StoreTransportNames.
+func fragmentedLayoutOf(o component.Options) layout {
 	return layout{
 		Playlist: o.Text("playlist"), Live: o.Text("livePlaylist"), Prefix: o.Text("segmentPrefix"),
-		Timestamp: o.Is("timestampSuffix"), Seconds: o.Or("segmentDuration", defaultSegmentDuration),
+		Timestamp: o.Is("timestampSuffix"), Seconds: o.Or("segmentDuration", defaultSegmentDuration), KeepExisting: o.Is(component.KeepExistingOption),
 	}
 }
 
@@ -47,14 +60,54 @@ func (l layout) duration() time.Duration { return time.Duration(l.Seconds) * tim
 // key is that of a name in a playlist.
 func (l layout) key(name string) string { return path.Join(path.Dir(l.Playlist), name) }
 
-func (l layout) segmentName(e entry) string {
-	if l.Timestamp {
-		return fmt.Sprintf("%s_%s%03d.m4s", l.Prefix, time.UnixMilli(e.begun).UTC().Format("20060102150405"), e.begun%1000)
-	}
-	return fmt.Sprintf("%s_%05d.m4s", l.Prefix, e.number)
+// stamp is a time in a name.
+func stamp(unixMilli int64) string {
+	return fmt.Sprintf("%s%03d", time.UnixMilli(unixMilli).UTC().Format("20060102150405"), unixMilli%1000)
 }
 
-func (l layout) initName(e entry) string { return fmt.Sprintf("%s_init_%05d.mp4", l.Prefix, e.init) }
+// naming gives the objects of one egress their names. The time of its first sample makes the second names
+// unique, which objects get whose requested names belong to others.
+type naming struct {
+	layout
+	zero int64
+}
+
+func (n naming) prefixOf(e entry) string {
+	if e.apart {
+		return n.Prefix + "_" + stamp(n.zero)
+	}
+	return n.Prefix
+}
+
+func (n naming) segmentName(e entry) string {
+	extension := ".m4s"
+	if n.Transport {
+		extension = ".ts"
+	}
+
+	if n.Timestamp {
+		return n.prefixOf(e) + "_" + stamp(e.begun) + extension
+	}
+	return fmt.Sprintf("%s_%05d%s", n.prefixOf(e), e.number, extension)
+}
+
+func (n naming) initName(e entry) string {
+	return fmt.Sprintf("%s_init_%05d.mp4", n.prefixOf(e), e.init)
+}
+
+func withSuffix(playlist, suffix string) string {
+	if playlist == "" {
+		return ""
+	}
+	return strings.TrimSuffix(playlist, ".m3u8") + "_" + suffix + ".m3u8"
+}
+
+func (n naming) secondKey(playlist string) string { return withSuffix(playlist, stamp(n.zero)) }
+
+// untilKey is that of a further playlist with some entries.
+func (n naming) untilKey(list entries) string {
+	return withSuffix(n.Playlist, fmt.Sprintf("until_%05d", list[len(list)-1].number))
+}
 
 // sharesKey reports whether two egresses would replace each other's files in one bucket.
 func (l layout) sharesKey(other layout) bool {

@@ -1,10 +1,10 @@
 package hls
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,29 +19,36 @@ const (
 	firstRetry, longestRetry = 100 * time.Millisecond, 2 * time.Second
 	// reportPeriod is how often the growing result is reported. Every node stores each report.
 	reportPeriod = 10 * time.Second
-	// A playlist with more entries than longPlaylist takes at most one part in fullShare of the publisher's
-	// time, so that it does not hold up the live one.
-	longPlaylist, fullShare = 2000, 5
-)
-
-// The names of the playlists in a run's directory.
-const (
-	fullFile = "full.m3u8"
-	liveFile = "live.m3u8"
+	// Beside a live playlist, a full one that is longer than longPlaylist is stored once per fullPeriod. Its
+	// uploads would outweigh the media otherwise.
+	longPlaylist, fullPeriod = 2 * time.Hour, time.Minute
 )
 
 // publisher is the goroutine of a run that writes to the destination.
 type publisher struct {
 	*egress
-	storedInit int       // the init segment that this run has stored last; -1: none
+	tenure
+	segments segmentStore
+
 	outdated   bool      // the playlists lack a stored segment
+	listFailed bool      // so a segment is next
 	listedAt   time.Time // when they were written
-	fullDue    time.Time // see fullShare
+	fullAt     time.Time // likewise
+}
+
+func (e *egress) newPublisher() *publisher {
+	p := &publisher{egress: e, segments: segmentStore{catalog: e.catalog}}
+	p.storedAt, p.down = time.Now(), e.runs.Members().Down
+	if e.current().Contested {
+		p.downAt = p.storedAt
+	}
+	p.entitle()
+	return p
 }
 
 // publish stores segments and playlists. It returns when ctx is done, or when closing is closed and it is idle or fails.
-func (e *egress) publish(ctx context.Context, closing <-chan struct{}) {
-	p := publisher{egress: e, storedInit: -1}
+func (p *publisher) publish(ctx context.Context, closing <-chan struct{}) {
+	e := p.egress
 	for retry, closed := firstRetry, false; ctx.Err() == nil; {
 		worked, err := p.step(ctx)
 		if ctx.Err() != nil {
@@ -73,15 +80,26 @@ func (e *egress) publish(ctx context.Context, closing <-chan struct{}) {
 
 // step stores one segment or the playlists, and reports whether there was anything to store.
 func (p *publisher) step(ctx context.Context) (worked bool, _ error) {
+	if !p.mayWrite(ctx) {
+		return false, nil
+	}
+
 	next, found := p.nextToStore()
 	catchingUp := found && (!next.skipped || p.local) && time.Since(p.listedAt) < p.duration()
+	segmentFirst := catchingUp || found && p.listFailed
 	switch {
-	case p.outdated && !catchingUp:
+	case p.outdated && !segmentFirst && p.mayList(ctx):
 		return true, p.storePlaylists(ctx)
-	case found:
-		return true, p.storeSegment(ctx, next)
+	case !found:
+		return false, nil
 	}
-	return false, nil
+
+	if err := p.segments.storeSegment(ctx, next); err != nil {
+		return true, err
+	}
+	p.noteWrite()
+	p.outdated, p.listFailed = p.outdated || !next.skipped || p.local, false
+	return true, nil
 }
 
 // nextToStore prefers the segment that the playlists wait for to those that they have skipped.
@@ -92,127 +110,78 @@ func (p *publisher) nextToStore() (_ entry, found bool) {
 		if !e.waits() {
 			continue
 		}
-		if p.hasFiles(e) {
+		if p.hasSource(e) {
 			return e, true
 		}
-		if time.Now().Before(p.awaitUntil) {
+		if e.filler || time.Now().Before(p.awaitUntil) {
 			break
 		}
 		p.list[i].skipped, p.outdated = true, true
 	}
 
 	for len(p.collected) > 0 {
-		i, _ := p.list.find(p.collected[0])
-		if e := p.list[i]; e.skipped && !e.stored && p.hasFiles(e) {
-			return e, true
+		if e := p.find(p.collected[0]); e.skipped && !e.stored && p.hasFiles(*e) {
+			return *e, true
 		}
 		p.collected = p.collected[1:]
 	}
 	return entry{}, false
 }
 
-func (e *egress) hasFiles(s entry) bool { return hasFiles(e.upload.Folder(), s) }
-
-func hasFiles(folder string, s entry) bool {
-	return fileSize(folder, segmentName(s.number)) > 0 && fileSize(folder, initName(s.init)) > 0
-}
-
-func (l layout) initObject(e entry) store.Object {
-	return store.Object{File: initName(e.init), Key: l.key(l.initName(e))}
-}
-
-func (l layout) segmentObject(e entry) store.Object {
-	return store.Object{File: segmentName(e.number), Key: l.key(l.segmentName(e))}
-}
-
-func (p *publisher) storeSegment(ctx context.Context, e entry) error {
-	if e.init != p.storedInit {
-		if err := p.upload.Send(ctx, p.initObject(e)); err != nil {
-			return err
-		}
-		p.storedInit = e.init
-	}
-	object := p.segmentObject(e)
-	if err := p.upload.Send(ctx, object); err != nil {
-		return err
-	}
-
-	p.noteStored(e.number, p.sizeOf(object.File))
-	p.outdated = p.outdated || !e.skipped || p.local
-	if !p.local { // a run on another disk will need all segments
-		_ = os.Remove(filepath.Join(p.upload.Folder(), object.File))
-	}
-	return nil
-}
-
-func (p *publisher) noteStored(number int, size int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	i, _ := p.list.find(number)
-	if !p.list[i].stored {
-		p.state.Size += size
-	}
-	p.list[i].stored = true
-	if p.local { // the playlist is new on this disk, so no player counts on its beginning
-		p.list[i].skipped = false
-	}
-}
-
 // saveListed precedes each playlist, so that the run after a crash continues what players have seen.
-func (p *publisher) saveListed() entries {
+func (p *publisher) saveListed() (list entries, omitted int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.save()
-	return p.list.listed()
+	return p.listed()
 }
 
+// storePlaylists tries a refused playlist again with the next segment, so that it holds up none.
 func (p *publisher) storePlaylists(ctx context.Context) error {
-	listed := p.saveListed()
-	all, began := listed, time.Now()
-	if p.Live != "" && len(listed) > longPlaylist && began.Before(p.fullDue) {
-		all = nil
+	listed, omitted := p.saveListed()
+	if len(listed) == 0 {
+		p.outdated = false
+		return nil
 	}
-	objects, err := p.writePlaylists(p.upload.Folder(), all, listed, false)
-	for _, o := range objects {
-		if err == nil {
-			err = p.upload.Send(ctx, o)
-		}
-	}
-	if err != nil {
+
+	err := p.replaceBoth(ctx, listed, omitted)
+	switch {
+	case errors.Is(err, errSucceeded):
+		p.seat.Log().Warn("Another run has taken over the playlist of an egress. This one keeps its segments on disk")
+		p.yielded = true
+		return nil
+	case errors.Is(err, errTaken):
+		p.change(func(st *egressState) { st.Renamed, st.Apart = true, true })
+		return nil
+	case store.Refused(err):
+		p.problems.Update("playlist", fmt.Errorf("%w: %w", errRefused, err))
+	case err != nil:
+		p.listFailed = true
 		return err
+	default:
+		p.problems.Report("playlist", nil)
 	}
 
 	p.outdated, p.listedAt = false, time.Now()
-	if all != nil {
-		p.fullDue = began.Add(fullShare * time.Since(began))
-	}
-	if len(listed) > 0 {
-		p.report(p.activate())
-	}
+	p.report(p.activate())
 	return nil
 }
 
-// writePlaylists writes the playlists into a run's directory, and returns them with the live one first.
-func (l layout) writePlaylists(folder string, all, live entries, ended bool) (objects []store.Object, err error) {
-	write := func(file, key string, text []byte) {
-		name := filepath.Join(folder, file)
-		if err == nil {
-			_ = os.Remove(name) // the stored playlist may be a link to it
-			err = writeMedia(name, text, ended)
+func (p *publisher) replaceBoth(ctx context.Context, listed entries, omitted int) (refusal error) {
+	names := p.names()
+	if names.Live == "" || listed.duration() <= longPlaylist || time.Since(p.fullAt) >= fullPeriod {
+		if refusal = p.replace(ctx, &p.full, names.Playlist, names.fullText(listed, false)); refusal != nil && !store.Refused(refusal) {
+			return refusal
 		}
-		objects = append(objects, store.Object{File: file, Key: key})
+		p.fullAt = time.Now()
+	}
+	if names.Live == "" {
+		return refusal
 	}
 
-	if l.Live != "" && len(live) > 0 {
-		write(liveFile, l.Live, l.liveText(live, ended))
-	}
-	if len(all) > 0 {
-		write(fullFile, l.Playlist, l.fullText(all, ended))
-	}
-	if err != nil {
-		return nil, err
-	}
-	return objects, nil
+	// The full playlist decides which run writes.
+	p.live.entitled = p.live.entitled || refusal == nil && p.fullAt.After(p.listedAt)
+	return cmp.Or(p.replace(ctx, &p.live, names.Live, names.liveText(listed, omitted, false)), refusal)
 }
 
 // activate reports whether this run has stored its first playlist.
@@ -227,32 +196,33 @@ func (e *egress) activate() (first bool) {
 func (e *egress) report(changed bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.ended || e.seat.Suspended() || (!changed && time.Since(e.reportedAt) < reportPeriod) {
+	if e.ended || e.succeeded || e.seat.Suspended() || (!changed && time.Since(e.reportedAt) < reportPeriod) {
 		return
 	}
 	e.reportedAt = time.Now()
 
-	p := e.result(component.Starting, nil, 0) // another output may make the egress active
+	p := e.result(component.Starting, nil) // another output may make the egress active
 	hasPlaylist := e.active || slices.ContainsFunc(e.list, func(s entry) bool { return s.stored && s.number < e.ownFirst })
 	if hasPlaylist {
-		p = e.result(component.Active, e.list.only(func(s entry) bool { return s.stored }), e.state.Size)
+		p = e.result(component.Active, e.list.only(entry.isStored))
 	}
 	problem := e.seat.Problem()
 	p.Problem, p.Lasting = problem.Current, len(problem.Lasting)
 	e.Progress.Report(e.options, p)
 }
 
-// result describes some segments.
-func (e *egress) result(stage component.Stage, list entries, size int64) component.Progress {
-	p := component.Progress{Component: e.seat.ID(), Stage: stage, Segments: len(list), Size: size, Duration: list.duration()}
+// result describes some segments. e.mu is held.
+func (e *egress) result(stage component.Stage, list entries) component.Progress {
+	p := component.Progress{Component: e.seat.ID(), Stage: stage, Claim: e.state.Claim}
 	if len(list) > 0 {
-		p.Began = time.UnixMilli(list[0].begun).UnixNano()
+		p.Segments, p.Size, p.Duration, p.Began = len(list), e.state.Size, list.duration(), time.UnixMilli(list[0].begun).UnixNano()
 	} else if stage == component.Ending { // there will be no playlist
 		return p
 	}
 
-	if p.Location = e.upload.Location(e.Playlist); e.Live != "" {
-		p.LiveLocation = e.upload.Location(e.Live)
+	names := e.namesLocked()
+	if p.Location = e.upload.Location(names.Playlist); names.Live != "" {
+		p.LiveLocation = e.upload.Location(names.Live)
 	}
 	return p
 }

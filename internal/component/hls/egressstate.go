@@ -7,7 +7,7 @@ import (
 )
 
 // egressState is what the next run of an egress needs to continue its playlists. Every node gets it
-// once per segment, so equal segments take no space. It is the format segments-1.
+// once per segment, so equal segments take no space. It is the format segments-2. Its times are in Unix milliseconds.
 type egressState struct {
 	Next    int      `json:"next"`             // the first unused number
 	Elapsed int64    `json:"elapsed,omitzero"` // the end of the media's timestamps, in milliseconds
@@ -15,6 +15,25 @@ type egressState struct {
 	Folder  string   `json:"folder,omitzero"`  // the name of the run's directory
 	Problem string   `json:"problem,omitzero"` // component.ProblemState.Past of all runs
 	Series  []series `json:"series,omitzero"`
+	Aside   []series `json:"aside,omitzero"` // see catalog
+
+	// Zero is the time of the timestamp 0. Before Timed, timestamps have left out the time between runs.
+	Zero  int64 `json:"zero,omitzero"`
+	Timed int64 `json:"timed,omitzero"`
+
+	Claim int64 `json:"claim,omitzero"` // see component.Progress
+	Wrote int64 `json:"wrote,omitzero"` // when a run last stored a playlist
+	// Contested says that a node has gone down during the egress, so two runs may exist.
+	Contested bool `json:"contested,omitzero"`
+	// Renamed says that the playlists have their second keys, and Apart that new segments get the second prefix.
+	Renamed bool `json:"renamed,omitzero"`
+	Apart   bool `json:"apart,omitzero"`
+}
+
+// savedState hides the state of MPEG-TS from a node that would list its segments as fragmented MP4.
+type savedState struct {
+	egressState
+	Transport *egressState `json:"mpegts,omitzero"`
 }
 
 // series are consecutive entries that differ only in their numbers and times. Its zero fields say that
@@ -27,6 +46,8 @@ type series struct {
 	Init     int   `json:"i,omitzero"` // is added to the previous one's
 	Unstored bool  `json:"w,omitzero"`
 	Skipped  bool  `json:"x,omitzero"`
+	Filler   bool  `json:"f,omitzero"`
+	Apart    bool  `json:"a,omitzero"`
 }
 
 func (list entries) pack() (packed []series) {
@@ -34,9 +55,11 @@ func (list entries) pack() (packed []series) {
 	for _, e := range list {
 		next := series{
 			Count: 1, Duration: e.duration, Unused: e.number - previous.number - 1, Gap: e.begun - previous.end(),
-			Init: e.init - previous.init, Unstored: !e.stored, Skipped: e.skipped,
+			Init: e.init - previous.init, Unstored: !e.stored, Skipped: e.skipped, Filler: e.filler, Apart: e.apart,
 		}
-		repeats := len(packed) > 0 && next == series{Count: 1, Duration: previous.duration, Unstored: !previous.stored, Skipped: previous.skipped}
+		repeats := len(packed) > 0 && next == series{
+			Count: 1, Duration: previous.duration, Unstored: !previous.stored, Skipped: previous.skipped, Filler: previous.filler, Apart: previous.apart,
+		}
 		if repeats {
 			packed[len(packed)-1].Count++
 		} else {
@@ -52,7 +75,7 @@ func unpack(packed []series) (list entries) {
 	for _, s := range packed {
 		next = entry{
 			number: next.number + s.Unused, init: next.init + s.Init, begun: next.begun + s.Gap,
-			duration: s.Duration, stored: !s.Unstored, skipped: s.Skipped,
+			duration: s.Duration, stored: !s.Unstored, skipped: s.Skipped, filler: s.Filler, apart: s.Apart,
 		}
 		for range s.Count {
 			list = append(list, next)
@@ -70,10 +93,15 @@ const (
 	seriesPerStep  = 100
 )
 
+// isCutAfter reports whether one segmenter has made both entries, with none between them.
+func (e entry) isCutAfter(previous entry) bool {
+	return e.number == previous.number+1 && e.init == previous.init && !previous.filler
+}
+
 // rounded gives a new entry the requested duration if that is within the tolerance. The error does not add up,
 // because the next entry begins where this one is said to end.
 func (list entries) rounded(e entry, target time.Duration) entry {
-	if len(list) == 0 || !e.continues(list[len(list)-1]) {
+	if len(list) == 0 || !e.isCutAfter(list[len(list)-1]) {
 		if (time.Duration(e.duration)*time.Millisecond - target).Abs() <= leastTolerance*time.Millisecond {
 			e.duration = target.Milliseconds()
 		}
@@ -96,13 +124,18 @@ func (list entries) rounded(e entry, target time.Duration) entry {
 // manifestName is the file in a run's directory that lists its segments, each once its file is synced.
 const manifestName = "egress.json"
 
-const manifestVersion = 1
+// The versions of manifests. That of MPEG-TS keeps a node that cannot list such segments from collecting them.
+const (
+	fragmentedManifest = 1
+	transportManifest  = 2
+)
 
-// manifest lets another run, or a sweep, use the directory of a run. It is part of the format segments-1.
+// manifest lets another run, or a conclusion, use the directory of a run. It is part of the format segments-2.
 type manifest struct {
-	Version int      `json:"version"`
-	Layout  layout   `json:"layout"`
-	Series  []series `json:"series"`
+	Version int    `json:"version"`
+	Layout  layout `json:"layout"`
+	Ended   bool   `json:"ended,omitzero"` // the run, in order
+	egressState
 }
 
 // readManifest takes an empty text for the manifest of a run without a segment.
@@ -113,7 +146,7 @@ func readManifest(text []byte) (m manifest, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		return m, fmt.Errorf("%s: %w", manifestName, err)
 	}
-	if m.Version != manifestVersion {
+	if m.Version != fragmentedManifest && m.Version != transportManifest {
 		return m, errNewer
 	}
 	return m, m.Layout.check()

@@ -21,104 +21,152 @@ const audioOverhang = 22 * time.Millisecond
 type segmentWriter struct {
 	*egress
 	disk *disk
-	// origin is the date at which the room's clock was 0. The media's timestamps count from zero on that clock.
+	// origin is the date at which the room's clock was 0.
 	origin time.Time
-	zero   int64
+	ahead  int64 // by how many milliseconds the timestamps are later than the dates, see audioOverhang
 
 	// One chunk at a time uses these.
-	next, init int
-	begunAt    int64 // of the current segment
-	growing    bool
+	number, init int
+	begunAt      int64 // of the current segment
+	inSegment    bool
+
+	// The disk's goroutine uses these.
+	transport *mp4.Transport
+	converted *mp4.Header // which it follows
 }
 
 // open lets the segments begin where those of the previous run have ended.
-func (w *segmentWriter) open(p *splicer, orderly bool) {
-	w.disk, w.next = newDisk(archive{folder: w.upload.Folder()}, func(error) {}), w.state.Next // end has the errors
-	elapsed := time.Duration(w.state.Elapsed)*time.Millisecond + audioOverhang
-	if len(w.list) == 0 {
-		p.open(0, func(at int64) time.Duration { w.zero = at; return 0 })
-		return
-	}
+func (w *segmentWriter) open(p *splicer) {
+	w.disk = newDisk(archive{folder: w.upload.Folder()}, func(error) {}) // end has the errors
+
+	w.mu.Lock()
+	end := w.mediaEnd()
+	w.mu.Unlock()
 
 	// That end is in the past, whatever the other node's clock says.
-	end := int64(time.UnixMilli(w.list[len(w.list)-1].end()).Sub(w.origin))
-	p.open(min(end, int64(time.Since(w.origin))), func(at int64) time.Duration {
-		if at < end { // dates must not go back
-			w.origin = w.origin.Add(time.Duration(end - at))
-		} else if !orderly { // the crashed run may have written further segments
-			elapsed += time.Duration(at - end)
-		}
-		w.zero = at - int64(elapsed)
-		return elapsed
-	})
+	from := int64(min(time.UnixMilli(end).Sub(w.origin), time.Since(w.origin)))
+	p.open(max(0, from), func(first sample) time.Duration { return w.begin(first, &p.template) })
+}
+
+// mediaEnd is the time at which the timestamps of earlier runs end. w.mu is held.
+func (w *segmentWriter) mediaEnd() int64 {
+	if len(w.list) > 0 && w.state.Zero == 0 { // the state is in the format segments-1
+		w.state.Zero, w.state.Timed = w.list.end()-w.state.Elapsed, w.list.end()
+	}
+	return max(w.list.end(), w.state.Zero+w.state.Elapsed)
+}
+
+// begin fills the time since the previous run, and returns the timestamp of the first sample.
+func (w *segmentWriter) begin(first sample, like *mp4.Segmenter) time.Duration {
+	filler, _ := mp4.NewFiller(first.video, like) // the segmenter reports a damaged keyframe
+	w.disk.add(0, func() error { w.problems.Report("write", w.writeFiller(filler)); return nil })
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	defer w.signal()
+	defer w.save()
+	w.hasBegun, w.filler = true, filler
+
+	end, at := time.UnixMilli(w.mediaEnd()), w.origin.Add(time.Duration(first.at))
+	if w.state.Zero == 0 {
+		w.state.Zero, w.state.Timed = at.UnixMilli(), at.UnixMilli()
+		return 0
+	}
+
+	if at.Before(end) { // dates must not go back
+		w.origin, at = w.origin.Add(end.Sub(at)), end
+	}
+	w.list = append(w.list, w.fillers(w.list.end(), at.UnixMilli())...)
+
+	ahead := max(0, end.Add(audioOverhang).Sub(at))
+	w.ahead = ahead.Milliseconds()
+	return at.Sub(time.UnixMilli(w.state.Zero)) + ahead
+}
+
+func (w *segmentWriter) writeFiller(filler *mp4.Filler) error {
+	text, _ := json.Marshal(filler) // plain data
+	return durable.WriteFile(filepath.Join(w.upload.Folder(), fillerName), text, 0o644)
+}
+
+// nextNumber is that of a segment that begins.
+func (w *segmentWriter) nextNumber() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	number := w.takeNumber()
+	w.growing[number] = true
+	return number
 }
 
 func (w *segmentWriter) add(c mp4.Chunk) {
 	d := w.disk
-	if !w.growing {
-		if c.Header != nil {
-			w.init = w.next
+	starts := !w.inSegment
+	if starts {
+		if w.number = w.nextNumber(); c.Header != nil {
+			w.init = w.number
 		}
-		begun, header := segment{number: w.next, init: w.init}, c.Header
+		begun, header := segment{number: w.number, init: w.init}, c.Header
 		d.add(0, func() error { d.begin(begun, header); return nil })
-		w.next, w.begunAt = w.next+1, c.At
+		w.begunAt = c.At
 	}
-	w.growing = !c.EndsSegment
+	w.inSegment = !c.EndsSegment
 
 	if d.full(len(c.Data)) {
 		d.add(0, func() error { d.broken = errSlowDisk; return nil })
 	} else {
-		d.add(len(c.Data), func() error { return d.part(c) })
+		d.add(len(c.Data), func() error { return w.write(c, starts) })
 	}
 
 	if c.EndsSegment {
-		end := c.At + int64(math.Round(c.Duration*float64(time.Second)))
+		end := w.origin.Add(time.Duration(c.At + int64(math.Round(c.Duration*float64(time.Second))))).UnixMilli()
 		begun := w.origin.Add(time.Duration(w.begunAt)).UnixMilli()
-		done := entry{number: w.next - 1, init: w.init, begun: begun, duration: max(1, w.origin.Add(time.Duration(end)).UnixMilli()-begun)}
-		elapsed := int64(math.Ceil(float64(end-w.zero) / float64(time.Millisecond)))
-		d.add(0, func() error { w.end(done, elapsed); return nil })
+		done := entry{number: w.number, init: w.init, begun: begun, duration: max(1, end-begun)}
+		d.add(0, func() error { w.end(done, end+w.ahead); return nil })
 	}
 }
 
-// end runs on the disk's goroutine. A segment that is not whole is left out.
-func (w *segmentWriter) end(done entry, elapsed int64) {
+// write runs on the disk's goroutine.
+func (w *segmentWriter) write(c mp4.Chunk, startsSegment bool) (err error) {
+	if w.Transport && w.converted != w.disk.header {
+		w.transport, err = mp4.NewTransport(w.disk.header.Data)
+	}
+	if w.Transport && err == nil {
+		w.converted = w.disk.header
+		c.Data, err = w.transport.Convert(c.Data, startsSegment)
+	}
+
+	w.disk.broken = cmp.Or(w.disk.broken, err)
+	return w.disk.part(c)
+}
+
+// end runs on the disk's goroutine. A filler takes the place of a segment that is not whole.
+func (w *segmentWriter) end(done entry, mediaEnd int64) {
 	name := filepath.Join(w.disk.folder, segmentName(done.number))
 	err := cmp.Or(w.disk.end(), durable.Sync(name), durable.Sync(filepath.Join(w.disk.folder, initName(done.init))))
 	if err != nil {
 		_ = os.Remove(name)
+		w.forget(done.number)
 		w.problems.Report("write", fmt.Errorf("segments are missing: %w", err))
 		return
 	}
 
-	w.note(done, elapsed)
+	w.note(done, mediaEnd)
 	w.signal()
 	w.problems.Report("write", w.writeManifest())
 }
 
-func (w *segmentWriter) note(done entry, elapsed int64) {
+func (w *segmentWriter) note(done entry, mediaEnd int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	isBehind := slices.ContainsFunc(w.list, entry.waits)
-	w.list = append(w.list, w.list.rounded(done, w.duration()))
-	w.state.Next, w.state.Elapsed = done.number+1, elapsed
-	if isBehind { // otherwise the publisher saves in a moment
+	w.catalog.add(done)
+	delete(w.growing, done.number)
+	w.state.Elapsed = mediaEnd - w.state.Zero + 1 // rounded up
+	if isBehind {                                 // otherwise the publisher saves in a moment
 		w.save()
 	}
 }
-
-func (e *egress) manifest() manifest {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return manifest{Version: manifestVersion, Layout: e.layout, Series: e.list.pack()}
-}
-
-func (e *egress) writeManifest() error {
-	e.writing.Lock()
-	defer e.writing.Unlock()
-
-	text, _ := json.Marshal(e.manifest()) // plain data
-	if err := durable.WriteFile(filepath.Join(e.upload.Folder(), manifestName), text, 0o644); err != nil {
-		return fmt.Errorf("the list of segments cannot be written: %w", err)
-	}
-	return nil
+func (w *segmentWriter) forget(number int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.growing, number)
 }

@@ -21,6 +21,10 @@ import (
 // QuestionLeftovers is the request that Leftovers.Answer serves.
 const QuestionLeftovers = "hls_leftovers"
 
+// minoritySweeps, an hour's worth, is how long a node that is cut off from the majority waits before it ends an
+// egress. The other nodes may still run it.
+const minoritySweeps = 3600
+
 // chunkSize bounds the media in one message between nodes.
 const chunkSize = 512 << 10
 
@@ -36,6 +40,7 @@ type leftover struct {
 	room, component, folder string
 	persistent              bool
 	egress                  bool
+	tag                     string        // of an egress, see component.EgressOption
 	readAt                  atomic.Int64  // when a collector last read it, in Unix nanoseconds
 	upload                  *store.Upload // paused; nil: the files were only for live viewers
 	release                 func()
@@ -113,7 +118,7 @@ func (l *Leftovers) Collecting() bool {
 
 // Adopt takes the paused upload of a stream that an earlier process did not finish.
 func (l *Leftovers) Adopt(up *store.Upload, e store.Entry) {
-	l.add(&leftover{room: e.Room, component: e.Component, folder: up.Folder(), persistent: e.Keep, egress: e.Kind == store.KindSegments, upload: up, release: func() {}})
+	l.add(&leftover{room: e.Room, component: e.Component, folder: up.Folder(), persistent: e.Keep, egress: e.Kind == store.KindSegments, tag: readReceipt(e.Webhook).Egress, upload: up, release: func() {}})
 }
 
 // Find takes the temporary streams without an upload that an earlier process has left.
@@ -128,7 +133,7 @@ func (l *Leftovers) Find(resources string) {
 }
 
 // Sweep finishes the leftovers that more than tolerance consecutive sweeps have found abandoned.
-func (l *Leftovers) Sweep(tolerance int, abandoned func(room, component string) bool) {
+func (l *Leftovers) Sweep(tolerance int, runs Runs, abandoned func(room, component string) bool) {
 	for id, o := range l.all() {
 		_ = run.Item("stream of room", o.room, func() {
 			missed := abandoned(o.room, o.component)
@@ -136,19 +141,39 @@ func (l *Leftovers) Sweep(tolerance int, abandoned func(room, component string) 
 			if o.misses++; !missed {
 				o.misses = 0
 			}
-			due := o.misses > tolerance
+			misses := o.misses
 			l.mu.Unlock()
-			if due && !o.taken.Swap(true) {
-				if o.egress {
-					storeAbandoned(o.upload)
-				} else if o.upload != nil {
-					o.upload.Unpause()
-				}
-				o.release()
-				l.remove(id)
+
+			if misses > tolerance && (!o.egress || misses > minoritySweeps || runs.knowsOfEnd(o.tag)) {
+				l.finish(id, o, false)
 			}
 		})
 	}
+}
+
+// StoreApart finishes the leftovers of some rooms, although their components may continue on another node.
+func (l *Leftovers) StoreApart(match func(room string) bool) {
+	for id, o := range l.all() {
+		_ = run.Item("stream of room", o.room, func() {
+			if match(o.room) {
+				l.finish(id, o, true)
+			}
+		})
+	}
+}
+
+func (l *Leftovers) finish(id string, o *leftover, continued bool) {
+	if o.taken.Swap(true) {
+		return
+	}
+
+	if o.egress {
+		o.upload.Conclude(nil, continued, nil)
+	} else if o.upload != nil {
+		o.upload.Unpause()
+	}
+	o.release()
+	l.remove(id)
 }
 
 // Answer serves the collector of another node, or of this one. A file that does not exist is empty.

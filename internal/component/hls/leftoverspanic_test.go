@@ -10,7 +10,7 @@ func TestPanicOverOneLeftoverSparesTheOthers(t *testing.T) {
 	l.add(&leftover{room: "bad", release: func() {}})
 	l.add(&leftover{room: "good", release: func() {}})
 
-	l.Sweep(0, func(room, _ string) bool {
+	l.Sweep(0, Runs{}, func(room, _ string) bool {
 		if room == "bad" {
 			panic("bug")
 		}

@@ -27,6 +27,7 @@ type Streams struct {
 	Nodes     nodes.Cluster // must be set before a component continues
 	Resources string        // see Kind; "": other nodes get no stored streams
 	Leftovers Leftovers
+	Runs      Runs // must be set before an egress runs
 
 	mu      sync.Mutex
 	rooms   map[string][]*served // the newest last

@@ -49,6 +49,7 @@ type Options struct {
 	// Progress takes that of meeting files, and FlushProgress sends the last of it when the node stops.
 	Progress      component.Reporter
 	FlushProgress func(context.Context)
+	Standings     component.Standings
 }
 
 // Service is the recordings of one node. A start calls New, Resume, ServeStreams and StartLedger.
@@ -75,6 +76,7 @@ func New(ctx context.Context, o Options) *Service {
 	s.Uploads, s.Library = s.newUploads(ctx), &recording.Library{Root: o.Config.ResourcesBasePath, AwaitsJoin: s.Ledger.AwaitsJoin}
 	s.Streams.Resources = o.Config.ResourcesBasePath // also without the component, a node serves the streams that it has
 	s.Streams.Nodes = o.Nodes
+	s.Streams.Runs = hls.Runs{Standings: o.Standings, Members: s.members}
 	s.served = &streams{Streams: &s.Streams, opts: s.opts, main: s.main, relay: hls.Relay{Nodes: o.Nodes}}
 	return s
 }

@@ -74,7 +74,7 @@ func (s *Service) unsharedUploads(drained bool) (list []overview.Unshared) {
 func (s *Service) AwaitCollection(ctx context.Context) {
 	s.served.awaitCollection(ctx, collectTime+time.Duration(s.Streams.Leftovers.Size()/collectRate)*time.Second)
 	if ctx.Err() == nil {
-		s.Streams.Leftovers.Sweep(0, func(string, string) bool { return true })
+		s.Streams.Leftovers.StoreApart(func(string) bool { return true })
 	}
 }
 

@@ -24,7 +24,7 @@ func UploadFolders() []string {
 func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	cfg := s.opts.Config
 	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep}
-	o.Paused = s.Streams.Leftovers.Adopt
+	o.Paused, o.Conclusion = s.Streams.Leftovers.Adopt, s.Streams.Runs.Conclusion
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)
 	}

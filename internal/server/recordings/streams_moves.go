@@ -89,7 +89,7 @@ func (s *streams) sweep(ctx context.Context) error {
 		case <-time.After(run.UntilAligned(time.Second)):
 		}
 		s.relay.Expire()
-		s.Leftovers.Sweep(sweepTolerance, func(id, component string) bool {
+		s.Leftovers.Sweep(sweepTolerance, s.Runs, func(id, component string) bool {
 			r, err := s.opts.Cluster().Service().Get(room.WithAttendingPeers(ctx), room.ID(id))
 			known := err == nil || errors.Is(err, room.ErrNotFound)
 			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })
@@ -121,5 +121,5 @@ func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {
 		}
 	}
 	s.main.Warn("Other nodes have not collected all segments of streams in time, so those are stored apart", "rooms", s.Leftovers.Rooms(), "limit", limit)
-	s.Leftovers.Sweep(0, func(id, _ string) bool { return moved(id) })
+	s.Leftovers.StoreApart(moved)
 }

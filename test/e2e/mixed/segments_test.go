@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	segmentOutput = `"audioOnly":true,"segmentOutputs":[{"playlistName":"show/all.m3u8","livePlaylistName":"live","segmentDuration":1}]`
+	segmentOutput = `"audioOnly":true,"segmentOutputs":[{"playlistName":"show/all.m3u8","livePlaylistName":"live","segmentDuration":1,"protocol":"HLS_FMP4_PROTOCOL"}]`
 	segmentEgress = `{"roomName":"talk",` + segmentOutput + `}`
 )
 
@@ -52,13 +52,17 @@ func (l *serviceLab) storedSegments(n *spanlab.Node, name string) *hlscheck.Play
 
 	var end uint64
 	for _, s := range p.Segments {
+		if s.Map == "" { // TestRandomRecordings reads MPEG-TS
+			continue
+		}
+
 		var parts fmp4.Parts
 		_, initErr := os.Stat(filepath.Join(folder, s.Map))
 		data, err := os.ReadFile(filepath.Join(folder, s.URI))
 		if err := errors.Join(initErr, err, parts.Unmarshal(data)); err != nil || parts[0].Tracks[0].BaseTime < end {
 			l.t.Fatalf("%s is missing or goes back in time: %v\n%s", s.URI, err, text)
 		}
-		end = parts[0].Tracks[0].BaseTime + uint64(1024*len(parts[0].Tracks[0].Samples))
+		end = parts[0].Tracks[0].BaseTime + uint64(1024*(len(parts[0].Tracks[0].Samples)-1)) + 1 // a filler's last unit may overhang
 	}
 	return p
 }
@@ -134,7 +138,7 @@ func TestSegmentsBesideOtherOutputs(t *testing.T) {
 	l.awaitEgress(n, second, "COMPLETE")
 	l.twirp(n, "Egress/ListEgress", second, http.StatusOK, "meeting_files/talk.ogg", "meeting_files/show/b.m3u8")
 	s := l.storedSegments(n, "b.m3u8").Segments[0]
-	if s.Duration != 4 || s.URI != "b_"+strings.Replace(s.Date.Format("20060102150405.000"), ".", "", 1)+".m4s" {
+	if s.Duration != 4 || s.URI != "b_"+strings.Replace(s.Date.Format("20060102150405.000"), ".", "", 1)+".ts" {
 		t.Errorf("a segment is %+v", s)
 	}
 
@@ -178,7 +182,9 @@ func TestSegmentsOutlastRestartsAndCrashes(t *testing.T) {
 		}
 	}
 
-	l.endSegments(n, egress, "stopped abruptly", "!missing")
+	if _, lacks := l.endSegments(n, egress, "stopped abruptly", "filled with silence", "!missing"); lacks.Abs() > time.Millisecond {
+		t.Errorf("the playlist lacks %v", lacks)
+	}
 	l.expectWebhooks("egress_started STARTING", "egress_updated ACTIVE", "egress_updated ENDING", "egress_ended COMPLETE")
 }
 
@@ -214,7 +220,7 @@ func TestSegmentsFollowTheirRoom(t *testing.T) {
 			l.awaitSegments(next)
 
 			p, lacks := l.endSegments(next, egress, "!missing")
-			if err := p.Follows(had); err != nil || (!killed && lacks.Abs() > 100*time.Millisecond) {
+			if err := p.Follows(had); err != nil || lacks.Abs() > time.Millisecond {
 				t.Errorf("the playlist lacks %v: %v", lacks, err)
 			}
 		})

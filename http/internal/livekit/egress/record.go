@@ -80,6 +80,9 @@ type output struct {
 	Segments     int    `json:"segments,omitempty"`
 
 	Files []component.File `json:"files,omitempty"` // by location
+	// Claim is the greatest component.Progress.Claim, and Reporter that of the run which has reported Stage.
+	Claim    int64 `json:"claim,omitempty"`
+	Reporter int64 `json:"reporter,omitempty"`
 }
 
 // ID implements sharedrecord.Record.
@@ -98,10 +101,11 @@ func (r record) Merged(other record) record {
 	for kind, a := range r.Outputs {
 		b := other.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
-			return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated), len(x.Problem)-len(y.Problem), len(x.Destinations)-len(y.Destinations))
+			return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated), len(x.Problem)-len(y.Problem), len(x.Destinations)-len(y.Destinations),
+				cmp.Compare(x.Reporter, y.Reporter))
 		})
 		o.Component, o.Began, o.Left, o.Missing = max(a.Component, b.Component), earliest(a.Began, b.Began), earliest(a.Left, b.Left), max(a.Missing, b.Missing)
-		o.Files = mergedFiles(a.Files, b.Files)
+		o.Files, o.Claim = mergedFiles(a.Files, b.Files), max(a.Claim, b.Claim)
 		r.Outputs[kind] = o
 	}
 	return r

@@ -2,7 +2,9 @@ package egress
 
 import (
 	"cmp"
+	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -159,6 +161,7 @@ func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names
 	o[component.EgressOption] = "" // only an egress has the following options
 	o["playlist"], o["livePlaylist"], o["segmentPrefix"] = meetingfile.Key(n.playlist), meetingfile.Key(n.live), n.prefix
 	o["timestampSuffix"] = s.FilenameSuffix == lkpb.SegmentedFileSuffix_TIMESTAMP
+	o[room.TransportOption] = s.Protocol != lkpb.SegmentedFileProtocol_HLS_FMP4_PROTOCOL
 	setNumbers(o, map[string]float64{"segmentDuration": float64(s.SegmentDuration)})
 	if credentials := credentialsOf(s); credentials != nil {
 		o["s3"] = credentials
@@ -166,13 +169,22 @@ func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names
 	return room.ComponentConfig{Type: room.ComponentHLS, Options: o}, nil
 }
 
+// describeSegments puts the playlist with the requested name first, if there is one.
 func (o output) describeSegments(info *lkpb.EgressInfo) {
-	for _, s := range info.SegmentResults {
-		s.StartedAt, s.EndedAt, s.Size, s.Duration, s.SegmentCount = o.Began, o.Left, o.Size, o.Duration, int64(o.Segments)
-		s.PlaylistLocation, s.LivePlaylistLocation = o.Location, o.LiveLocation
-		if len(info.FileResults) == 0 && len(info.StreamResults) == 0 {
-			info.Result = &lkpb.EgressInfo_Segments{Segments: s}
-		}
+	if len(info.SegmentResults) == 0 {
+		return
+	}
+
+	s, requested := info.SegmentResults[0], info.SegmentResults[0].PlaylistName
+	s.StartedAt, s.EndedAt, s.Size, s.Duration, s.SegmentCount = o.Began, o.Left, o.Size, o.Duration, int64(o.Segments)
+	s.PlaylistLocation, s.LivePlaylistLocation = o.Location, o.LiveLocation
+	s.PlaylistName, s.LivePlaylistName = nameAt(requested, o.Location), nameAt(s.LivePlaylistName, o.LiveLocation)
+
+	// Began is that of the first run, whose playlist may be another one.
+	if began := o.delivered().Began; began != 0 {
+		s.StartedAt = began
+	} else if s.PlaylistName != requested && len(o.Files) > 0 && o.Left != 0 {
+		s.StartedAt = o.Left - o.Duration
 	}
 
 	for _, f := range o.further() {
@@ -181,4 +193,29 @@ func (o output) describeSegments(info *lkpb.EgressInfo) {
 			Size: f.Size, Duration: f.Duration, SegmentCount: int64(f.Segments),
 		})
 	}
+
+	results := info.SegmentResults
+	isRequested := func(r *lkpb.SegmentsInfo) bool {
+		return r.PlaylistLocation != "" && meetingfile.Key(r.PlaylistName) == meetingfile.Key(requested)
+	}
+	if i := slices.IndexFunc(results, isRequested); i > 0 {
+		results[0], results[i] = results[i], results[0]
+	}
+	if len(info.FileResults) == 0 && len(info.StreamResults) == 0 {
+		info.Result = &lkpb.EgressInfo_Segments{Segments: results[0]}
+	}
+}
+
+// nameAt is the requested name of a playlist, with the suffix that it has at its location.
+func nameAt(requested, location string) string {
+	if requested == "" || location == "" {
+		return requested
+	}
+
+	name := path.Base(location)
+	if !path.IsAbs(location) { // that of a bucket is a URL
+		name, _ = url.PathUnescape(name)
+	}
+	folder, _ := path.Split(requested)
+	return folder + name
 }

@@ -83,11 +83,11 @@ func (t *Tracker) Report(p component.Progress) {
 	o := output{
 		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
-		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files,
+		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files, Claim: p.Claim, Reporter: p.Claim,
 	}
 	if p.Stage == 0 { // every other field loses in a merge
 		o = given.Record.Outputs[given.Output]
-		o.Files = p.Files
+		o.Files, o.Claim = p.Files, p.Claim
 	}
 	for _, fault := range p.Faults {
 		o.Faults = append(o.Faults, textOf(fault))

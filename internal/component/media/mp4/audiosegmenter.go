@@ -17,20 +17,32 @@ type AudioSegmenter struct {
 	Audio            codecs.Codec
 	AudioName        string
 	Duration, Offset time.Duration // see Segmenter
+	Silence          []byte        // likewise
+	SilenceFrames    int
 
+	zero       int64          // the time of the first unit
 	units      []*fmp4.Sample // of the current segment
-	at         int64          // its start, on the clock of the input
 	start, end int64          // of the units, in samples
 	sequence   uint32
 }
 
 func toSamples(d time.Duration) int64 { return d.Microseconds() * audioRate / 1_000_000 }
 
-// AddAudio takes an encoded unit of so many samples per channel.
+// AddAudio takes an encoded unit of so many samples per channel. A gap before it becomes silence.
 func (s *AudioSegmenter) AddAudio(unit []byte, frames int, sampled int64) error {
-	if len(s.units) == 0 {
-		s.at = sampled
+	if s.end == 0 {
+		s.zero = sampled
 	}
+
+	for due := toSamples(time.Duration(sampled - s.zero)); s.SilenceFrames > 0 && s.end+int64(s.SilenceFrames) <= due; {
+		if err := s.add(s.Silence, s.SilenceFrames); err != nil {
+			return err
+		}
+	}
+	return s.add(unit, frames)
+}
+
+func (s *AudioSegmenter) add(unit []byte, frames int) error {
 	s.units = append(s.units, &fmp4.Sample{Duration: uint32(frames), Payload: bytes.Clone(unit)})
 	s.end += int64(frames)
 
@@ -45,15 +57,14 @@ func (s *AudioSegmenter) Drain() error {
 	if len(s.units) == 0 {
 		return nil
 	}
-	c := Chunk{Duration: float64(s.end-s.start) / audioRate, At: s.at, Independent: true, EndsSegment: true}
+	c := Chunk{Duration: float64(s.end-s.start) / audioRate, At: s.zero + s.start*1000/(audioRate/1000)*1000, Independent: true, EndsSegment: true}
 
 	if s.sequence == 0 {
-		var header seekablebuffer.Buffer
-		tracks := []*fmp4.InitTrack{{ID: 1, TimeScale: audioRate, Codec: s.Audio}}
-		if err := (fmp4.Init{Tracks: tracks}).Marshal(&header); err != nil {
-			return fmt.Errorf("init segment: %w", err)
+		header, err := audioInit(s.Audio)
+		if err != nil {
+			return err
 		}
-		c.Header = &Header{Data: header.Bytes(), Codecs: s.AudioName}
+		c.Header = &Header{Data: header, Codecs: s.AudioName}
 	}
 
 	var data seekablebuffer.Buffer

@@ -35,7 +35,8 @@ var errStalled = errors.New("the store stopped responding")
 type objectStore interface {
 	probe(ctx context.Context, key string) error
 	compare(ctx context.Context, key string, file *io.SectionReader) (presence, error)
-	put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error
+	get(ctx context.Context, key string) (data []byte, version string, err error)
+	put(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (version string, err error)
 	abort(ctx context.Context, key string, parts *multipart)
 }
 
@@ -60,6 +61,8 @@ type bucket struct {
 	stall time.Duration
 	// unconditional is set once the store has said that it does not implement If-None-Match.
 	unconditional bool
+	// unversioned is set once the store has taken a write that it had refused with If-Match.
+	unversioned bool
 	// unsignedBody is set for a basePathTransport. Content-MD5 still protects the body.
 	unsignedBody bool
 	headers      Headers // of the objects that it writes
@@ -216,44 +219,82 @@ type multipart struct {
 	ETags []string `json:"etags,omitempty"`
 }
 
-// put stores a file. Unless replace is set, it fails if the key is taken, see exists. A large
-// file continues from parts, and changed is called after each change of parts.
-func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error {
+func (b *bucket) get(ctx context.Context, key string) (data []byte, version string, err error) {
+	err = b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+		body, info, _, err := b.core.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+
+		version = info.ETag
+		data, err = io.ReadAll(watch(io.LimitReader(body, maxFetched)))
+		return err
+	})
+	return data, version, err
+}
+
+// put stores a file. For a condition that does not hold, see exists. A large file continues from parts,
+// and changed is called after each change of parts.
+func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (string, error) {
+	c.Absent = c.Absent && !b.unconditional
+	if b.unversioned {
+		c.Version = ""
+	}
+	version, err := b.putOnce(ctx, key, file, c, parts, changed)
+
+	response := responseOf(err)
+	isUnknown := response.StatusCode == http.StatusNotImplemented || response.Code == "NotImplemented"
+	switch {
+	case c.Absent && isUnknown:
+		b.unconditional = true
+	case c.Version != "" && response.StatusCode == http.StatusNotFound: // somebody has deleted the object
+	case c.Version != "" && (isUnknown || refused(err)): // Amazon requires s3:GetObject for If-Match
+		version, err = b.putOnce(ctx, key, file, Condition{}, parts, changed)
+		b.unversioned = err == nil
+		return version, err
+	default:
+		return version, err
+	}
+	return b.putOnce(ctx, key, file, Condition{}, parts, changed)
+}
+
+func (b *bucket) putOnce(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (string, error) {
 	options, err := b.headers.options()
 	if err != nil {
-		return err
+		return "", err
 	}
-	options.ContentType, options.DisableContentSha256 = contentType(key), b.unsignedBody
+	options.ContentType, options.CacheControl, options.DisableContentSha256 = contentType(key), cacheControl(key), b.unsignedBody
 	if file.Size() > minPartSize {
 		if err := b.putParts(ctx, key, file, options, parts, changed); err != nil {
-			return uploadFailure(parts, err)
+			return "", uploadFailure(parts, err)
 		}
 		options = minio.PutObjectOptions{ContentType: options.ContentType} // only the first request may have metadata
 	}
-	conditional := !replace && !b.unconditional
-	if conditional {
+
+	if c.Absent {
 		options.SetMatchETagExcept("*")
+	} else if c.Version != "" {
+		options.SetMatchETag(c.Version)
 	}
-	err = b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+
+	var stored minio.UploadInfo
+	err = b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) (err error) {
 		if file.Size() > minPartSize {
 			list := make([]minio.CompletePart, len(parts.ETags))
 			for i, tag := range parts.ETags {
 				list[i] = minio.CompletePart{PartNumber: i + 1, ETag: tag}
 			}
-			_, err := b.core.CompleteMultipartUpload(ctx, b.name, key, parts.ID, list, options)
+			stored, err = b.core.CompleteMultipartUpload(ctx, b.name, key, parts.ID, list, options)
 			return err
 		}
 		digest, err := contentMD5(file)
 		if err == nil {
-			_, err = b.core.PutObject(ctx, b.name, key, watch(section(file, 0, file.Size())), file.Size(), digest, "", options)
+			stored, err = b.core.PutObject(ctx, b.name, key, watch(section(file, 0, file.Size())), file.Size(), digest, "", options)
 		}
 		return err
 	})
-	if response := responseOf(err); conditional && (response.StatusCode == http.StatusNotImplemented || response.Code == "NotImplemented") {
-		b.unconditional = true
-		return b.put(ctx, key, file, replace, parts, changed)
-	}
-	return uploadFailure(parts, err)
+	return stored.ETag, uploadFailure(parts, err)
 }
 
 // notFoundError replaces the text of NoSuchKey, which minio-go makes of any 404 without an S3 error in its body.
@@ -321,6 +362,8 @@ func contentType(key string) string {
 		return "application/vnd.apple.mpegurl"
 	case ".mp4", ".m4s":
 		return "video/mp4"
+	case ".ts":
+		return "video/mp2t"
 	case ".webm":
 		return "video/webm"
 	case ".ogg":
@@ -331,4 +374,12 @@ func contentType(key string) string {
 		return "application/json"
 	}
 	return "application/octet-stream"
+}
+
+// cacheControl keeps browsers and CDNs from serving a playlist that has been replaced.
+func cacheControl(key string) string {
+	if path.Ext(key) == ".m3u8" {
+		return "no-cache"
+	}
+	return ""
 }

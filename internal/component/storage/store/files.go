@@ -35,10 +35,6 @@ func (up *Upload) Playlist(name string) string {
 // files lists what is uploaded, in an order that is the same after a restart. The media playlist
 // is first because it claims the prefix. The file that readers start from is last.
 func (up *Upload) files() ([]file, error) {
-	if up.entry.Kind == KindSegments {
-		return up.listedFiles()
-	}
-
 	dir := up.Folder()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -113,6 +109,10 @@ func (up *Upload) empty() bool {
 
 // size is the number of bytes that an upload would send now.
 func (up *Upload) size() (bytes int64) {
+	if up.entry.Kind == KindSegments { // they are stored as they are written
+		return 0
+	}
+
 	files, _ := up.files()
 	for _, f := range files {
 		if info, err := os.Stat(f.path); err == nil {

@@ -20,8 +20,7 @@ import (
 )
 
 const (
-	googleStorageURL  = "https://storage.googleapis.com"
-	maxGoogleResponse = 64 << 10
+	googleStorageURL = "https://storage.googleapis.com"
 	// statusIncomplete is the response of an upload session that still lacks bytes.
 	statusIncomplete = http.StatusPermanentRedirect
 )
@@ -84,7 +83,7 @@ func (b *googleBucket) send(ctx context.Context, method, path string, header htt
 		}
 		defer response.Body.Close()
 		result = googleResponse{status: response.StatusCode, header: response.Header}
-		if result.body, err = io.ReadAll(io.LimitReader(response.Body, maxGoogleResponse)); err != nil {
+		if result.body, err = io.ReadAll(io.LimitReader(response.Body, maxFetched)); err != nil {
 			return err
 		}
 
@@ -113,8 +112,12 @@ func (r googleResponse) failure() error {
 	return failure
 }
 
+func (b *googleBucket) objectPath(key string) string {
+	return "/storage/v1/b/" + b.name + "/o/" + url.PathEscape(key)
+}
+
 func (b *googleBucket) describe(ctx context.Context, key string) (object googleObject, err error) {
-	response, err := b.send(ctx, http.MethodGet, "/storage/v1/b/"+b.name+"/o/"+url.PathEscape(key), http.Header{}, nil, 0)
+	response, err := b.send(ctx, http.MethodGet, b.objectPath(key), http.Header{}, nil, 0)
 	if err != nil {
 		return object, err
 	}
@@ -147,7 +150,12 @@ func (b *googleBucket) compare(ctx context.Context, key string, file *io.Section
 	return different, err
 }
 
-func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionReader, replace bool, parts *multipart, changed func()) error {
+func (b *googleBucket) get(ctx context.Context, key string) (data []byte, version string, err error) {
+	response, err := b.send(ctx, http.MethodGet, b.objectPath(key)+"?alt=media", http.Header{}, nil, 0)
+	return response.body, response.header.Get("X-Goog-Generation"), err
+}
+
+func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (string, error) {
 	uploads := "/upload/storage/v1/b/" + b.name + "/o?"
 	if parts.ID != "" {
 		return b.continueSession(ctx, uploads, file, 0, parts, changed)
@@ -155,26 +163,24 @@ func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionRead
 
 	digest, err := contentMD5(file)
 	if err != nil {
-		return err
+		return "", err
 	}
-	object := googleObject{Name: key, MD5: digest, ContentType: contentType(key)}
-	if strings.HasSuffix(key, ".m3u8") {
-		object.CacheControl = "no-cache" // Google caches a public object for an hour otherwise
-	}
-	metadata, _ := json.Marshal(object) // plain data
+	metadata, _ := json.Marshal(googleObject{Name: key, MD5: digest, ContentType: contentType(key), CacheControl: cacheControl(key)}) // plain data
 
 	query := "uploadType=resumable"
-	if !replace {
+	if c.Absent {
 		query += "&ifGenerationMatch=0"
+	} else if c.Version != "" {
+		query += "&ifGenerationMatch=" + url.QueryEscape(c.Version)
 	}
 	header := http.Header{"Content-Type": {"application/json"}}
 	response, err := b.send(ctx, http.MethodPost, uploads+query, header, bytes.NewReader(metadata), int64(len(metadata)))
 	if err != nil {
-		return err
+		return "", err
 	}
 	session, err := url.Parse(response.header.Get("Location"))
 	if err != nil || session.RawQuery == "" {
-		return errors.New("the store has not named an upload session")
+		return "", errors.New("the store has not named an upload session")
 	}
 	parts.ID = session.RawQuery
 	changed()
@@ -183,7 +189,7 @@ func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionRead
 
 // continueSession sends what a resumable upload lacks. The first request has firstSize bytes. With none, it
 // only asks how far the session is, because the store may have any part of an interrupted request.
-func (b *googleBucket) continueSession(ctx context.Context, uploads string, file *io.SectionReader, firstSize int64, parts *multipart, changed func()) error {
+func (b *googleBucket) continueSession(ctx context.Context, uploads string, file *io.SectionReader, firstSize int64, parts *multipart, changed func()) (version string, _ error) {
 	for stored, size := int64(0), firstSize; ; size = minPartSize {
 		data, span := section(file, stored, size), "*"
 		if data.Size() > 0 {
@@ -195,18 +201,20 @@ func (b *googleBucket) continueSession(ctx context.Context, uploads string, file
 		switch response.status {
 		case http.StatusNotFound, http.StatusGone, http.StatusBadRequest: // it has expired, or its content is damaged
 			*parts = multipart{}
-			return fmt.Errorf("the upload begins again, because its session has ended: %s", err) //nolint:errorlint // no refusal
+			return "", fmt.Errorf("the upload begins again, because its session has ended: %s", err) //nolint:errorlint // no refusal
 		case http.StatusPreconditionFailed:
 			*parts = multipart{}
 		}
 		if err != nil || response.status != statusIncomplete {
-			return err
+			var object struct{ Generation string }
+			_ = json.Unmarshal(response.body, &object) // without a version, the next write has no condition
+			return object.Generation, err
 		}
 
 		last := int64(-1)
 		_, _ = fmt.Sscanf(response.header.Get("Range"), "bytes=0-%d", &last) // an empty session has no Range
 		if last < -1 || last >= file.Size() || (data.Size() > 0 && last < stored) {
-			return errors.New("the store has not kept a part of the upload")
+			return "", errors.New("the store has not kept a part of the upload")
 		}
 		stored = last + 1
 		parts.ETags = make([]string, stored/minPartSize) // their number is the progress

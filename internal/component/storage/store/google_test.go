@@ -167,7 +167,8 @@ func TestGoogleObjects(t *testing.T) {
 		return io.NewSectionReader(strings.NewReader(text), 0, int64(len(text)))
 	}
 	put := func(text string, replace bool) error {
-		return b.put(t.Context(), "a/live.m3u8", content(text), replace, &multipart{}, func() {})
+		_, err := b.put(t.Context(), "a/live.m3u8", content(text), Condition{Absent: !replace}, &multipart{}, func() {})
+		return err
 	}
 	expect := func(text string, want presence) {
 		t.Helper()

@@ -26,21 +26,19 @@ func (up *Upload) bucketID() string {
 	return target.bucketID()
 }
 
+// Reserve names the playlists and the prefix of an upload of KindSegments. It precedes Send.
+func (up *Upload) Reserve(keys ...string) {
+	up.uploads.mu.Lock()
+	defer up.uploads.mu.Unlock()
+	up.keys = slices.DeleteFunc(slices.Sorted(slices.Values(keys)), func(key string) bool { return key == "" })
+}
+
 // listedKeys are the keys that a finished upload of segments or of one file will replace, in sorted order.
-func (up *Upload) listedKeys() (keys []string) {
+func (up *Upload) listedKeys() []string {
 	if s := up.entry.Selection; s.Only != "" && s.Rename == s.Only {
 		return []string{s.To}
 	}
-	if up.entry.Kind != KindSegments {
-		return nil
-	}
-
-	files, _ := up.listedFiles() // the attempt reports an invalid list
-	for _, f := range files {
-		keys = append(keys, f.name)
-	}
-	slices.Sort(keys)
-	return keys
+	return up.keys
 }
 
 // awaitEarlier returns nil when no earlier upload of this node will replace one of the keys. It does not wait

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -24,7 +26,24 @@ func (n *testNode) beginSegments(name string, target Target) *Upload {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+	up.Reserve("all.m3u8")
 	return up
+}
+
+func send(ctx context.Context, up *Upload, key string) error {
+	_, err := up.Send(ctx, Object{File: "file", Key: key}, Condition{})
+	return err
+}
+
+func concludeWith(up *Upload, keys ...string) {
+	up.Conclude(func(ctx context.Context) (string, error) {
+		for _, key := range keys {
+			if err := send(ctx, up, key); err != nil {
+				return "", fmt.Errorf("%s: %w", key, err)
+			}
+		}
+		return "", nil
+	}, false, nil)
 }
 
 func (n *testNode) awaitStatus(what string, match func(Status) bool) {
@@ -45,7 +64,7 @@ func withStuckEgress(t *testing.T, status int, code string) (*fakeStore, *testNo
 		}
 	})
 
-	n.beginSegments("earlier", s.target).FinishWith([]Object{{"file", "last.m4s"}, {"file", "all.m3u8"}}, "", nil)
+	concludeWith(n.beginSegments("earlier", s.target), "last.m4s", "all.m3u8")
 	n.awaitStatus("the upload fails", func(s Status) bool { return s.Failure != nil })
 	return s, n
 }
@@ -53,35 +72,37 @@ func withStuckEgress(t *testing.T, status int, code string) (*fakeStore, *testNo
 func TestEarlierEgressDoesNotReplaceALaterOne(t *testing.T) {
 	s, n := withStuckEgress(t, http.StatusServiceUnavailable, "SlowDown")
 	later := n.beginSegments("later", s.target)
-	if err := later.Send(t.Context(), Object{"file", "first.m4s"}); err != nil {
-		t.Errorf("a key of its own: %v", err)
+	other := n.beginSegments("other", s.target)
+	other.Reserve("other.m3u8")
+	if err := send(t.Context(), other, "first.m4s"); err != nil {
+		t.Errorf("names of its own: %v", err)
 	}
-	if err := n.beginSegments("elsewhere", newFakeStore(t).target).Send(t.Context(), Object{"file", "all.m3u8"}); err != nil {
+	if err := send(t.Context(), n.beginSegments("elsewhere", newFakeStore(t).target), "all.m3u8"); err != nil {
 		t.Errorf("the same key in another store: %v", err)
 	}
 
-	playlist, began := Object{"file", "all.m3u8"}, time.Now()
-	if err := later.Send(t.Context(), playlist); !errors.Is(err, errEarlierUpload) || !strings.Contains(err.Error(), "last.m4s") {
+	began := time.Now()
+	if err := send(t.Context(), later, "all.m3u8"); !errors.Is(err, errEarlierUpload) || !strings.Contains(err.Error(), "SlowDown") {
 		t.Errorf("while it runs: %v", err)
 	}
 	if waited := time.Since(began); waited < earlierWait {
 		t.Errorf("it gave the earlier upload only %v to recover", waited)
 	}
 
-	later.FinishWith([]Object{playlist}, "", nil)
+	concludeWith(later, "all.m3u8")
 	n.awaitStatus("it waits after its end too", func(s Status) bool { return errors.Is(s.Failure, errEarlierUpload) })
 
 	s.set(func() { s.fault = nil })
 	n.uploaded()
 	n.uploaded()
-	if got := s.contents(); !maps.Equal(got, map[string]string{"first.m4s": "later", "last.m4s": "earlier", "all.m3u8": "later"}) {
+	if got := s.contents(); !maps.Equal(got, map[string]string{"first.m4s": "other", "last.m4s": "earlier", "all.m3u8": "later"}) {
 		t.Errorf("the bucket has %v", got)
 	}
 }
 
 func TestRefusedEgressHoldsUpNoLaterOne(t *testing.T) {
 	s, n := withStuckEgress(t, http.StatusForbidden, "AccessDenied")
-	if err := n.beginSegments("later", s.target).Send(t.Context(), Object{"file", "all.m3u8"}); err != nil {
+	if err := send(t.Context(), n.beginSegments("later", s.target), "all.m3u8"); err != nil {
 		t.Error(err)
 	}
 }

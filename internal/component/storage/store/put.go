@@ -37,7 +37,7 @@ func putPatiently(ctx context.Context, b objectStore, key string, data *io.Secti
 			found, err = b.compare(ctx, key, data)
 		}
 		if err == nil && found != different && found != identical {
-			err = b.put(ctx, key, data, replace, &parts, func() { progressed = time.Now() })
+			_, err = b.put(ctx, key, data, Condition{Absent: !replace}, &parts, func() { progressed = time.Now() })
 		}
 
 		// A policy may refuse the replacement before the store looks at the condition.

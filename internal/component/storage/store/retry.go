@@ -43,6 +43,7 @@ func (up *Upload) run(ctx context.Context, second bool) {
 	u := up.uploads
 	var x *transfer
 	var schedule backoff
+	concludes := up.invalid == nil && up.entry.Kind == KindSegments
 	for reported := false; ; {
 		if _, err := os.Lstat(up.journal); errors.Is(err, fs.ErrNotExist) {
 			up.log().Warn("Upload cancelled: the recording was deleted")
@@ -50,6 +51,9 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			return
 		}
 		err := u.group.Try("upload", func() (err error) { // the journal stays on disk, so it would end every later run too
+			if concludes {
+				return up.conclude(ctx)
+			}
 			if x == nil {
 				x, err = up.prepare(second)
 			}
@@ -61,6 +65,10 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			}
 			return u.slots.run(ctx, x.target, x.attempt)
 		})
+		if err == nil && concludes {
+			up.concluded()
+			return
+		}
 		if err == nil {
 			up.arrived(x)
 			return
@@ -68,7 +76,8 @@ func (up *Upload) run(ctx context.Context, second bool) {
 		if ctx.Err() != nil {
 			return
 		}
-		permanent := x == nil || refused(err) || errors.Is(err, errTaken)
+		unprepared := x == nil && up.conclusion == nil
+		permanent := unprepared || up.entry.Local || refused(err) || errors.Is(err, errTaken)
 		if errors.Is(err, fs.ErrNotExist) { // a file was deleted, so the count of sent files is void
 			x, _ = nil, os.Remove(up.journal+progressSuffix)
 		}

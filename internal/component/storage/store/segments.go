@@ -1,14 +1,15 @@
 package store
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -22,18 +23,17 @@ const (
 	KindSegments = "segments"
 	// ExportFolder takes the place of a bucket for such files, below Options.Root.
 	ExportFolder = "meeting_files"
-	// objectsSuffix marks the list that FinishWith writes beside the journal.
-	objectsSuffix = ".objects"
 )
 
 // Object is a file of an upload's directory, and its key. It is part of the format upload-6.
 type Object struct {
 	File string `json:"file"`
 	Key  string `json:"key"`
+	Data []byte `json:"-"` // the content, if there is no File
 }
 
 func (o Object) check() error {
-	if o.File != filepath.Base(o.File) || !filepath.IsLocal(o.Key) {
+	if o.Data == nil && o.File != filepath.Base(o.File) || !filepath.IsLocal(o.Key) {
 		return fmt.Errorf("%s or its key %s is outside of its folder", o.File, o.Key)
 	}
 	return nil
@@ -53,124 +53,109 @@ func (up *Upload) exportPath(key string) string {
 	return filepath.Join(up.uploads.options.Root, ExportFolder, key)
 }
 
-// Send makes one attempt to store a file of a running upload. One goroutine at a time calls it.
-// The file must not be changed afterwards, but may be replaced.
-func (up *Upload) Send(ctx context.Context, o Object) error {
-	err := up.send(ctx, o)
-	if ctx.Err() == nil {
+// Send makes one attempt to store an object, and returns its version. One goroutine at a time calls it
+// or Fetch. The file must not be changed afterwards, but may be replaced.
+func (up *Upload) Send(ctx context.Context, o Object, c Condition) (version string, err error) {
+	version, err = up.send(ctx, o, c)
+	if exists(err) {
+		return "", ErrChanged
+	}
+
+	if ctx.Err() == nil && !errors.Is(err, ErrChanged) {
 		up.uploads.mu.Lock()
 		defer up.uploads.mu.Unlock()
-		up.failure, up.failedAt = err, time.Now()
+		up.failure, up.failedAt, up.refused = err, time.Now(), up.refused && err != nil
+	}
+	return version, err
+}
+
+func (up *Upload) send(ctx context.Context, o Object, c Condition) (version string, err error) {
+	if err := o.check(); err != nil {
+		return "", err
+	}
+	if up.entry.Local {
+		return up.export(o, c)
+	}
+	if err := up.openSender(ctx); err != nil {
+		return "", err
+	}
+
+	put := func(data *io.SectionReader) (err error) {
+		var parts multipart
+		if version, err = up.sender.put(ctx, o.Key, data, c, &parts, func() {}); err != nil {
+			up.sender.abort(ctx, o.Key, &parts)
+		}
+		return err
+	}
+	if o.Data != nil {
+		err = put(io.NewSectionReader(bytes.NewReader(o.Data), 0, int64(len(o.Data))))
+	} else {
+		err = withContent(file{path: filepath.Join(up.Folder(), o.File)}, put)
+	}
+	return version, err
+}
+
+// openSender also lets an earlier upload with the same names finish.
+func (up *Upload) openSender(ctx context.Context) error {
+	if err := up.awaitEarlier(ctx, up.keys...); err != nil || up.sender != nil {
+		return err
+	}
+
+	target, err := up.target()
+	if err == nil {
+		up.sender, err = openStore(target, up.entry.Headers)
 	}
 	return err
 }
 
-func (up *Upload) send(ctx context.Context, o Object) error {
-	if err := o.check(); err != nil {
-		return err
-	}
-	f := file{name: o.Key, path: filepath.Join(up.Folder(), o.File)}
+// Fetch reads an object of the destination. Its errors include fs.ErrNotExist and ErrUnreadable.
+func (up *Upload) Fetch(ctx context.Context, key string) (data []byte, version string, err error) {
 	if up.entry.Local {
-		return up.export(f)
+		data, err = os.ReadFile(up.exportPath(key))
+		return data, localVersion(data), err
 	}
-	if err := up.awaitEarlier(ctx, o.Key); err != nil {
-		return err
-	}
-
-	if up.sender == nil {
-		target, err := up.target()
-		if err != nil {
-			return err
-		}
-		if up.sender, err = openStore(target, up.entry.Headers); err != nil {
-			return err
-		}
+	if err := up.openSender(ctx); err != nil {
+		return nil, "", err
 	}
 
-	return withContent(f, func(data *io.SectionReader) error {
-		var parts multipart
-		err := up.sender.put(ctx, o.Key, data, true, &parts, func() {})
-		if err != nil {
-			up.sender.abort(ctx, o.Key, &parts)
-		}
-		return err
-	})
+	data, version, err = up.sender.get(ctx, key)
+	switch status := responseOf(err).StatusCode; {
+	case status == http.StatusNotFound:
+		return nil, "", fs.ErrNotExist
+	case refused(err), status == http.StatusNotImplemented:
+		return nil, "", ErrUnreadable
+	}
+	return data, version, err
 }
 
+func localVersion(data []byte) string { return fmt.Sprint(len(data), crc32.ChecksumIEEE(data)) }
+
 // export replaces a name below ExportFolder at once, so that a reader gets the old file or the new one.
-func (up *Upload) export(f file) error {
-	name := up.exportPath(f.name)
+func (up *Upload) export(o Object, c Condition) (version string, _ error) {
+	name := up.exportPath(o.Key)
+	if c != (Condition{}) {
+		if present, err := os.ReadFile(name); err == nil && localVersion(present) != c.Version {
+			return "", ErrChanged
+		}
+	}
 	if err := durable.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		return err
+		return "", err
 	}
 
-	return durable.Replace(name, durable.SharedDraft(name), func(draft string) error {
-		if os.Link(f.path, draft) == nil {
+	if o.Data != nil {
+		return localVersion(o.Data), durable.Replace(name, durable.SharedDraft(name), func(draft string) error { return os.WriteFile(draft, o.Data, 0o644) })
+	}
+	source := filepath.Join(up.Folder(), o.File)
+	return "", durable.Replace(name, durable.SharedDraft(name), func(draft string) error {
+		if os.Link(source, draft) == nil {
 			return nil
 		}
-		data, err := os.ReadFile(f.path) // the folder may be another file system, such as a web server's volume
+		data, err := os.ReadFile(source) // the folder may be another file system, such as a web server's volume
 		if err != nil {
 			return err
 		}
 		return os.WriteFile(draft, data, 0o644)
 	})
-}
-
-// FinishWith is Finish for KindSegments, also if the upload is paused. It stores some synced files in their
-// order, and deletes the others. Outcome.Webhook will have the text receiver.
-func (up *Upload) FinishWith(objects []Object, receiver string, failure error) {
-	up.uploads.mu.Lock()
-	up.uploads.open[up.journal], up.failure = up, nil
-	up.uploads.mu.Unlock()
-
-	text, _ := json.Marshal(objects) // strings
-	failure = cmp.Or(failure, durable.WriteFile(up.journal+objectsSuffix, text, 0o600))
-	up.entry.Webhook, up.entry.Continued, up.entry.Closed = receiver, false, true
-	if up.entry.Local { // Finish writes only the journal of a bucket
-		_ = up.write()
-	}
-	up.Finish(failure)
-}
-
-// listedFiles reads the list of FinishWith. The names of the files are their keys.
-func (up *Upload) listedFiles() (list []file, _ error) {
-	text, err := os.ReadFile(up.journal + objectsSuffix)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-
-	var objects []Object
-	err = cmp.Or(err, json.Unmarshal(text, &objects))
-	for _, o := range objects {
-		err = cmp.Or(err, o.check())
-		list = append(list, file{name: o.Key, path: filepath.Join(up.Folder(), o.File)})
-	}
-	if err != nil {
-		return nil, fmt.Errorf("files to upload: %w", err)
-	}
-	return list, nil
-}
-
-// exportListed ends an upload of KindSegments that has no bucket. After a failure, its files stay in its directory.
-func (up *Upload) exportListed() {
-	files, err := up.listedFiles()
-	for _, f := range files {
-		if err == nil {
-			err = up.export(f)
-		}
-	}
-	if err != nil {
-		up.log().Error("Cannot store the segments of an egress under their names. The next start retries", "reason", err)
-		up.end(up.outcome(err))
-		return
-	}
-
-	o := up.outcome(nil)
-	up.uploads.options.Ending(up.journal, o)
-	if err := up.forget(true); err != nil {
-		up.log().Warn("Cannot delete the directory of an egress", "reason", err)
-	}
-	up.end(o)
 }
 
 // Log names the upload's room and directory.

@@ -56,7 +56,8 @@ func TestStorePausesAndItsConnectionsGoSilent(t *testing.T) {
 					t.Fatal(err)
 				}
 				put := func(b *bucket) error {
-					return b.put(t.Context(), "key", io.NewSectionReader(strings.NewReader("data"), 0, 4), true, &multipart{}, func() {})
+					_, err := b.put(t.Context(), "key", io.NewSectionReader(strings.NewReader("data"), 0, 4), Condition{}, &multipart{}, func() {})
+					return err
 				}
 
 				node.StallLink(remote, 5*time.Second)

@@ -35,6 +35,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
 	Paused func(*Upload, Entry)
+	// Conclusion reads the directory of an upload of KindSegments whose run has ended, see Upload.Conclude.
+	Conclusion func(*Upload, Entry) (Conclusion, error)
 }
 
 // Uploads are the recordings of a node that have not reached their destination yet.
@@ -61,8 +63,9 @@ type Upload struct {
 	wake     chan struct{} // ends a backoff
 	release  func()        // see Hold
 
-	retained atomic.Bool // see Retain
-	sender   objectStore // see Send
+	retained   atomic.Bool // see Retain
+	sender     objectStore // see Send
+	conclusion Conclusion  // see Conclude
 
 	// guarded by uploads.mu
 	writing     bool
@@ -191,11 +194,7 @@ func (up *Upload) Finish(failure error) {
 // queue ends a recording that has nothing to upload, and starts the upload of any other.
 func (up *Upload) queue() {
 	u, e := up.uploads, up.entry
-	if up.invalid == nil && e.Kind == KindSegments && e.Local {
-		up.exportListed()
-		return
-	}
-	if up.invalid == nil {
+	if up.invalid == nil && e.Kind != KindSegments {
 		files, _ := up.files()
 		up.hadFiles = len(files) > 0
 		empty := up.empty()

@@ -83,9 +83,6 @@ func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x
 
 func (x *transfer) key(name string) (key string, replace bool) {
 	e := x.upload.entry
-	if e.Kind == KindSegments {
-		return name, true
-	}
 	if x.Second {
 		return x.secondKey(), false
 	}
@@ -167,7 +164,7 @@ func (x *transfer) sendContent(ctx context.Context, key string, replace bool, f 
 		}
 		x.save()
 	}
-	if err := x.bucket.put(ctx, key, data, replace, &x.Parts, partSent); !exists(err) {
+	if _, err := x.bucket.put(ctx, key, data, Condition{Absent: !replace}, &x.Parts, partSent); !exists(err) {
 		return err
 	}
 	found, err := x.bucket.compare(ctx, key, data)
@@ -183,7 +180,8 @@ func (x *transfer) sendContent(ctx context.Context, key string, replace bool, f 
 	case x.upload.entry.Migrated && f.name != indexName:
 		// Version 1 sent media before playlists. The claim has shown that no playlist refers
 		// to this object, and the uploader of version 1 kept its files in that case.
-		return x.bucket.put(ctx, key, data, true, &x.Parts, partSent)
+		_, err := x.bucket.put(ctx, key, data, Condition{}, &x.Parts, partSent)
+		return err
 	}
 	return errTaken
 }

@@ -1,0 +1,291 @@
+package hls
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+)
+
+// reconnectPoll is how often a conclusion looks whether the nodes that are down have returned.
+const reconnectPoll = 250 * time.Millisecond
+
+// conclusion stores what a run has left, and the playlists with their ends. The last run of an egress uses the
+// requested names. Any other keeps what only it has recorded under second names.
+type conclusion struct {
+	segmentStore
+	full, live fence
+	continued  bool // the egress may still run on another node
+	wasIdle    bool // so another run may have succeeded this one without its knowledge
+	rival      silence
+
+	receipt receipt
+}
+
+// Conclusion is store.Options.Conclusion.
+func (r *Runs) Conclusion(up *store.Upload, e store.Entry) (store.Conclusion, error) {
+	text, err := os.ReadFile(filepath.Join(up.Folder(), manifestName))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	m, err := readManifest(text)
+	if err != nil {
+		return nil, err
+	}
+
+	found := &catalog{layout: m.Layout, runs: *r, tag: readReceipt(e.Webhook).Egress, upload: up, local: e.Local, ended: m.Ended}
+	found.restore(m.egressState)
+	if text, err := os.ReadFile(filepath.Join(up.Folder(), fillerName)); err == nil {
+		_ = json.Unmarshal(text, &found.filler) // without one, the result names the gaps
+	}
+
+	// Without a tag or a claim, nothing can tell whether the run was the last.
+	c := &conclusion{segmentStore: segmentStore{catalog: found}, continued: e.Continued || found.tag == "" || m.Claim == 0, wasIdle: true}
+	c.state.Contested = true
+	if !m.Ended {
+		c.state.Problem = component.JoinProblems(c.state.Problem, errInterrupted.Error())
+	}
+	return c.attempt, nil
+}
+
+// attempt is a store.Conclusion.
+func (c *conclusion) attempt(ctx context.Context) (string, error) {
+	if c.wasIdle {
+		c.awaitMembers(ctx)
+	}
+	c.wasIdle = true // after a failure
+
+	standing := c.runs.standing(ctx, c.tag, true)
+	c.receipt = receipt{Egress: c.tag, Claim: c.state.Claim, OnlyFiles: c.continued || succeeds(standing, c.state.Claim)}
+	line, _ := c.arranged()
+	if len(line) == 0 {
+		return c.receipt.text(), nil
+	}
+
+	c.describe(line, c.names().Playlist, c.names().Live)
+	err := c.store(ctx, standing)
+	if err != nil {
+		_ = c.writeManifest() // a restart repeats less
+	}
+	return c.receipt.text(), err
+}
+
+func (c *conclusion) awaitMembers(ctx context.Context) {
+	for began := time.Now(); c.runs.Members().Down > 0 && time.Since(began) < reconnectTime && ctx.Err() == nil; {
+		if succeeds(c.runs.standing(ctx, c.tag, false), c.state.Claim) {
+			return
+		}
+		time.Sleep(reconnectPoll)
+	}
+}
+
+func (c *conclusion) arranged() (line entries, further []entries) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.arrange()
+}
+
+func (c *conclusion) store(ctx context.Context, standing component.Standing) error {
+	found, err := c.inspect(ctx, c.names().Playlist)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", c.names().Playlist, err)
+	}
+	if c.receipt.OnlyFiles {
+		return c.storeSucceeded(ctx, standing, found)
+	}
+
+	line, _ := c.arranged()
+	isOwnEnd := bytes.Equal(found.text, c.names().fullText(line.closed(), true))
+	isLaterEgress := found.author == rival && found.begun > line.end()
+	if found.author == finisher && !isOwnEnd || isLaterEgress {
+		return c.storeBeside(ctx, "the playlist has another name, because another run or egress has written the requested one")
+	}
+
+	// A node that is down may have the greater claim.
+	mayBeSucceeded := found.author == rival && c.runs.Members().Down > 0 && !c.rival.isStale(found.version, c.layout)
+	if mayBeSucceeded && !c.full.entitled {
+		return errSucceeded
+	}
+	return c.storeRequested(ctx)
+}
+
+// storeSegments returns the final playlist's entries. It also stores the further playlists.
+func (c *conclusion) storeSegments(ctx context.Context) (entries, error) {
+	line, further := c.arranged()
+	for _, e := range slices.Concat(line, slices.Concat(further...)) {
+		if e.stored {
+			continue
+		}
+		if err := c.storeSegment(ctx, e); err != nil {
+			return nil, fmt.Errorf("upload %s: %w", c.key(c.names().segmentName(e)), err)
+		}
+	}
+
+	line, further = c.arranged()
+	for _, list := range further {
+		note := fmt.Sprintf("two nodes have recorded %s from %s, and a further playlist has the other recording", seconds(list.end()-list[0].begun), dateOf(list[0].begun))
+		if _, err := c.storeFurther(ctx, list, component.File{Note: note}); err != nil {
+			return nil, err
+		}
+	}
+	return line, nil
+}
+
+// storeRequested ends the egress under its requested names, or under second ones if the store refuses those.
+func (c *conclusion) storeRequested(ctx context.Context) error {
+	line, err := c.storeSegments(ctx)
+	if err != nil {
+		return err
+	}
+	if c.state.Contested && !c.local && c.runs.Members().Down > 0 { // the store may let a run on such a node replace the playlist
+		if _, err := c.storeFurther(ctx, line, component.File{Spare: true}); err != nil {
+			return err
+		}
+	}
+
+	c.full.entitled, c.full.doubted = true, true
+	key, text, notes := c.names().Playlist, c.names().fullText(line.closed(), true), []string{}
+	err = c.replace(ctx, &c.full, key, text)
+	c.full.entitled = false
+	switch {
+	case errors.Is(err, errTaken):
+		c.state.Renamed = true
+		return c.storeRequested(ctx)
+	case store.Refused(err):
+		key, notes = c.names().secondKey(key), []string{"the playlist has another name, because " + errRefused.Error()}
+		err = c.sendNew(ctx, store.Object{Key: key, Data: text}, true)
+	}
+	if err != nil {
+		return fmt.Errorf("upload %s: %w", key, err)
+	}
+
+	if err := c.endLive(ctx); err != nil {
+		return err
+	}
+	c.describe(line, key, c.names().Live, notes...)
+	c.addFile(line, key, component.File{Size: c.state.Size})
+	return nil
+}
+
+// endLive leaves a live playlist that is another's, or that the store does not let it replace.
+func (c *conclusion) endLive(ctx context.Context) error {
+	names := c.names()
+	listed := c.list.only(func(e entry) bool { return e.stored && !e.skipped })
+	if names.Live == "" || len(listed) == 0 {
+		return nil
+	}
+
+	_, omitted := c.listed()
+	c.live.entitled, c.live.doubted = true, true
+	err := c.replace(ctx, &c.live, names.Live, names.liveText(listed, omitted, true))
+	if err == nil || store.Refused(err) || errors.Is(err, errSucceeded) {
+		return nil
+	}
+	return fmt.Errorf("upload %s: %w", names.Live, err)
+}
+
+// storeBeside ends the egress without touching a requested name.
+func (c *conclusion) storeBeside(ctx context.Context, note string) error {
+	c.state.Apart = true
+	line, err := c.storeSegments(ctx)
+	if err != nil {
+		return err
+	}
+
+	key, err := c.storeFurther(ctx, line, component.File{Size: c.state.Size, Note: note})
+	if err == nil {
+		c.describe(line, key, "", note)
+	}
+	return err
+}
+
+// storeSucceeded keeps what the final playlist lacks. It ends the requested playlists only if this run has left
+// them open, and no other run will end them.
+func (c *conclusion) storeSucceeded(ctx context.Context, standing component.Standing, found finding) error {
+	names := c.names()
+	line, further := c.arranged()
+	isKept := func(e entry) bool { return e.filler || e.stored && (c.tag == "" || names.isIn(found.text, e)) }
+	if isCovered := found.author != thisRun || c.tag == ""; isCovered && len(further) == 0 && len(line.only(isKept)) == len(line) {
+		return nil
+	}
+
+	isElsewhere := standing.Location != "" && standing.Location != c.upload.Location(names.Playlist)
+	hasEnded := standing.Stage == component.Ended
+	wroteLast := found.author == unknown && c.state.Wrote != 0 && (isElsewhere || time.UnixMilli(c.state.Wrote).UnixNano() > standing.Updated)
+	endsRequested := (hasEnded || isElsewhere) && (found.author == thisRun || wroteLast)
+
+	c.state.Apart = c.state.Apart || !endsRequested
+	line, err := c.storeSegments(ctx)
+	if err != nil {
+		return err
+	}
+
+	kept := component.File{Size: c.state.Size, Note: fmt.Sprintf("another playlist has what one node has recorded until %s", dateOf(line.end()))}
+	if endsRequested {
+		err := c.replace(ctx, &c.full, names.Playlist, names.fullText(line.closed(), true))
+		if err != nil && !store.Refused(err) && !errors.Is(err, errSucceeded) {
+			return fmt.Errorf("upload %s: %w", names.Playlist, err)
+		}
+		if err := c.endLive(ctx); err != nil {
+			return err
+		}
+		if err == nil && isElsewhere {
+			c.addFile(line, names.Playlist, kept)
+			return nil
+		}
+	}
+
+	key, err := c.storeFurther(ctx, line, kept)
+	if err == nil {
+		c.upload.Log().Warn("Another run has continued an egress without some segments of this node. They are stored with a playlist of their own", "playlist", key)
+	}
+	return err
+}
+
+// storeFurther stores a playlist under a second name, and adds it to the result.
+func (c *conclusion) storeFurther(ctx context.Context, list entries, file component.File) (key string, _ error) {
+	names := c.names()
+	o := store.Object{Key: names.untilKey(list), Data: names.fullText(list.closed(), true)}
+
+	_, err := c.upload.Send(ctx, o, store.Condition{Absent: c.KeepExisting})
+	if errors.Is(err, store.ErrChanged) || store.Refused(err) {
+		o.Key = names.secondKey(o.Key)
+		err = c.sendNew(ctx, o, true)
+	}
+	if err != nil {
+		return "", fmt.Errorf("upload %s: %w", o.Key, err)
+	}
+
+	c.addFile(list, o.Key, file)
+	return o.Key, nil
+}
+
+func (c *conclusion) addFile(list entries, key string, f component.File) {
+	f.Name, f.Location, f.Segments = key, c.upload.Location(key), len(list)
+	f.Began, f.Duration = time.UnixMilli(list[0].begun).UnixNano(), int64(list.closed().duration())
+	c.receipt.Files = append(c.receipt.Files, f)
+}
+
+// describe puts a playlist into the receipt.
+func (c *conclusion) describe(line entries, key, live string, notes ...string) {
+	isMissing := func(e entry) bool { return !e.filler && !e.stored && !c.hasFiles(e) }
+	if missing := len(slices.Concat(c.list, c.aside).only(isMissing)); missing > 0 {
+		notes = append(notes, fmt.Sprintf("%d segments are missing, because an earlier node has not handed them over", missing))
+	}
+
+	r := &c.receipt
+	r.Problem = component.JoinProblems(slices.Concat(notes, []string{c.state.Problem}, line.gapNotes())...)
+	r.Segments, r.Size, r.Duration, r.Began = len(line), c.state.Size, int64(line.closed().duration()), time.UnixMilli(line[0].begun).UnixNano()
+	if r.Location, r.LiveLocation = c.upload.Location(key), ""; live != "" {
+		r.LiveLocation = c.upload.Location(live)
+	}
+}

@@ -1,0 +1,83 @@
+package hls
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+)
+
+func TestGapBetweenRunsIsFilled(t *testing.T) {
+	for _, c := range []struct {
+		gap           time.Duration
+		content, note string
+		duration      time.Duration
+	}{
+		{60 * time.Millisecond, "0 1 .", "", 2060 * time.Millisecond},
+		{2050 * time.Millisecond, "0 - - 3 .", "a gap of 2.0 s", 4050 * time.Millisecond},
+		{2500 * time.Millisecond, "0 - - - 3 .", "a gap of 2.5 s", 4500 * time.Millisecond},
+		{time.Hour + time.Second, "0 3602 .", "at 1.0 s, the playlist continues with", 2 * time.Second},
+		{-time.Minute, "0 -59 .", "", 2 * time.Second},
+	} {
+		l := newEgressLab(t, true)
+		l.send(1)
+		l.at += c.gap
+		l.move(nil)
+		l.send(1)
+		l.expect("all.m3u8", strings.TrimSuffix(c.content, " ."))
+
+		p := l.end()
+		l.expect("all.m3u8", c.content)
+		if p.Duration != c.duration || !strings.Contains(p.Problem, c.note) || c.note == "" && p.Problem != "" {
+			t.Errorf("after %v: %+v", c.gap, p)
+		}
+	}
+}
+
+func TestLivePlaylistCountsOnAfterACrash(t *testing.T) {
+	l := newEgressLab(t, true)
+	l.send(7)
+	saved := l.seat.Saved()
+	l.at += time.Second
+	l.move(&saved)
+	l.send(1)
+
+	l.expect("live.m3u8", "4 5 6 - 8")
+	if p := l.bucket.playlists["live.m3u8"]; p.Sequence != 4 {
+		t.Errorf("it begins with %d", p.Sequence)
+	}
+}
+
+func TestFillerReplacesASegmentThatTheDiskHasLost(t *testing.T) {
+	l := newEgressLab(t, true)
+	l.send(1)
+	if err := os.Mkdir(filepath.Join(l.upload.Folder(), segmentName(1)), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	l.send(3)
+	l.end()
+	l.expect("all.m3u8", "0 - 2 3 .")
+}
+
+func TestLongPlaylistIsStoredLessOftenBesideALiveOne(t *testing.T) {
+	for live, want := range map[string]int{"out/live.m3u8": 120, "": 122} {
+		l := unstartedLab(t, true)
+		l.options["segmentDuration"], l.options["livePlaylist"] = 60, live
+		l.begin(component.Saved{}, false)
+		l.cut(119)
+		l.publishAll()
+		l.send(3)
+
+		length := func() int { return len(l.bucket.playlists["all.m3u8"].Segments) }
+		if length() != want {
+			t.Errorf("with %q, it has %d segments", live, length())
+		}
+		l.fullAt = l.fullAt.Add(-fullPeriod)
+		if l.send(1); length() != 123 {
+			t.Errorf("with %q, it has %d segments a minute later", live, length())
+		}
+	}
+}

@@ -1,0 +1,284 @@
+package hls
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+func forEachPolicy(t *testing.T, test func(*testing.T, *egressLab)) {
+	for name, p := range map[string]policy{
+		"usual": {}, "without conditions": {ignoresConditions: true}, "only PutObject": {putOnly: true}, "with a broken If-Match": {failsIfMatch: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := unstartedLab(t, true)
+			l.bucket.policy = p
+			test(t, l)
+		})
+	}
+}
+
+func TestReturningRunLeavesTheFinalPlaylist(t *testing.T) {
+	forEachPolicy(t, func(t *testing.T, a *egressLab) {
+		a.begin(component.Saved{}, false)
+		a.send(2)
+		b := a.takeOver(2 * time.Second)
+		b.send(2)
+		final := b.end()
+
+		a.rejoin(b)
+		a.send(5)
+		a.finish(nil)
+		last, _ := a.awaitUploads()
+
+		a.expect("all.m3u8", "0 1 - - b4 b5 .")
+		a.expect("live.m3u8", "1 - - b4 b5 .")
+		a.expectFiles("0 1 - - b4 b5 .", "0 1 2 3 4 5 6 .")
+		if last.Problem != final.Problem || last.Segments != 6 || a.bucket.objects["part_00002.m4s"] != nil {
+			t.Errorf("it has changed the result, or used a requested name: %+v", last)
+		}
+	})
+}
+
+// No other node responds, so only the store can tell.
+func TestStoreDecidesBetweenTwoRuns(t *testing.T) {
+	for _, p := range []policy{{}, {ignoresConditions: true}} {
+		for _, firstSurvives := range []bool{true, false} {
+			a := unstartedLab(t, true)
+			a.bucket.policy = p
+			a.begin(component.Saved{}, false)
+			a.send(2)
+			b := a.takeOver(time.Second)
+			if p.ignoresConditions {
+				a.members = Members{Count: 2, Down: 1}
+			}
+
+			b.send(1)
+			a.send(4)
+			a.expect("all.m3u8", "0 1 - b3")
+			b.send(1)
+
+			a.members = Members{Count: 2}
+			a.rejoin(b)
+			survivor, want := b, "0 1 2 b3 b4 b5 ."
+			if firstSurvives {
+				survivor, want = a, "0 1 2 b3 b4 5 6 ."
+				a.collectFrom(b)
+			} else {
+				b.collectFrom(a)
+			}
+			survivor.send(1)
+			survivor.expect("all.m3u8", strings.NewReplacer("2", "-", " .", "").Replace(want))
+
+			survivor.end()
+			a.expect("all.m3u8", want)
+			if firstSurvives {
+				a.expectFiles(want, "3 4 .")
+			} else {
+				a.expectFiles(want, "3 4 5 .")
+			}
+			if _, _, files := a.record.Load().get(); !strings.HasPrefix(files[0].Note, "two nodes have recorded") {
+				t.Errorf("no overlap is named: %+v", files)
+			}
+		}
+	}
+}
+
+func TestIdleRunWaitsForTheOtherNodes(t *testing.T) {
+	a := unstartedLab(t, true)
+	a.bucket.policy = policy{putOnly: true}
+	a.begin(component.Saved{}, false)
+	a.send(1)
+
+	a.members, a.storedAt = Members{Count: 2, Down: 1}, time.Now().Add(-time.Minute)
+	a.mayWrite(t.Context())
+	a.send(2)
+	a.expect("all.m3u8", "0")
+
+	a.awakeAt = time.Now().Add(-reconnectTime)
+	a.publishAll()
+	a.expect("all.m3u8", "0 1 2")
+}
+
+// Nothing stops the first run here, so the second must have left a copy.
+func TestRunBehindAPartitionCannotLoseTheOthersSegments(t *testing.T) {
+	a := unstartedLab(t, true)
+	a.bucket.policy = policy{putOnly: true}
+	a.begin(component.Saved{}, false)
+	a.send(1)
+
+	b := a.takeOver(0)
+	b.members.Down = 1
+	b.send(2)
+	b.end()
+	a.send(1)
+
+	a.rejoin(b)
+	a.leave()
+	a.abandon()
+	a.expect("all.m3u8", "0 1 .")
+	a.expectFiles("0 1 .", "0 b1 b2 .")
+}
+
+func TestRunContinuesWhenItsSuccessorHasDied(t *testing.T) {
+	a := newEgressLab(t, true)
+	a.send(1)
+	b := a.takeOver(0)
+	b.send(1)
+	a.rejoin(b)
+
+	for _, want := range []string{"0 b1", "0 1 2"} {
+		a.askedAt = time.Time{}
+		a.yielded = true
+		a.send(1)
+		a.expect("all.m3u8", want)
+		a.claimant.since = time.Now().Add(-time.Minute)
+	}
+	a.end()
+	a.expect("all.m3u8", "0 1 2 .")
+}
+
+func TestAbandonedRunEndsItsPlaylists(t *testing.T) {
+	forEachPolicy(t, func(t *testing.T, l *egressLab) {
+		l.begin(component.Saved{}, false)
+		l.send(3)
+		l.leave()
+
+		if last, _ := l.abandon(); last.Stage != component.Ended || last.Segments != 3 || last.Problem != "" {
+			t.Errorf("%+v", last)
+		}
+		l.expect("all.m3u8", "0 1 2 .")
+		l.expect("live.m3u8", "0 1 2 .")
+	})
+}
+
+func TestNodeInAMinorityEndsNoEgress(t *testing.T) {
+	l := newEgressLab(t, true)
+	l.send(1)
+	l.leave()
+
+	l.members = Members{Count: 2, Down: 1}
+	if last, _ := l.abandon(); last.Stage != component.Active || len(l.kind.Streams.Leftovers.all()) != 1 {
+		t.Errorf("%+v", last)
+	}
+}
+
+func TestAbandonedRunLeavesALaterEgress(t *testing.T) {
+	a := newEgressLab(t, true)
+	a.send(1)
+	a.cut(1)
+	a.leave()
+	a.bucket.set(func() { a.bucket.contested = true })
+
+	later := a.otherNode("b")
+	later.at += time.Hour
+	later.begin(component.Saved{}, false)
+	later.send(2)
+
+	last, _ := a.abandon()
+	a.expect("all.m3u8", "b3602 b3603")
+	if last.Stage != component.Ended || !strings.HasSuffix(last.Location, "/all_until_00001.m3u8") {
+		t.Errorf("%+v", last)
+	}
+}
+
+func TestPlaylistEndsWhenTheDiskWorksAgain(t *testing.T) {
+	l := newEgressLab(t, false)
+	l.send(2)
+
+	playlist := filepath.Join(l.Resources, store.ExportFolder, "out/all.m3u8")
+	if err := errors.Join(os.Remove(playlist), os.Mkdir(playlist, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	l.finish(component.ErrNoDiskSpace)
+	testkit.Within(t, time.Minute, "an attempt fails", func() bool { return l.kind.Uploads.Failing() > 0 })
+
+	if err := os.Remove(playlist); err != nil {
+		t.Fatal(err)
+	}
+	last, _ := l.awaitUploads()
+	text, _ := os.ReadFile(playlist)
+	if last.Stage != component.Ended || last.Err != nil || last.Segments != 2 || !strings.HasSuffix(string(text), endList) {
+		t.Errorf("%+v\n%s", last, text)
+	}
+}
+
+func TestStoreThatRefusesReplacementsGetsEverySegment(t *testing.T) {
+	for _, p := range []policy{{createOnly: true}, {createOnly: true, putOnly: true}} {
+		l := unstartedLab(t, true)
+		l.bucket.policy = p
+		for _, want := range []string{"0 1 2 .", "3 4 5 ."} { // the second egress finds the names taken
+			l.record.Store(&labRecord{})
+			l.begin(component.Saved{}, false)
+			l.send(3)
+			if problem := l.seat.Problem().Current; !strings.HasPrefix(problem, errRefused.Error()) || slices.ContainsFunc(l.list, entry.waits) {
+				t.Errorf("%+v: the problem is %q, and the segments are %+v", p, problem, l.list)
+			}
+
+			last := l.end()
+			l.expect(last.Location, want)
+			if last.Err != nil || last.Problem != "the playlist has another name, because "+errRefused.Error() {
+				t.Errorf("%+v: %+v", p, last)
+			}
+		}
+	}
+}
+
+func TestEgressOfARoomKeepsAnEarlierRecording(t *testing.T) {
+	forEachPolicy(t, func(t *testing.T, l *egressLab) {
+		var locations []string
+		for _, names := range [][2]string{{"all", "part"}, {"all", "part"}, {"other", "part"}, {"all", "other"}} {
+			l.options[component.KeepExistingOption], l.options["playlist"], l.options["segmentPrefix"] = true, "out/"+names[0]+".m3u8", names[1]
+			l.record.Store(&labRecord{})
+			l.begin(component.Saved{}, false)
+			l.send(1)
+			l.move(nil)
+			l.collectOnce()
+			l.send(1)
+			locations = append(locations, l.end().Location)
+		}
+
+		for i, location := range locations {
+			l.expect(location, fmt.Sprintf("%d %d .", 2*i, 2*i+1))
+		}
+		if !strings.HasSuffix(locations[0], "/all.m3u8") {
+			t.Errorf("the first is at %s", locations[0])
+		}
+	})
+}
+
+func TestRequestReplacesAnEndedEgress(t *testing.T) {
+	forEachPolicy(t, func(_ *testing.T, l *egressLab) {
+		for _, want := range []string{"0 1 .", "2 3 ."} {
+			l.record.Store(&labRecord{})
+			l.begin(component.Saved{}, false)
+			l.send(2)
+			l.end()
+			l.expect("all.m3u8", want)
+			l.expect("live.m3u8", want)
+		}
+	})
+}
+
+func TestNodesKeepToTheirOwnNumbers(t *testing.T) {
+	taken := map[int]bool{}
+	for rank := range 3 {
+		c := catalog{state: egressState{Next: 2000, Contested: true}, runs: Runs{Members: func() Members { return Members{Count: 3, Rank: rank} }}}
+		for range 2500 {
+			taken[c.takeNumber()] = true
+		}
+	}
+	if len(taken) != 7500 {
+		t.Errorf("three nodes have taken %d numbers", len(taken))
+	}
+}
