@@ -29,7 +29,12 @@ func TestPlayoutDelay(t *testing.T) {
 			var frozen, picture, asked sample
 			s := all[c.name]
 			s.playoutLimit = defaultDelay
-			for _, seed := range seed.List(t, 2, 40) {
+
+			runs := 2
+			if c.frozen > 1 { // one lost keyframe can freeze a run for 4 s
+				runs = 12
+			}
+			for _, seed := range seed.List(t, runs, 40) {
 				f := simulate(t, s, seed)
 				frozen, picture, asked = append(frozen, f.frozen), append(picture, f.picture), append(asked, f.mostAsked)
 			}
