@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/md5"
 	"crypto/rand"
@@ -34,6 +35,7 @@ type GoogleStorage struct {
 	token    string
 	objects  map[string]GoogleObject
 	sessions map[string]*googleSession
+	writes   int
 	before   func(http.ResponseWriter, *http.Request) (handled bool)
 }
 
@@ -43,12 +45,14 @@ type GoogleObject struct {
 	MD5          string `json:"md5Hash"`
 	ContentType  string `json:"contentType"`
 	CacheControl string `json:"cacheControl,omitempty"`
+	Generation   string `json:"generation,omitempty"`
 	Data         []byte `json:"-"`
 }
 
 type googleSession struct {
-	object        GoogleObject
-	ifAbsent, end bool
+	object     GoogleObject
+	generation string // that the object must have; "0": none, "": any
+	end        bool
 }
 
 const (
@@ -142,6 +146,9 @@ func (g *GoogleStorage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		googleError(w, http.StatusUnauthorized, "Invalid Credentials")
 	case isRead && g.objects[name].Name == "":
 		googleError(w, http.StatusNotFound, "No such object: "+BucketName+"/"+name)
+	case isRead && r.URL.Query().Get("alt") == "media":
+		w.Header().Set("X-Goog-Generation", g.objects[name].Generation)
+		_, _ = w.Write(g.objects[name].Data)
 	case isRead:
 		_ = json.NewEncoder(w).Encode(g.objects[name])
 	case !isUpload:
@@ -191,14 +198,16 @@ func (g *GoogleStorage) accepts(assertion string) bool {
 	return mayWrite && claims.Iss == googleEmail && claims.Aud == g.TokenURL && claims.Exp > time.Now().Unix()
 }
 
-func (g *GoogleStorage) store(w http.ResponseWriter, object GoogleObject, ifAbsent bool) (stored bool) {
+func (g *GoogleStorage) store(w http.ResponseWriter, object GoogleObject, generation string) (stored bool) {
 	digest := md5.Sum(object.Data)
 	switch {
 	case object.Name == "" || object.MD5 != base64.StdEncoding.EncodeToString(digest[:]):
 		googleError(w, http.StatusBadRequest, "Provided MD5 hash doesn't match calculated MD5 hash.")
-	case ifAbsent && g.objects[object.Name].Name != "":
+	case generation != "" && generation != cmp.Or(g.objects[object.Name].Generation, "0"):
 		googleError(w, http.StatusPreconditionFailed, "At least one of the pre-conditions you specified did not hold.")
 	default:
+		g.writes++
+		object.Generation = fmt.Sprint(g.writes)
 		g.objects[object.Name] = object
 		_ = json.NewEncoder(w).Encode(object)
 		return true
@@ -207,7 +216,7 @@ func (g *GoogleStorage) store(w http.ResponseWriter, object GoogleObject, ifAbse
 }
 
 func (g *GoogleStorage) beginSession(w http.ResponseWriter, r *http.Request) {
-	s := &googleSession{ifAbsent: r.URL.Query().Get("ifGenerationMatch") == "0"}
+	s := &googleSession{generation: r.URL.Query().Get("ifGenerationMatch")}
 	_ = json.NewDecoder(r.Body).Decode(&s.object) // without a name, store refuses it
 
 	id := rand.Text()
@@ -228,7 +237,7 @@ func (g *GoogleStorage) continueSession(w http.ResponseWriter, r *http.Request) 
 
 	span := r.Header.Get("Content-Range")
 	if span == fmt.Sprint("bytes */", len(s.object.Data)) {
-		s.end = g.store(w, s.object, s.ifAbsent)
+		s.end = g.store(w, s.object, s.generation)
 		return
 	}
 	if !strings.HasPrefix(span, "bytes */") {
@@ -241,7 +250,7 @@ func (g *GoogleStorage) continueSession(w http.ResponseWriter, r *http.Request) 
 		data, _ := io.ReadAll(r.Body) // an interrupted request leaves its whole blocks
 		if first+len(data) == size {
 			s.object.Data = append(s.object.Data, data...)
-			s.end = g.store(w, s.object, s.ifAbsent)
+			s.end = g.store(w, s.object, s.generation)
 			return
 		}
 		s.object.Data = append(s.object.Data, data[:len(data)/googleBlock*googleBlock]...)

@@ -5,7 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -15,16 +15,12 @@ const (
 	ReleaseName = "0.8.0"
 )
 
-// releaseBuild serializes parallel tests, which share the temporary file of their process.
-var releaseBuild sync.Mutex
-
 // ReleaseBinary builds the fjord of Release, once per machine. A shallow clone or a source archive
 // lacks that commit, and the test then ends as with Lacks.
 func ReleaseBinary(t testing.TB) string {
 	t.Helper()
-	releaseBuild.Lock()
-	defer releaseBuild.Unlock()
 	path := filepath.Join(Cache(t), "releases", "fjord-"+Release)
+	defer lockFile(t, path+".lock")()
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
@@ -50,4 +46,21 @@ func ReleaseBinary(t testing.TB) string {
 		}
 	}
 	return path
+}
+
+// lockFile waits for other tests, also of other suites, which would each build the release.
+func lockFile(t testing.TB, name string) (unlock func()) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
+
+	f, err := os.Create(name)
+	if err == nil {
+		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() { _ = f.Close() }
 }

@@ -165,7 +165,9 @@ func (l *segmentLab) stored(key string) (p *hlscheck.Playlist, size int64) {
 	}
 
 	for _, s := range p.Segments {
-		l.object(key, s.Map)
+		if s.Map != "" {
+			l.object(key, s.Map)
+		}
 		size += l.object(key, s.URI).Size()
 	}
 	return p, size

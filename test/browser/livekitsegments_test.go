@@ -32,7 +32,7 @@ func (l *segmentLab) complete(e egressInfo) (*hlscheck.Playlist, egressInfo) {
 		l.t.Errorf("the result is %+v, and the playlist has %d bytes: %+v", result, size, p)
 	}
 	for i, s := range p.Segments {
-		if !strings.HasSuffix(s.URI, fmt.Sprintf("_%05d.m4s", i)) {
+		if extension := map[bool]string{true: "ts", false: "m4s"}[s.Map == ""]; !strings.HasSuffix(s.URI, fmt.Sprintf("_%05d.%s", i, extension)) {
 			l.t.Errorf("segment %d is %s", i, s.URI)
 		}
 	}
@@ -74,7 +74,7 @@ func TestLiveKitSegments(t *testing.T) {
 	})
 	audio := l.ask(n, "start", map[string]any{"request": map[string]any{
 		"roomName": "talk", "template": map[string]any{"audioOnly": true}, "storage": map[string]any{"s3": store.s3},
-		"outputs": []any{map[string]any{"segments": map[string]any{"filenamePrefix": "radio/talk", "segmentDuration": 2}}},
+		"outputs": []any{map[string]any{"segments": map[string]any{"filenamePrefix": "radio/talk", "segmentDuration": 2, "protocol": "HLS_FMP4_PROTOCOL"}}},
 	}})
 
 	folder := fmt.Sprint(store.s3["endpoint"], "/", testkit.BucketName, "/live/talk/")
@@ -111,7 +111,7 @@ func TestLiveKitSegments(t *testing.T) {
 
 		hasVideo := slices.Equal(widths(m), []int{320}) && len(m.Flashes(flashLuma)) > 1
 		exact := slices.DeleteFunc(slices.Clone(p.Segments), func(s hlscheck.Segment) bool { return s.Duration != float64(p.Target) })
-		if isVideo := e.EgressID == video.EgressID; hasVideo != isVideo || (p.Target == 1) != isVideo || 2*len(exact) < len(p.Segments) {
+		if isVideo := e.EgressID == video.EgressID; hasVideo != isVideo || (p.Target == 1) != isVideo || (p.Segments[0].Map == "") != isVideo || 2*len(exact) < len(p.Segments) {
 			t.Errorf("%s has the widths %v: %+v", name, widths(m), p)
 		}
 	}

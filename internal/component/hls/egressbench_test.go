@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
@@ -36,4 +37,26 @@ func TestBenchEgressMemory(t *testing.T) {
 			t.Fail()
 		}
 	})
+}
+
+// The segments are made at once, so the test moves the time of the last full playlist instead of waiting.
+func TestBenchPlaylistUploads(t *testing.T) {
+	const day, duration = 24 * time.Hour, 4 * time.Second
+	l := unstartedLab(t, true)
+	l.options["segmentDuration"], l.bucket.unchecked = int(duration.Seconds()), true
+	l.begin(component.Saved{}, false)
+
+	var slowest time.Duration
+	for range day / duration {
+		l.fullAt = l.fullAt.Add(-duration)
+		began := time.Now()
+		l.send(1)
+		slowest = max(slowest, time.Since(began))
+	}
+
+	uploaded := l.bucket.received[".m3u8"]
+	t.Logf("a day uploads %.2f GB of playlists; the slowest segment took %v with its playlists", float64(uploaded)/1e9, slowest)
+	if uploaded > 2e9 {
+		t.Error("the target is 2 GB")
+	}
 }

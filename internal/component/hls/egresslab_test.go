@@ -39,6 +39,7 @@ type checkingBucket struct {
 	refuses   func() bool
 	policy    policy
 	contested bool // two runs write, so a playlist may shrink
+	unchecked bool // for a benchmark
 }
 
 // policy is how a store differs from Amazon's with a key that may read and write.
@@ -87,7 +88,7 @@ func (b *checkingBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("ETag", etagOf(body))
 	b.objects[name] = body
 	b.received[path.Ext(name)] += len(body)
-	if path.Ext(name) == ".m3u8" {
+	if path.Ext(name) == ".m3u8" && !b.unchecked {
 		b.check(name, string(body), r.Header)
 	}
 }

@@ -52,7 +52,7 @@ func (l *serviceLab) storedSegments(n *spanlab.Node, name string) *hlscheck.Play
 
 	var end uint64
 	for _, s := range p.Segments {
-		if s.Map == "" { // TestRandomRecordings reads MPEG-TS
+		if _, err := os.Stat(filepath.Join(folder, s.URI)); err == nil && s.Map == "" { // TestRandomRecordings reads MPEG-TS
 			continue
 		}
 
@@ -92,7 +92,7 @@ func (l *serviceLab) endSegments(n *spanlab.Node, egress string, parts ...string
 	l.twirp(n, "Egress/ListEgress", egress, http.StatusOK, append(parts, fmt.Sprintf(`"segment_count":"%d"`, len(p.Segments)),
 		`"playlist_location":"`+filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "meeting_files/show/all.m3u8"))...)
 
-	if live := l.storedSegments(n, "live.m3u8"); !p.Ended || !live.Ended || p.Segments[0].URI != "all_00000.m4s" {
+	if live := l.storedSegments(n, "live.m3u8"); !p.Ended || !live.Ended || !strings.HasPrefix(p.Segments[0].URI, "all_00000.") {
 		l.t.Errorf("the playlists are %+v and %+v", p, live)
 	}
 	if left := runFolders(n); len(left) > 0 {
@@ -160,18 +160,26 @@ func TestSegmentsStartWithTheirRoom(t *testing.T) {
 }
 
 func TestSegmentsOutlastRestartsAndCrashes(t *testing.T) {
+	t.Parallel()
+	t.Run("fragmented MP4", func(t *testing.T) { outlastRestartsAndCrashes(t, segmentEgress) })
+	t.Run("MPEG-TS", func(t *testing.T) {
+		outlastRestartsAndCrashes(t, strings.Replace(segmentEgress, "HLS_FMP4_", "HLS_", 1))
+	})
+}
+
+func outlastRestartsAndCrashes(t *testing.T, request string) {
 	l := newSegmentLab(t, 1, standalone)
 	l.launch(l.Nodes...)
 	n := l.Nodes[0]
 	n.MustPostRoom(t, `{"roomId":"talk","persistent":true}`)
 	l.ConnectResuming([]string{n.Address}, n.AddPeer("talk"), nil, spanlab.Audio("voice"))
-	egress := l.startSegments(n, segmentEgress)
+	egress := l.startSegments(n, request)
 	l.awaitSegments(n)
 
 	var before *hlscheck.Playlist
 	for i, end := range []func(){n.Terminate, func() { n.Kill(t) }, n.Terminate} {
 		end()
-		if i == 0 {
+		if i == 2 && request != segmentEgress {
 			saveSegmentSample(t, n)
 		}
 		before = l.storedSegments(n, "all.m3u8")
@@ -257,12 +265,12 @@ func TestSegmentsEndWhileTheirFirstNodeIsDown(t *testing.T) {
 	l.twirp(first, "Egress/ListEgress", egress, http.StatusOK, "EGRESS_COMPLETE", "segments are missing")
 }
 
-// saveSegmentSample writes the sample of TestStoredSegmentsContinue, if FJORD_SAMPLES names a folder.
-// Its state file belongs in egress-2.
+// saveSegmentSample writes a sample of TestStoredSegmentsContinue, if FJORD_SAMPLES names a folder.
+// Its state file belongs in egress-3.
 func saveSegmentSample(t *testing.T, n *spanlab.Node) {
 	t.Helper()
 	if folder := os.Getenv("FJORD_SAMPLES"); folder != "" {
-		if err := os.CopyFS(filepath.Join(folder, "segments-1"), os.DirFS(n.Env["FJ_RESOURCES_BASE_PATH"])); err != nil {
+		if err := os.CopyFS(filepath.Join(folder, "segments-2"), os.DirFS(n.Env["FJ_RESOURCES_BASE_PATH"])); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -270,8 +278,14 @@ func saveSegmentSample(t *testing.T, n *spanlab.Node) {
 
 // The samples are what a node has left that stopped during an egress. See docs/develop/formats.md.
 func TestStoredSegmentsContinue(t *testing.T) {
+	t.Parallel()
+	t.Run("segments-1", func(t *testing.T) { continueStoredSegments(t, "egress-2", "segments-1", ".m4s", "!abruptly") })
+	t.Run("segments-2", func(t *testing.T) { continueStoredSegments(t, "egress-3", "segments-2", ".ts", "filled with silence") })
+}
+
+func continueStoredSegments(t *testing.T, record, folders, extension, details string) {
 	samples := filepath.Join(testkit.Root(t), "testdata/formats")
-	state, err := os.ReadFile(filepath.Join(samples, "egress-2/segments.db"))
+	state, err := os.ReadFile(filepath.Join(samples, record, "segments.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +293,7 @@ func TestStoredSegmentsContinue(t *testing.T) {
 	l := newSegmentLab(t, 1, standalone)
 	n := l.Nodes[0]
 	giveState(t, n, state)
-	if err := os.CopyFS(n.Env["FJ_RESOURCES_BASE_PATH"], os.DirFS(filepath.Join(samples, "segments-1"))); err != nil {
+	if err := os.CopyFS(n.Env["FJ_RESOURCES_BASE_PATH"], os.DirFS(filepath.Join(samples, folders))); err != nil {
 		t.Fatal(err)
 	}
 	before := l.storedSegments(n, "all.m3u8")
@@ -287,8 +301,8 @@ func TestStoredSegmentsContinue(t *testing.T) {
 	l.awaitSegments(n)
 
 	listed := decodeResponse[struct{ Items []map[string]any }](t, l.twirp(n, "Egress/ListEgress", `{}`, http.StatusOK, "EGRESS_ACTIVE"))
-	p, _ := l.endSegments(n, fmt.Sprintf(`{"egressId":%q}`, listed.Items[0]["egress_id"]), "!missing", "!abruptly")
-	if err := p.Follows(before); err != nil || len(before.Segments) < 3 {
+	p, _ := l.endSegments(n, fmt.Sprintf(`{"egressId":%q}`, listed.Items[0]["egress_id"]), "!missing", details)
+	if err := p.Follows(before); err != nil || len(before.Segments) < 3 || filepath.Ext(p.Segments[len(p.Segments)-1].URI) != extension {
 		t.Errorf("%v: %+v", err, before)
 	}
 }
