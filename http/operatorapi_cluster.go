@@ -45,7 +45,7 @@ type ClusterView interface {
 	Uncordon(ctx context.Context, node string) (CordonStatus, error)
 	CordonStatus(ctx context.Context, node string) (CordonStatus, error)
 
-	// Forget has nobody miss a node that will not be back. ErrUnknownNode, ErrLinkedNode.
+	// Forget stops all nodes from reporting one that will not be back as missing. ErrUnknownNode, ErrLinkedNode.
 	Forget(node string) error
 	// Ports lists the ports that are open now.
 	Ports(ctx context.Context) PortReport

@@ -16,7 +16,7 @@ func (Room) Send(m sfu.Message) bool { return m.To == "" }
 // SendPacket drops the packet.
 func (Room) SendPacket([]string, bool, bool, []byte) error { return nil }
 
-// Speaking finds nobody.
+// Speaking finds no peer.
 func (Room) Speaking() []*sfu.Track { return nil }
 
 // MutedSource knows no track.

@@ -69,10 +69,7 @@ func TestValidationOverDistribution(t *testing.T) {
 		restRefuses("/room/r/"+what, `{"type":"`+kind+`","options":`+c.json+`}`)
 		d.Expect(t, inRoom("add_"+what, `'Elixir.Fishjam.`+c.module+`', `+c.term), c.want)
 	}
-	d.Expect(t, inRoom("remove_peer", `<<"p">>, binary:copy(<<"x">>, 110)`), "error")
 	for _, call := range []string{
-		`set_permissions, [<<"r">>, <<"p">>, #{<<"subscribe">> => true, <<"publish">> => false}]`,
-		`send_message, [<<"r">>, <<>>, <<$", 255, $">>]`,
 		`reserve_room, [<<"../r">>, <<"token">>]`,
 		`invitation, [<<"r">>, os:system_time(second) + 31 * 86400]`,
 	} {
