@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// askTime bounds a question to the other nodes.
+	// askTime bounds a request to the other nodes.
 	askTime = 2 * time.Second
 	// idleTime is how much longer than a segment a run must have stored nothing, for another to have succeeded it.
 	idleTime = 3 * time.Second
@@ -62,7 +62,7 @@ func newClaim(known int64) int64 { return max(known+1, time.Now().UnixMilli()) }
 
 func (l layout) isIdle(since time.Time) bool { return time.Since(since) > l.duration()+idleTime }
 
-// silence measures how long another run has shown no sign of life.
+// silence measures how long another run has changed nothing.
 type silence struct {
 	sign  string
 	since time.Time

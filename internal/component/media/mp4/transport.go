@@ -134,7 +134,7 @@ func (t *Transport) write(p payload) error {
 }
 
 // markBeginnings sets the discontinuity_indicator of each track's first packet (ISO 13818-1 §2.4.3.5).
-// Its continuity counter begins anew, and ffmpeg would take that for damage.
+// Its continuity counter restarts, and ffmpeg would take that for damage.
 func (t *Transport) markBeginnings(packets []byte) {
 	for p := range slices.Chunk(packets, transportPacket) {
 		pid, hasFlags := uint16(p[1]&0x1f)<<8|uint16(p[2]), p[3]&0x20 != 0 && p[4] > 0

@@ -248,7 +248,7 @@ func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, c 
 	switch {
 	case c.Absent && isUnknown:
 		b.unconditional = true
-	case c.Version != "" && response.StatusCode == http.StatusNotFound: // somebody has deleted the object
+	case c.Version != "" && response.StatusCode == http.StatusNotFound: // the object was deleted
 	case c.Version != "" && (isUnknown || refused(err)): // Amazon requires s3:GetObject for If-Match
 		version, err = b.putOnce(ctx, key, file, Condition{}, parts, changed)
 		b.unversioned = err == nil
