@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -114,6 +115,9 @@ func TestImagesSpareThoseOfAnEarlierRecording(t *testing.T) {
 		q.state.Began = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 		r := &recording{sequence: q, folder: l.begin("r", "part_1", slog.Default())}
 		writeExport(t, l, "still_1")
+		if err := cmp.Or(r.folder.replace("own", nil), l.export(r.folder, "own", "another")); err != nil {
+			t.Fatal(err)
+		}
 
 		if free, taken, later := r.imageKey("0"), r.imageKey("1"), r.imageKey("2"); free != "still_0" || taken != want+"1" || later != want+"2" {
 			t.Errorf("keeps: %t; the images are %s, %s and %s", keeps, free, taken, later)

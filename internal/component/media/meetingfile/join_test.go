@@ -243,6 +243,7 @@ func TestPaths(t *testing.T) {
 		{"2026-03-09T14:15:02.123Z-{room_name}.mp4", "ü 1", "2026-03-09T14:15:02.123Z-ü 1.mp4"},
 		{"{room_name}", " yard", " yard.mp4"},
 		{"v1.2", "yard", "v1.2.mp4"},
+		{"{publisher_identity}", "yard", "{publisher_identity}.mp4"},
 		{"{room_name}", "eve.ts", "eve.ts.mp4"},
 		{"{room_name}", "school/7b", "school/7b.mp4"},
 		{"{room_name}", strings.Repeat("a", 190), strings.Repeat("a", 190) + ".mp4"},

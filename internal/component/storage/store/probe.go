@@ -124,7 +124,7 @@ func showsWorkingSettings(response minio.ErrorResponse) bool {
 	if response.Code == "" {
 		return response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusForbidden
 	}
-	return response.Code == "NoSuchKey" || response.Code == "AccessDenied"
+	return response.Code == "NoSuchKey" // bucket.probe has accepted AccessDenied
 }
 
 // rejectedField is the field of a Target that a response blames, if any.
