@@ -91,7 +91,7 @@ func (q *sequence) alternativeImagePrefix() string {
 // imageKey is the path of an image below ExportFolder. After one that is taken, a part keeps the alternative.
 func (r *recording) imageKey(suffix string) string {
 	q := r.sequence
-	if r.imagePrefix == "" && q.kind.Library.isForeign(r.folder, q.order.ImagePrefix+suffix) {
+	if q.kind.Library.isForeign(r.folder, q.order.ImagePrefix+suffix) {
 		r.imagePrefix = q.alternativeImagePrefix()
 	}
 	return cmp.Or(r.imagePrefix, q.order.ImagePrefix) + suffix

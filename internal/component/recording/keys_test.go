@@ -32,6 +32,7 @@ func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
 		{order: keepingOrder, own: "talk.mp4", key: "talk.mp4"},
 		{order: keepingOrder, own: "talk_1.mp4", key: "talk_1.mp4"},
 		{order: keepingOrder, own: "talk.mp4", lacking: true, key: "talk.mp4", alternative: keyWithTime},
+		{order: `{"options":{"keepExisting":true}}`},
 		{order: `{"path":"talk.mp4"}`, own: "talk_1.mp4", key: "talk.mp4"},
 	} {
 		job := ledger.Job{Manifest: ledger.Manifest{Key: c.own}, Order: c.order, Part: part, Lacking: c.lacking}
@@ -121,6 +122,9 @@ func TestImagesSpareThoseOfAnEarlierRecording(t *testing.T) {
 
 		if free, taken, later := r.imageKey("0"), r.imageKey("1"), r.imageKey("2"); free != "still_0" || taken != want+"1" || later != want+"2" {
 			t.Errorf("keeps: %t; the images are %s, %s and %s", keeps, free, taken, later)
+		}
+		if q.order.ImagePrefix = ""; q.alternativeImagePrefix() != "" {
+			t.Error("images beside the part's files have an alternative")
 		}
 	}
 }

@@ -281,6 +281,23 @@ func TestCopiedVideoHasTheKeysOfBothContainers(t *testing.T) {
 	if len(vp8) != 2 || !slices.Equal(vp8, unknown) || len(audio) != 1 {
 		t.Error(vp8, unknown, audio)
 	}
+
+	a, _ := twoNodes(t)
+	a.create("talk", annsFile)
+	if keys := a.tracker.records.Local(sharedrecord.Selection{})[0].Keys; len(keys) != 1 {
+		t.Errorf("a composed video has the keys %q", keys)
+	}
+}
+
+// The record of a room that was recreated may still be active, while its component yields to the next.
+func TestRoomDecidesAboutItsOwnKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := twoNodes(t)
+		a.create("talk", annsFile)
+		if err := a.request("talk", annsFile); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestResultNamesWhatWasWritten(t *testing.T) {

@@ -82,6 +82,11 @@ func TestPutTakesTheAlternativeOfATakenKey(t *testing.T) {
 				t.Errorf("%s: %s goes to %s: %v", kind, key, got, err)
 			}
 		}
+		if !s.writeOnly { // as after a lost response
+			if got, err := Put(t.Context(), s.target, Headers{}, name, "free", "second"); got != "free" || err != nil {
+				t.Errorf("%s: the same file goes to %s: %v", kind, got, err)
+			}
+		}
 		if !maps.Equal(s.contents(), map[string]string{"free": "late", "taken": "early", "second": "late"}) {
 			t.Errorf("%s: the bucket has %q", kind, s.contents())
 		}
