@@ -114,7 +114,7 @@ func (d *packetFrames) push(p *rtp.Packet, emit func(Frame)) error {
 
 func (d *packetFrames) finish(emit func(Frame)) {
 	if len(d.layers) > 1 {
-		d.frame.Data = appendSuperframeIndex(d.frame.Data, d.layers)
+		d.frame.Data = AppendSuperframeIndex(d.frame.Data, d.layers)
 	}
 	if len(d.frame.Data) > 0 {
 		emit(d.frame)
@@ -122,8 +122,8 @@ func (d *packetFrames) finish(emit func(Frame)) {
 	d.reset()
 }
 
-// appendSuperframeIndex lists the sizes of VP9 frames behind them (VP9 bitstream, annex B).
-func appendSuperframeIndex(data []byte, starts []int) []byte {
+// AppendSuperframeIndex lists the sizes of VP9 frames behind them (VP9 bitstream, annex B).
+func AppendSuperframeIndex(data []byte, starts []int) []byte {
 	const fourByteSizes = 0b110_11_000
 	marker, ends := fourByteSizes|byte(len(starts)-1), slices.Concat(starts[1:], []int{len(data)})
 	data = append(data, marker)

@@ -1,6 +1,7 @@
 package mediafile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ type videoTrack struct {
 	codec   string
 	h264    mp4.H264
 	h265    codecs.H265
+	vp9     vp9Layers
 	info    *videoInfo // of the last keyframe
 	damaged error      // why that is unusable
 }
@@ -49,6 +51,10 @@ func (v *videoTrack) add(codec string, f component.Frame) (data []byte, info *vi
 		nals, _ = v.h264.Split(nals)
 	case "H265":
 		nals = v.splitH265(nals)
+	case "VP9":
+		if len(f.Data) > 0 {
+			f.Data = v.vp9.showTop(f.Data)
+		}
 	}
 	if f.Key {
 		var parameters [][]byte
@@ -67,6 +73,21 @@ func (v *videoTrack) add(codec string, f component.Frame) (data []byte, info *vi
 	return data, v.info, err
 }
 
+// Pixels is the area of a keyframe that a Writer has stored in MP4, or 0 if it cannot be read.
+func Pixels(codec string, keyframe []byte) int {
+	frame := component.Frame{Key: true, Data: keyframe}
+	if codec[0] == 'H' && (*h264.AVCC)(&frame.NALs).Unmarshal(keyframe) != nil {
+		return 0
+	}
+	frame.NALs = slices.DeleteFunc(frame.NALs, func(nal []byte) bool { return len(nal) == 0 })
+
+	_, info, _ := new(videoTrack).add(codec, frame) // it has no info after an error
+	if info == nil {
+		return 0
+	}
+	return info.width * info.height
+}
+
 // describe reads a keyframe. It also returns the NAL units that go in front of it.
 func (v *videoTrack) describe(frame []byte) (info *videoInfo, parameters [][]byte, err error) {
 	switch v.codec {
@@ -83,7 +104,7 @@ func (v *videoTrack) describe(frame []byte) (info *videoInfo, parameters [][]byt
 	case "VP8":
 		info, err = describeVP8(frame)
 	case "VP9":
-		info, err = describeVP9(frame)
+		info, err = describeVP9(frame, v.vp9.top)
 	case "AV1":
 		info, err = describeAV1(frame)
 	default:
@@ -132,12 +153,13 @@ func describeVP8(frame []byte) (*videoInfo, error) {
 	return &videoInfo{width: codec.Width, height: codec.Height, mp4: codec, webmID: webmVP8}, nil
 }
 
-func describeVP9(frame []byte) (*videoInfo, error) {
+// describeVP9 takes the size of the top layer, if that is known. The frame begins with the lowest.
+func describeVP9(frame []byte, top vp9Size) (*videoInfo, error) {
 	var header vp9.Header
 	if err := header.Unmarshal(frame); err != nil {
 		return nil, fmt.Errorf("VP9 header: %w", err)
 	}
-	codec := &codecs.VP9{Width: header.Width(), Height: header.Height(), Profile: header.Profile}
+	codec := &codecs.VP9{Width: cmp.Or(top.width, header.Width()), Height: cmp.Or(top.height, header.Height()), Profile: header.Profile}
 	if color := header.ColorConfig; color != nil {
 		codec.BitDepth, codec.ChromaSubsampling, codec.ColorRange = color.BitDepth, header.ChromaSubsampling(), color.ColorRange
 	}

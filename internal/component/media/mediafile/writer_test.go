@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
@@ -73,21 +75,25 @@ func clip(t *testing.T, codec string, width int) (frames []component.Frame) {
 	source := fmt.Sprintf("color=0x202020:size=%dx90:rate=25:duration=4,drawbox=color=white:t=fill:enable='between(mod(n,50),25,29)'", width)
 	data := testkit.EncodeClip(t, slices.Concat([]string{"-f", "lavfi", "-i", source, "-threads", "1", "-c:v"}, strings.Fields(encoders[codec]), []string{"-"})...)
 	if codec[0] != 'H' {
-		for data = data[32:]; len(data) > 0; {
-			end := 12 + int(binary.LittleEndian.Uint32(data))
-			frame := data[12:end]
-			if codec == "AV1" {
-				frame = frame[2:] // RTP has no temporal delimiter
-			}
-			frames, data = append(frames, component.Frame{Key: len(frames) == 0, Data: frame}), data[end:]
-		}
-		return frames
+		return framesOfIVF(data, codec)
 	}
 	delimiter := map[string]string{"H264": "\x00\x00\x00\x01\x09", "H265": "\x00\x00\x00\x01\x46"}[codec]
 	for i, unit := range bytes.Split(data, []byte(delimiter))[1:] {
 		var nals h264.AnnexB
 		check(t, nals.Unmarshal(append([]byte(delimiter), unit...)))
 		frames = append(frames, component.Frame{Key: i == 0, NALs: nals})
+	}
+	return frames
+}
+
+func framesOfIVF(data []byte, codec string) (frames []component.Frame) {
+	for data = data[32:]; len(data) > 0; {
+		end := 12 + int(binary.LittleEndian.Uint32(data))
+		frame := data[12:end]
+		if codec == "AV1" {
+			frame = frame[2:] // RTP has no temporal delimiter
+		}
+		frames, data = append(frames, component.Frame{Key: len(frames) == 0, Data: frame}), data[end:]
 	}
 	return frames
 }
@@ -286,4 +292,20 @@ func FuzzKeyframe(f *testing.F) {
 			t.Errorf("%d of %d bytes are whole", whole, len(data))
 		}
 	})
+}
+
+// The mix skips a long standstill of the process. Some players would play what follows too early.
+func TestGapInAACIsSilence(t *testing.T) {
+	t.Parallel()
+	d := &disk{t: t, dir: t.TempDir()}
+	w := NewWriter(Options{Storage: d, Audio: &codecs.MPEG4Audio{Config: mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: audioRate, ChannelConfig: 2}}})
+	for _, at := range []time.Duration{0, 70 * time.Second} {
+		check(t, w.AddAudio(zero+int64(at), AACSilence.Data, audioTime(1024), false))
+	}
+	check(t, w.Close())
+
+	m := avsync.Decode(t, d.name)
+	if seconds := float64(len(m.Audio)) / avsync.AudioRate; math.Abs(seconds-70) > 0.05 || slices.Max(m.Audio) > 0 || len(m.Errors) > 0 {
+		t.Errorf("%.2f s: %q", seconds, m.Errors)
+	}
 }

@@ -281,3 +281,20 @@ func TestStoredClock(t *testing.T) {
 		t.Errorf("beeps at %.2f, and flashes at %.2f in %+v", m.Beeps(), m.Flashes(100), r.Files)
 	}
 }
+
+func TestCopiedVideoBeginsAtItsFullSize(t *testing.T) {
+	t.Parallel()
+	small, large := clip(t, 0, "160x90", "libopus"), clip(t, 0, "320x180", "libopus")
+	for frames, clips := range map[int][][]byte{3*60 + 1: {small, large, small}, 2 * 60: {large, small}} {
+		var sources []Source
+		for i, data := range clips {
+			sources = append(sources, withClock(t, data, moved(float64(3*i))))
+		}
+
+		file, _ := join(t, Options{NoAudio: true}, sources...)
+		m := avsync.Decode(t, file)
+		if len(m.Frames) != frames || m.Frames[0].Width != 320 || !near(m.Flashes(100)[:6], marks(0, 3)) || len(m.Errors) > 0 {
+			t.Errorf("%d frames from %+v on, with flashes at %.2f: %q", len(m.Frames), m.Frames[0], m.Flashes(100), m.Errors)
+		}
+	}
+}

@@ -50,6 +50,16 @@ func (d draft) write(ctx context.Context, file *os.File, whole header, o Options
 		out.container = m
 	}
 
+	if codec := whole.videoCodec(); o.NoAudio && codec != "" {
+		frame, err := d.fullSize(ctx, codec)
+		if frame != nil {
+			err = out.add([]sample{{key: true, data: frame}}, nil)
+		}
+		if err != nil {
+			return File{}, err
+		}
+	}
+
 	for _, p := range d.pieces {
 		if err := out.copy(ctx, p, out.place(p, p == first)); err != nil {
 			return File{}, err

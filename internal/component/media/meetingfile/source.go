@@ -61,6 +61,11 @@ func (h *header) videoEntry() string {
 	return string(h.video[at : at+4])
 }
 
+// videoCodec is the name of that entry's codec, or "".
+func (h *header) videoCodec() string {
+	return map[string]string{"avc1": "H264", "hvc1": "H265", "hev1": "H265", "vp08": "VP8", "vp09": "VP9", "av01": "AV1"}[h.videoEntry()]
+}
+
 // reader reads the fragments of a source in order.
 type reader struct {
 	io.ReadSeekCloser

@@ -11,7 +11,10 @@ import (
 
 // webmCodec names the video codec of a source if that belongs in WebM, and is otherwise "".
 func webmCodec(h header) string {
-	return map[string]string{"vp08": "VP8", "vp09": "VP9", "av01": "AV1"}[h.videoEntry()]
+	if codec := h.videoCodec(); codec != "H264" && codec != "H265" {
+		return codec
+	}
+	return ""
 }
 
 // webmFile has only video, because only the copy of a single track has such a codec.
