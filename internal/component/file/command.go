@@ -28,7 +28,10 @@ func (p *plan) codecArguments(live bool) (args []string) {
 	if p.audio == nil {
 		return args
 	}
-	if args = append(args, "-map", "0:"+p.audio.stream); p.audio.obstacle == "" {
+
+	// AAC from a transport stream has no configuration for Matroska's header, and on a pipe ffmpeg cannot add it later.
+	copies := p.audio.obstacle == "" && (!live || p.audio.codec == codecOpus)
+	if args = append(args, "-map", "0:"+p.audio.stream); copies {
 		return append(args, "-c:a", "copy")
 	}
 	return append(args, "-c:a", "libopus", "-ac", "2")

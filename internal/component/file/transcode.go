@@ -60,7 +60,7 @@ func (k Kind) tryTranscoder(file *os.File, p *plan) error {
 }
 
 // transcode plays a file once through ffmpeg, which the pipe slows down to the pace of the sink.
-// Tracks without an obstacle are copied through it, so that one demuxer times them all.
+// Tracks without an obstacle pass through it too, so that one demuxer times them all.
 func transcode(ctx context.Context, program string, file *os.File, p *plan, from time.Duration, out sink) (err error) {
 	// On macOS, /dev/fd shares the position with the previous process.
 	if _, err := file.Seek(0, io.SeekStart); err != nil {

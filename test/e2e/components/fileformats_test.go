@@ -222,6 +222,7 @@ func TestFileTranscoding(t *testing.T) {
 	av := video + tone
 	eachFile(t, []fileCase{
 		{name: "B-frames", args: av + withBFrames + "-f mp4", codec: "H264", tones: 1, transcoded: "B-frames"},
+		{name: "B-frames beside AAC in MPEG-TS", args: av + withBFrames + "-c:a aac -f mpegts", codec: "H264", tones: 1, transcoded: "B-frames"},
 		{name: "raw B-frames", args: video + withBFrames + "-f h264", options: core.Options{"framerate": 29.97}, codec: "H264", rate: 29.97, frames: numbers(0, 30), transcoded: "B-frames"},
 		{name: "raw H.265", args: video + plainH265 + "-f hevc", codec: "H264", transcoded: "H.265"},
 		{name: "4:4:4", args: video + plainH264 + "-pix_fmt yuv444p -f matroska", codec: "H264", transcoded: "4:4:4"},
