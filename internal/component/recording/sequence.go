@@ -160,6 +160,9 @@ func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload
 		} else {
 			q.progress.report(component.Progress{Stage: component.Ending, Err: failure})
 		}
+		if r.resumed {
+			upload.Follow()
+		}
 		r.problems.Clear()
 		upload.NoteProblem(q.seat.Problem().Past)
 		upload.Finish(failure)

@@ -57,6 +57,7 @@ type Upload struct {
 	uploads  *Uploads
 	journal  string // path
 	entry    Entry
+	follows  bool          // see Follow
 	hadFiles bool          // when it was queued
 	invalid  error         // why the journal cannot be used
 	split    chan struct{} // see Split
@@ -166,6 +167,9 @@ var ErrNoMedia = errors.New("no media was received")
 // Continue says, before Finish, that the component continues in another directory.
 func (up *Upload) Continue() { up.entry.Continued = true }
 
+// Follow says, before Finish, that an earlier directory has the component's beginning. It is no failure if this one stays empty.
+func (up *Upload) Follow() { up.follows = true }
+
 // NoteProblem sets Outcome.Problem, before Finish. It writes a change to the journal, so that it outlasts a crash.
 func (up *Upload) NoteProblem(text string) {
 	if text != up.entry.Problem {
@@ -208,7 +212,7 @@ func (up *Upload) queue() {
 				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
 			switch {
-			case e.Continued && e.Closed && e.Failure == "":
+			case e.Failure == "" && (e.Continued && e.Closed || empty && (e.Continued || up.follows)):
 				up.log().Info("Part of a recording finished")
 			case o.Err != nil:
 				up.log().Warn("Recording failed", "reason", o.Err)
