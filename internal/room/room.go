@@ -86,6 +86,7 @@ type Track struct {
 	Metadata any
 	MutedBy  string // "peer" or "server"; empty: it is not muted
 	Speaking bool   // set by Get and List only
+	Codec    string // "VP8", "opus", …; empty: unknown
 }
 
 // Created is the answer to a creation: the room and where it lives.

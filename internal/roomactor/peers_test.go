@@ -70,8 +70,8 @@ func (p *people) events(names ...string) []string {
 		if deleted, ok := e.(room.PeerDeleted); ok {
 			text = strings.TrimSuffix(text, fmt.Sprintf(" %t}", deleted.Requested)) + "}" + map[bool]string{true: " on request"}[deleted.Requested]
 		}
-		text = strings.Replace(text, "  false}", "}", 1) // a track that is neither muted nor speaks
-		if reason := room.ReasonOf(e); reason != "" {    // disconnect_test.go checks it
+		text = strings.Replace(text, "  false }", "}", 1) // a track that is neither muted nor speaks, and has no codec
+		if reason := room.ReasonOf(e); reason != "" {     // disconnect_test.go checks it
 			text = strings.Replace(text, " "+string(reason)+"}", " }", 1)
 		}
 		text = strings.NewReplacer(" { } 0 }", "}", " { } <nil>}", "}", " { } }", "}", " { }}", "}").Replace(text) // a peer without an identity

@@ -84,7 +84,7 @@ func fromSFU(e sfu.Event) (MediaEvent, bool) {
 }
 
 func trackOf(t sfu.TrackInfo) room.Track {
-	return room.Track{ID: t.ID, Type: string(t.Kind), Metadata: t.Metadata, MutedBy: string(t.MutedBy)}
+	return room.Track{ID: t.ID, Type: string(t.Kind), Codec: t.Codec, Metadata: t.Metadata, MutedBy: string(t.MutedBy)}
 }
 
 // CheckOffer says why the offer of a OneOffer client cannot work in any room. Otherwise it returns

@@ -113,6 +113,7 @@ func (p Presence) Compare(o Presence) int {
 // Track is a room.Track whose metadata cross links to the digit.
 type Track struct {
 	ID, Type string
+	Codec    string   `json:",omitzero"` // new in track-codec-1
 	MutedBy  string   `json:",omitzero"`
 	Source   string   `json:",omitzero"` // the name in Peer.Mutes that also covers its replacement
 	Metadata Metadata `json:",omitzero"`

@@ -9,11 +9,11 @@ import (
 
 // TrackOf is a track as records keep it.
 func TrackOf(t room.Track, source string) Track {
-	return Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Source: source, Metadata: MetadataOf(t.Metadata)}
+	return Track{ID: t.ID, Type: t.Type, Codec: t.Codec, MutedBy: t.MutedBy, Source: source, Metadata: MetadataOf(t.Metadata)}
 }
 
 func (t Track) snapshot() room.Track {
-	return room.Track{ID: t.ID, Type: t.Type, MutedBy: t.MutedBy, Metadata: t.Metadata.shown()}
+	return room.Track{ID: t.ID, Type: t.Type, Codec: t.Codec, MutedBy: t.MutedBy, Metadata: t.Metadata.shown()}
 }
 
 func snapshots(tracks []Track) (list []room.Track) {

@@ -39,8 +39,8 @@ type Track struct {
 	Kind         string // "audio" or "video"
 	Metadata     any
 	Muted        bool
+	Codec        string // "": that of the metadata, if any
 	// Only the SFU knows the rest.
-	Codec     string
 	Screen    bool
 	Simulcast bool
 }

@@ -55,7 +55,7 @@ func (n *node) awaitStudio(id string) {
 		text = strings.ReplaceAll(n.twirp("RoomService/ListParticipants", `{"room":"talk"}`, http.StatusOK), " ", "")
 		return strings.Contains(text, `"source":"CAMERA"`) && strings.Contains(text, `"source":"MICROPHONE"`)
 	})
-	for _, want := range []string{`"identity":"studio"`, `"name":"Studio"`, `"metadata":"onair"`, `"kind":"INGRESS"`, `"attributes":{"ingress.ingressID":"` + id + `"}`} {
+	for _, want := range []string{`"video/H264"`, `"audio/opus"`, `"identity":"studio"`, `"name":"Studio"`, `"metadata":"onair"`, `"kind":"INGRESS"`, `"attributes":{"ingress.ingressID":"` + id + `"}`} {
 		if !strings.Contains(text, want) {
 			n.t.Errorf("no %s in %s", want, text)
 		}

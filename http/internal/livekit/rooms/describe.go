@@ -62,7 +62,7 @@ func (p Participant) Published() []room.Track {
 
 // Track describes one of its tracks.
 func (p Participant) Track(t room.Track) *lkpb.TrackInfo {
-	return livekit.Track{Endpoint: p.ID, ID: t.ID, Kind: t.Type, Metadata: t.Metadata, Muted: t.MutedBy != ""}.Info()
+	return livekit.Track{Endpoint: p.ID, ID: t.ID, Kind: t.Type, Codec: t.Codec, Metadata: t.Metadata, Muted: t.MutedBy != ""}.Info()
 }
 
 // Describe is livekit.Room with the counts, where NumParticipants omits dependent ones.
