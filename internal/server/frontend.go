@@ -173,10 +173,7 @@ func (f *frontend) count(e room.Event) {
 
 // collectors are the metrics of the frontend.
 func (f *frontend) collectors() []prometheus.Collector {
-	list := []prometheus.Collector{f.meter, f.traffic, budgetMetrics{f.sockets, f.media}}
-	if f.egress != nil {
-		list = append(list, f.egressCollector())
-	}
+	list := []prometheus.Collector{f.meter, f.traffic, budgetMetrics{f.sockets, f.media}, f.egressCollector()}
 	if f.telephony != nil {
 		list = append(list, f.telephony.Collectors()...)
 	}

@@ -48,7 +48,12 @@ func (f *frontend) reportProgress(p component.Progress) {
 
 func (f *frontend) egressCollector() prometheus.Collector {
 	failed := prometheus.CounterOpts{Name: "fjord_livekit_egresses_failed_total", Help: "Egresses that have ended with EGRESS_FAILED"}
-	return prometheus.NewCounterFunc(failed, func() float64 { return float64(f.egress.Failed()) })
+	return prometheus.NewCounterFunc(failed, func() float64 {
+		if f.egress == nil { // every node has the series of the alerts
+			return 0
+		}
+		return float64(f.egress.Failed())
+	})
 }
 
 // egressStanding is a component.Standings.
