@@ -44,6 +44,8 @@ var (
 const (
 	// jump is the sudden change of delay that is taken for a jump of the source's timestamps.
 	jump = time.Second
+	// For doubtTime after a large rise of delay, a packet that is earlier than its place by disproof takes the rise back.
+	doubtTime, disproof = 3 * time.Second, 50 * time.Millisecond
 	// deadBand is the error that is left uncorrected, so that exact timestamps stay exact.
 	deadBand = 10 * time.Millisecond
 	// videoSlew is the rate at which video converges on its audio, in parts per million.
@@ -99,6 +101,8 @@ type Track struct {
 	reported  bool
 	sender    int64 // the sender's time minus the track's
 	last      int64 // the newest result of Time
+
+	doubtedUntil, offsetBefore int64 // see doubt
 }
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
@@ -132,7 +136,7 @@ func (t *Track) Absorb(jitter time.Duration) {
 func (t *Track) Restart() {
 	t.source.mu.Lock()
 	defer t.source.mu.Unlock()
-	t.begun, t.ticks, t.reported = false, 0, false
+	t.begun, t.ticks, t.reported, t.doubtedUntil = false, 0, false, 0
 }
 
 func (t *Track) nanos(ticks int64) int64 {
@@ -154,6 +158,7 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	position := t.nanos(t.ticks)
 	sample := p.Arrival - position
 	if paused := p.Sampled - position - t.sender; t.reported && p.Reported && paused > int64(jump/2) {
+		t.doubt()
 		t.offset += max(0, min(paused, sample-t.offset)) // the timestamps stood still
 	}
 	if t.reported = p.Reported; p.Reported {
@@ -167,9 +172,42 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	} else {
 		t.delay.add(sample, p.Arrival, t.largeRise())
 		t.slowest.add(sample, p.Arrival)
+		if t.delay.risen == p.Arrival {
+			t.doubt()
+		}
+		t.takeBack(sample)
 	}
 	t.steer(first, elapsed)
-	return sample-t.delay.floor <= int64(jump)
+	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp()
+}
+
+// doubt precedes a large rise of the offset. Its cause may have been a stall, which also holds back sender reports.
+func (t *Track) doubt() {
+	if t.arrival >= t.doubtedUntil {
+		t.offsetBefore = t.offset
+	}
+	t.doubtedUntil = t.arrival + int64(doubtTime)
+}
+
+// takeBack undoes as much of a doubted rise as a packet disproves. The slew would take minutes for that.
+// A conversation keeps its delay after a spike on purpose.
+func (t *Track) takeBack(sample int64) {
+	proven := max(sample, t.offsetBefore)
+	if t.arrival >= t.doubtedUntil || t.offset-proven < int64(disproof) || t.source.mode.spike > 0 {
+		return
+	}
+
+	t.offset = proven
+	if sample <= t.delay.floor {
+		t.delay, t.slowest = newDelay(sample, t.arrival), newRecentMax(sample, t.arrival)
+	}
+}
+
+// mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
+// node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
+// Live audio is played from its first packet on, so it cannot move back.
+func (t *Track) mayCatchUp() bool {
+	return t.arrival-t.opened < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
 }
 
 // ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
@@ -212,9 +250,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 		t.offset = goal + t.lead
 	case follows && time.Duration(goal-t.offset).Abs() > videoStep, !follows && goal-t.offset > int64(mode.slack):
 		t.offset = goal
-	case !t.audio && mode.jitter > 0 && t.arrival-t.opened < int64(riseWindow) && t.offset-goal > int64(deadBand):
-		// A track that comes from another node begins with the frames since its last keyframe. They
-		// arrive at once, and belong to the past.
+	case t.mayCatchUp() && t.offset-goal > int64(deadBand):
 		t.offset = goal
 	case mode.spike > 0: // without a dead band, which would remain as delay
 		t.offset = min(max(goal, t.offset-elapsed/1000*mode.slew/1000), goal+int64(mode.maxLead))

@@ -302,3 +302,44 @@ func TestVideoThatIsLateAloneKeepsItsPlace(t *testing.T) {
 		}
 	}
 }
+
+// Without audio to follow, only the later packets tell how old the first ones are.
+func TestRecordingPlacesAFirstBurstInThePast(t *testing.T) {
+	const zero, rate, burst = int64(time.Hour), 1000, 30
+	for _, audio := range []bool{true, false} {
+		track := NewSource(Recorded).NewTrack(audio, rate)
+		for n := 0; !track.Observe(Packet{Timestamp: uint32(n * 100), Arrival: zero + int64(max(0, n-burst))*int64(100*ms)}); {
+			n++
+		}
+
+		if age := time.Duration(zero - track.Time(0)); age != burst*100*ms {
+			t.Errorf("audio %v: the first packet is %v old", audio, age)
+		}
+	}
+}
+
+// A stall from 2 s to 10 s looks like other timestamps if its sender report is late too, or if its packets arrive in two bursts.
+func TestStallIsNotTakenForOtherTimestamps(t *testing.T) {
+	const zero = int64(time.Hour)
+	for name, stalled := range map[string]func(sent time.Duration) (arrival, sampled time.Duration){
+		"late report": func(sent time.Duration) (_, _ time.Duration) { return 10 * second, sent + 7*second },
+		"two bursts": func(sent time.Duration) (_, _ time.Duration) {
+			return step(3*second, 9500*ms, 10*second)(sent), sent
+		},
+	} {
+		for _, mode := range []Mode{Live, Recorded} {
+			track := NewSource(mode).NewTrack(true, 1000)
+			for sent := time.Duration(0); sent <= 11*second; sent += 20 * ms {
+				arrival, sampled := sent, sent
+				if sent > 2*second && sent < 10*second {
+					arrival, sampled = stalled(sent)
+				}
+				track.Observe(Packet{uint32(sent.Milliseconds()), zero + int64(arrival), zero + int64(sampled), true})
+			}
+
+			if late := time.Duration(track.Time(11_000)-zero) - 11*second; late.Abs() > 100*ms {
+				t.Errorf("%s, live %v: audio is %v late", name, mode == Live, late)
+			}
+		}
+	}
+}
