@@ -32,6 +32,8 @@ func TestWhenASubjectNeedsAnotherEgress(t *testing.T) {
 		covers  bool
 	}{
 		"runs":                    {output{Stage: component.Active}, 0, true},
+		"has lost its node":       {output{Stage: component.Active, Component: "c", Missing: after}, 0, true},
+		"has never started":       {output{Stage: component.Starting, Missing: after}, 0, false},
 		"ends with its source":    {output{Stage: component.Ending, Left: after}, 0, false},
 		"had no media":            {output{Stage: component.Ended, Left: after, Error: "no media", NoMedia: true}, 0, false},
 		"has failed":              {output{Stage: component.Ended, Left: after, Error: "full"}, 0, true},

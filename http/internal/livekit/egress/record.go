@@ -173,7 +173,7 @@ func (r record) at(kind string, now time.Time) output {
 	if !o.lost() {
 		return o
 	}
-	if kind != room.ComponentRTMP {
+	if kind != room.ComponentRTMP && o.Component != "" { // one that has never started has nothing to deliver
 		wait = lostFileWait
 	}
 	o.Stage, o.Left, o.Updated, o.Error = component.Ending, cmp.Or(o.Left, o.Missing), o.Missing, "the node that ran the egress has not reported its end"
