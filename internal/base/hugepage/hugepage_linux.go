@@ -3,12 +3,15 @@ package hugepage
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/fjord-media/fjord/internal/base/machine"
 )
 
 const (
@@ -29,7 +32,7 @@ const (
 
 // Run works until ctx ends, whenever the process forwards media. It returns at once where it has nothing to do.
 func Run(ctx context.Context, forwards func() bool) error {
-	setting, _ := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled") // missing: there are none
+	setting, _ := fs.ReadFile(machine.From(ctx).Root(), "sys/kernel/mm/transparent_hugepage/enabled") // missing: there are none
 	if !strings.Contains(string(setting), "[madvise]") || os.Getpagesize() != pageSize {
 		return nil
 	}
