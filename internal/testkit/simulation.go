@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -22,9 +23,10 @@ import (
 var simulation atomic.Pointer[simulationState]
 
 type simulationState struct {
-	program  Program
-	local    *Host // stands for this machine
-	lastPort atomic.Int32
+	program   Program
+	local     *Host // stands for this machine
+	lastPort  atomic.Int32
+	requester atomic.Pointer[Host] // see CarryRequests
 }
 
 const (
@@ -64,11 +66,26 @@ func SimulateFrom(t *testing.T, begin time.Time, fjord Program, test func(*testi
 		tick()
 		state.local = newSimulatedLab(t).AddHost("10.77.0.100/24")
 		transport := http.DefaultTransport
-		http.DefaultTransport = httpClient(nil).Transport       //nolint:reassign // so that no client reaches the real network
+		http.DefaultTransport = state.transport()               //nolint:reassign // so that no client reaches the real network
 		t.Cleanup(func() { http.DefaultTransport = transport }) //nolint:reassign // as before
 		test(t)
 	})
 }
+
+// transport dials from the machine of a request's context, so that a node's faults also hit its uploads.
+func (s *simulationState) transport() http.RoundTripper {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if process, ok := machine.From(ctx).(*simnet.Process); ok {
+			return process.Dial(ctx, &net.Dialer{}, network, address)
+		}
+		return cmp.Or(s.requester.Load(), s.local).Dial(ctx, network, address)
+	}
+	return &http.Transport{DialContext: dial, DisableKeepAlives: true, DisableCompression: true}
+}
+
+// CarryRequests makes a simulated host the origin of the HTTP requests whose context has no machine, such as a node's
+// test of a bucket. They otherwise come from ThisMachine, which reaches no Lab.
+func (h *Host) CarryRequests() { simulation.Load().requester.Store(h) }
 
 // watchProgress ends the process, with the stacks of all goroutines, if simulated time stops.
 func watchProgress(test string, ticks *atomic.Int64) (stop func()) {

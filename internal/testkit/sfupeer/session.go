@@ -301,7 +301,7 @@ func (s *Session) join(address string) error {
 		for _, o := range s.sources {
 			sources = append(sources, &Source{
 				ID: o.ID, Metadata: o.Metadata, Device: o.Device, Kind: o.Kind, Codec: o.Codec, RIDs: o.RIDs,
-				Interval: o.Interval, Packets: o.Packets, Size: o.Size, Level: o.Level,
+				Interval: o.Interval, Packets: o.Packets, Size: o.Size, Level: o.Level, Video: o.Video,
 			})
 		}
 	}

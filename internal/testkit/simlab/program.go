@@ -74,10 +74,10 @@ func usesRealNetwork(cfg config.Config) string {
 		return "a list or a name as the media address"
 	case cfg.WebRTC.TurnTLSPort != 0, cfg.WebRTC.TurnSharedPort != 0:
 		return "TURN over TLS"
-	case uses("hls"), uses("rtsp"):
-		return "hls or rtsp in FJ_COMPONENTS_USED"
-	case (uses("recording") || uses("rtmp")) && cfg.FFmpeg != "off": // without ffmpeg, rtmp refuses every stream
-		return "recording or rtmp in FJ_COMPONENTS_USED without FJ_FFMPEG=off"
+	case uses("rtsp"):
+		return "rtsp in FJ_COMPONENTS_USED"
+	case (uses("hls") || uses("recording") || uses("rtmp")) && cfg.FFmpeg != "off": // without ffmpeg, rtmp refuses every stream
+		return "hls, recording or rtmp in FJ_COMPONENTS_USED without FJ_FFMPEG=off"
 	case uses("recording") && cfg.S3.Used():
 		return "FJ_S3_BUCKET"
 	}

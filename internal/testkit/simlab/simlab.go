@@ -69,7 +69,7 @@ func Seeds(t *testing.T, short, long int, pinned ...uint64) iter.Seq[uint64] {
 	}
 }
 
-// searchTime is the real time that the long form of a random test gets. The four of make soak end before its benchmarks.
+// searchTime is the real time that the long form of a random test gets. Those of make soak end before its benchmarks.
 const searchTime = 15 * time.Minute
 
 // OutOfTime returns a function that says whether the long form of a random test should end. Seeds that FJORD_SEED

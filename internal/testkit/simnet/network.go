@@ -45,6 +45,7 @@ type Host struct {
 
 	network          *Network
 	rules            []rule
+	watch            func(Packet, time.Time)
 	ports            map[port]any // *listener or *UDPConn
 	lastPort         uint16
 	diskUsed         uint64
@@ -90,6 +91,14 @@ func (h *Host) ClearRules() {
 	h.network.mu.Lock()
 	defer h.network.mu.Unlock()
 	h.rules = nil
+}
+
+// Watch calls arrives when a packet leaves that will reach this host, with the time at which it will.
+// That function must not use the network.
+func (h *Host) Watch(arrives func(p Packet, at time.Time)) {
+	h.network.mu.Lock()
+	defer h.network.mu.Unlock()
+	h.watch = arrives
 }
 
 // SetLink changes the direction from this host to another.
@@ -172,6 +181,9 @@ func (h *Host) transmit(to *Host, p Packet) (time.Time, outcome) {
 	}
 	if l.stalledUntil.After(now) {
 		now = l.stalledUntil
+	}
+	if to.watch != nil {
+		to.watch(p, now.Add(takes))
 	}
 	return now.Add(takes), delivered
 }

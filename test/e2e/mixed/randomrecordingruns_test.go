@@ -1,0 +1,215 @@
+package mixed
+
+// An egress of TestRandomRecordings has received a mark if the network has brought that to a node in time, while the
+// node's log says that the egress ran there. Neither depends on the results that the test checks.
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/marks"
+	"github.com/fjord-media/fjord/internal/testkit/simnet"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
+)
+
+// markTransit is the longest time in which a mark reaches a node, unless a pause holds it back.
+const markTransit = 50 * time.Millisecond
+
+// sentMark is a mark with its fate.
+type sentMark struct {
+	marks.Mark
+	peer        string
+	publication int64           // counts the peer's connections, each of which publishes its tracks anew
+	first, last []*spanlab.Node // that its first and its last packet have reached
+}
+
+// traffic follows the marks through the network.
+type traffic struct {
+	mu   sync.Mutex
+	sent []sentMark
+}
+
+func (tr *traffic) send(m sentMark) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	tr.sent = append(tr.sent, m)
+}
+
+// watch knows the encrypted marks by their size and their time, from a speaker or from another node.
+func (tr *traffic) watch(n *spanlab.Node) {
+	n.Host.Simulated.Watch(func(p simnet.Packet, at time.Time) {
+		tr.mu.Lock()
+		defer tr.mu.Unlock()
+		for i := len(tr.sent) - 1; p.UDP && i >= 0 && at.Sub(tr.sent[i].At) < marks.PacketTime+markTransit; i-- {
+			m := &tr.sent[i]
+			age := at.Sub(m.At)
+			if m.Fits(p.Size) && age < markTransit {
+				m.first = append(m.first, n)
+			}
+			if m.Fits(p.Size) && (m.Video || age >= marks.PacketTime) {
+				m.last = append(m.last, n)
+			}
+		}
+	})
+}
+
+func (tr *traffic) all() []sentMark {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return slices.Clone(tr.sent)
+}
+
+// nodeLife is a node from one start to its exit.
+type nodeLife struct {
+	node    *spanlab.Node
+	process *testkit.Fjord
+	killed  time.Time
+
+	read  int // bytes of its log
+	lines []logLine
+}
+
+type logLine struct {
+	Time              time.Time
+	Severity, Message string
+	Metadata          map[string]any
+}
+
+func (l logLine) text(name string) string {
+	text, _ := l.Metadata[name].(string)
+	return text
+}
+
+func (l *nodeLife) log() []logLine {
+	text := l.process.Log()
+	for line := range strings.Lines(text[l.read:]) {
+		var parsed logLine
+		if json.Unmarshal([]byte(line), &parsed) == nil {
+			l.lines = append(l.lines, parsed)
+		}
+	}
+	l.read = len(text)
+	return l.lines
+}
+
+// componentRun is the time for which a node has run a component.
+type componentRun struct {
+	life            *nodeLife
+	room, component string
+	from, until     time.Time // until is zero while it runs
+	moved           bool      // it has handed the component over
+}
+
+var (
+	runBegins = regexp.MustCompile(`^Added component "(.*?)"`)
+	runEnds   = regexp.MustCompile(`^(?:Removed c|Suspended c|C)omponent "(.*?)"`)
+	roomEnds  = regexp.MustCompile(`^(Deleted room|Process .* is down)`)
+)
+
+func (l *nodeLife) runs() (runs []componentRun) {
+	end := func(at time.Time, moved bool, ends func(componentRun) bool) {
+		for i, r := range runs {
+			if r.until.IsZero() && ends(r) {
+				runs[i].until, runs[i].moved = at, moved
+			}
+		}
+	}
+
+	var last time.Time
+	for _, line := range l.log() {
+		if id := runBegins.FindStringSubmatch(line.Message); id != nil {
+			runs = append(runs, componentRun{life: l, room: line.text("room_id"), component: id[1], from: line.Time})
+		} else if id := runEnds.FindStringSubmatch(line.Message); id != nil {
+			end(line.Time, strings.HasPrefix(line.Message, "Suspended"), func(r componentRun) bool { return r.component == id[1] })
+		} else if roomEnds.MatchString(line.Message) {
+			end(line.Time, false, func(r componentRun) bool { return r.room == line.text("room_id") })
+		}
+		last = line.Time
+	}
+
+	if !l.killed.IsZero() {
+		last = l.killed
+	}
+	end(last, false, func(componentRun) bool { return l.process.Exited() })
+	return runs
+}
+
+func (h *recordedCalls) runs() (runs []componentRun) {
+	for _, l := range h.lives {
+		runs = append(runs, l.runs()...)
+	}
+	slices.SortStableFunc(runs, func(a, b componentRun) int { return a.from.Compare(b.from) })
+	return runs
+}
+
+// recorderOf is the node of a room's newest run, or nil.
+func (h *recordedCalls) recorderOf(room string) *spanlab.Node {
+	for _, r := range slices.Backward(h.runs()) {
+		if r.room == room && r.until.IsZero() {
+			return r.life.node
+		}
+	}
+	return nil
+}
+
+// runsOf are those of an egress with one output, in the order of their starts.
+func (h *recordedCalls) runsOf(egress string) []componentRun {
+	var component string
+	for _, l := range h.lives {
+		for _, line := range l.log() {
+			if line.Message == "Started an output of an egress" && line.text("egress_id") == egress {
+				component = line.text("component_id")
+			}
+		}
+	}
+	return slices.DeleteFunc(h.runs(), func(r componentRun) bool { return r.component != component })
+}
+
+// received reports whether some runs have received a mark. A kill may lose what is younger than unsaved.
+func received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
+	// A run subscribes after its start, and a mark lasts for a while. There is no such margin within a move.
+	const starting, ending = 500 * time.Millisecond, 200 * time.Millisecond
+
+	lost := slices.ContainsFunc(runs, func(r componentRun) bool {
+		killed := r.life.killed
+		return killed.After(m.At) && killed.Sub(m.At) < unsaved && r.until.After(m.At)
+	})
+	return !lost && slices.ContainsFunc(runs, func(r componentRun) bool {
+		hasBegun := m.At.After(r.from.Add(starting))
+		lasts := r.until.IsZero() || m.At.Before(r.until.Add(-ending)) || (r.moved && m.At.Before(r.until))
+		return hasBegun && lasts && slices.Contains(m.first, r.life.node) && slices.Contains(m.last, r.life.node)
+	})
+}
+
+// unwanted reports whether a speaker's own node may have dropped a mark, because the speaker's session had ended
+// there, or because the end of a mute was still on its way.
+func (h *recordedCalls) unwanted(m sentMark) bool {
+	speakers := slices.Concat(h.rooms[0].speakers[:], h.rooms[1].speakers[:])
+	for _, unmute := range speakers[m.Speaker].unmutes {
+		isHeld := func(stall [2]time.Time) bool {
+			return unmute.After(stall[0]) && m.At.After(unmute) && m.At.Before(stall[1])
+		}
+		if !m.Video && slices.ContainsFunc(h.stalls, isHeld) {
+			return true
+		}
+	}
+
+	connected := false
+	for _, l := range h.lives {
+		for _, line := range l.lines {
+			switch {
+			case l.node != m.first[0], line.Time.After(m.At.Add(marks.Tolerance)), line.text("peer_id") != m.peer:
+			case line.Message == "peer left":
+				connected = false
+			case strings.HasSuffix(line.Message, `" connected`) && line.Time.Before(m.At):
+				connected = true
+			}
+		}
+	}
+	return !connected
+}
