@@ -66,10 +66,7 @@ func (r *recording) watchClock(ctx context.Context) error {
 		case <-tick.C:
 		}
 
-		if stall := time.Since(last) - clockPeriod; stall >= minStall {
-			from := meetingfile.TimeText(r.clockAt(r.clock.at + int64(last.Sub(r.clock.opened))).Start)
-			r.seat.NoteLoss("stall", fmt.Errorf("the node stood still for %s from %s, so media may be missing", stall.Round(time.Second), from))
-		}
+		r.noteStall(last.Add(clockPeriod))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -80,5 +77,13 @@ func (r *recording) watchClock(ctx context.Context) error {
 			close(r.clockJumps)
 			return nil
 		}
+	}
+}
+
+// noteStall takes the time at which this goroutine should have run.
+func (r *recording) noteStall(due time.Time) {
+	if stall := time.Since(due); stall >= minStall {
+		from := meetingfile.TimeText(r.clockAt(r.clock.at + int64(due.Sub(r.clock.opened))).Start)
+		r.seat.NoteLoss("stall", fmt.Errorf("the node stood still for %s from %s, so media may be missing", stall.Round(time.Second), from))
 	}
 }
