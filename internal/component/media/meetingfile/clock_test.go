@@ -298,3 +298,37 @@ func TestCopiedVideoBeginsAtItsFullSize(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidTimeCountsAsNone(t *testing.T) {
+	t.Parallel()
+	data := clip(t, 0, "160x90", "libopus")
+	_, r := join(t, Options{Ogg: true}, withClock(t, data, run(0)), withClock(t, data, mediafile.Clock{Start: -noon, Since: -noon}))
+	if got := r.Files[0].Duration.Seconds(); math.Abs(got-6) > 0.1 {
+		t.Errorf("the file has %.2f s", got)
+	}
+}
+
+func TestSourcesWithoutMediaGiveNoFile(t *testing.T) {
+	if names, r, err := joinAll(t, Options{}, sourceOf(nil)); err != nil || len(names)+len(r.Files) > 0 {
+		t.Errorf("%q, %+v: %v", names, r, err)
+	}
+}
+
+func TestCodecDecidesTheContainer(t *testing.T) {
+	for entry, want := range map[string]string{"avc1": "", "hvc1": "", "hev1": "", "vp08": "VP8", "vp09": "VP9", "av01": "AV1"} {
+		if got := webmCodec(header{video: append(make([]byte, 20), entry...)}); got != want {
+			t.Errorf("%s is %q in WebM, want %q", entry, got, want)
+		}
+	}
+}
+
+// A shared screen may send no frame for the whole piece.
+func TestPieceBeginsWithTheHeldFrame(t *testing.T) {
+	e := entry{from: 100}
+	if due := e.pass([]sample{{at: 0, key: true}, {at: 10, key: true}, {at: 20}}, false); len(due) > 0 {
+		t.Errorf("before the piece: %+v", due)
+	}
+	if due := e.pass([]sample{{at: 30}}, true); len(due) != 3 || !due[0].key || due[0].at != 100 || due[2].at != 100 {
+		t.Errorf("with its first audio: %+v", due)
+	}
+}

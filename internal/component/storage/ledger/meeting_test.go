@@ -24,6 +24,8 @@ type disks struct {
 	full      bool
 	jobs      []Job // of Deliver
 	further   []File
+	deliverer *node
+	damaged   string // a part
 	// pending has the outcomes of deliveries while the bucket hangs.
 	hangs   bool
 	pending []func()
@@ -37,7 +39,7 @@ type joiner struct {
 
 func (j joiner) Join(_ context.Context, job Job) (r Result, err error) {
 	for _, p := range job.Parts {
-		if slices.Contains(job.Joined, p.Name) {
+		if slices.Contains(job.Joined, p.Name) || p.Name == j.damaged {
 			continue
 		}
 		if at := j.composed[p.Name]; at == nil {
@@ -61,7 +63,7 @@ func (j joiner) Join(_ context.Context, job Job) (r Result, err error) {
 }
 
 func (j joiner) Deliver(job Job) {
-	j.delivered, j.jobs = j.written, append(j.jobs, job)
+	j.delivered, j.jobs, j.deliverer = j.written, append(j.jobs, job), j.node
 	for _, f := range append([]File{{Name: "file"}}, job.Further...) {
 		settle := func() {
 			j.node.Settle(store.Outcome{Room: "r", Component: "c", Kind: MeetingKind, Location: f.Name, File: f.Name, Key: "key"})

@@ -39,6 +39,10 @@ func (d *disks) expectWhole(t *testing.T) {
 		t.Errorf("delivered %q by %+v with %+v; on disk %v", d.delivered, job, last, d.composed)
 	}
 
+	if d.deliverer != d.nodes[1] {
+		t.Errorf("node %s has delivered it, and not the successor", d.deliverer.name)
+	}
+
 	deliveries := len(d.jobs)
 	if d.pass(2 * missingWait); len(d.jobs) != deliveries || d.nodes[0].entries["c"].Meeting != nil || d.nodes[1].entries["c"].Meeting != nil {
 		t.Errorf("it has not ended: %+v", d.jobs[deliveries:])
@@ -136,6 +140,53 @@ func TestWholeFileReplacesThePartialOneInDoubt(t *testing.T) {
 			t.Errorf("%+v", d.jobs)
 		}
 	})
+}
+
+func TestPartialFileIsReportedAlthoughItsNodeReturnsDuringTheUpload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisks(t)
+		a, b := d.nodes[0], d.nodes[1]
+		end := a.begin(true)
+		d.composed["part_0"], a.down, d.hangs = a, true, true
+		d.record(b, false)
+		d.pass(continueWait)
+
+		a.down, d.hangs = false, false
+		end()
+		d.pass(period)
+		d.pending[0]()
+		d.pass(period)
+		d.expect(t, "retrying, file of 2 to hook")
+	})
+}
+
+// The first part never settles, so the join is overdue. Another one would not repair the second.
+func TestDamagedPartIsNotMissed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisks(t)
+		a, b := d.nodes[0], d.nodes[1]
+		a.begin(true)
+		a.open, d.composed["part_0"], d.damaged, d.full = 0, a, "part_1", true
+		d.record(b, false)
+		d.pass(continueWait)
+
+		d.full = false
+		time.Sleep(missingWait)
+		d.pass(period)
+		if d.pass(period); len(d.jobs) != 1 || len(b.entries["c"].Missed) > 0 {
+			t.Errorf("%+v", d.jobs)
+		}
+	})
+}
+
+func TestOnlyAComposedFileReopensARecording(t *testing.T) {
+	m := Manifest{Reported: true, Last: "1", Covered: 1, Parts: []Part{{Name: "1", Composed: true}, {Name: "2"}, {Name: "3", Empty: true}}}
+	if !m.closed() {
+		t.Errorf("%+v is open", m)
+	}
+	if m.Parts[1].Composed = true; m.closed() || m.finalPart() != "2" {
+		t.Errorf("%+v ends with %q", m, m.finalPart())
+	}
 }
 
 func TestNotificationWaitsForFurtherFiles(t *testing.T) {
