@@ -215,10 +215,10 @@ func (e *egress) open(orderly bool) (err error) {
 		}
 	}
 
-	e.mu.Lock()
-	e.ownFirst, e.state.Folder = e.state.Next, name
-	e.save()
-	e.mu.Unlock()
+	e.change(func(st *egressState) {
+		e.ownFirst, st.Folder = st.Next, name
+		e.save()
+	})
 
 	// If this run has no segment, the manifest still lets its conclusion end the playlists.
 	e.problems.Report("write", e.writeManifest())

@@ -66,6 +66,7 @@ func (c *catalog) current() egressState {
 	return c.state
 }
 
+// change calls do with c.mu held.
 func (c *catalog) change(do func(*egressState)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -49,10 +49,10 @@ func readReceipt(text string) (r receipt) {
 
 // leave keeps the directory until the next run has collected it. If none follows, it ends the playlists.
 func (e *egress) leave() {
-	e.mu.Lock()
-	e.ended = true
-	e.save()
-	e.mu.Unlock()
+	e.change(func(*egressState) {
+		e.ended = true
+		e.save()
+	})
 
 	if err := e.writeManifest(); err != nil {
 		e.seat.Log().Warn("The next run of an egress may lack segments", "reason", err)
@@ -67,24 +67,32 @@ func (e *egress) leave() {
 func (p *publisher) finish(cause error) {
 	succeeded := p.yielded || succeeds(p.runs.standing(context.Background(), p.tag, false), p.current().Claim)
 
-	p.mu.Lock()
-	p.ended = true
-	p.state.Problem = component.JoinProblems(p.earlier, p.seat.Problem().Past)
-	line, _ := p.arrange()
-	if len(line) > 0 && cause != nil { // what is stored plays
-		p.state.Problem, cause = component.JoinProblems(cause.Error(), p.state.Problem), nil
-	}
-	ending := p.result(component.Ending, line)
-	ending.Problem = p.state.Problem
-	p.mu.Unlock()
-
+	ending, failure := p.ending(cause)
 	if !succeeded {
 		p.Progress.Report(p.options, ending)
 	}
 	_ = p.writeManifest() // on a full disk, the conclusion still has it in memory
 
 	c := &conclusion{segmentStore: p.segments, full: p.full, live: p.live, wasIdle: p.unsure || p.isIdle(p.storedAt)}
-	p.upload.Conclude(c.attempt, false, cause)
+	p.upload.Conclude(c.attempt, false, failure)
+}
+
+// ending ends the run. Its cause is a failure only if there is no segment, because what is stored plays.
+func (e *egress) ending(cause error) (p component.Progress, failure error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ended, e.state.Problem = true, component.JoinProblems(e.earlier, e.seat.Problem().Past)
+
+	line, _ := e.arrange()
+	if len(line) == 0 {
+		failure = cause
+	} else if cause != nil {
+		e.state.Problem = component.JoinProblems(cause.Error(), e.state.Problem)
+	}
+
+	p = e.result(component.Ending, line)
+	p.Problem = e.state.Problem
+	return p, failure
 }
 
 // ReportOutcome reports the end of an egress for an outcome of store.KindSegments, or the delay of its end.

@@ -39,9 +39,8 @@ type segmentWriter struct {
 func (w *segmentWriter) open(p *splicer) {
 	w.disk = newDisk(archive{folder: w.upload.Folder()}, func(error) {}) // end has the errors
 
-	w.mu.Lock()
-	end := w.mediaEnd()
-	w.mu.Unlock()
+	var end int64
+	w.change(func(*egressState) { end = w.mediaEnd() })
 
 	// That end is in the past, whatever the other node's clock says.
 	from := int64(min(time.UnixMilli(end).Sub(w.origin), time.Since(w.origin)))
