@@ -15,7 +15,7 @@ var exampleValues = []string{
 
 const exampleWebhookKey = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 
-const randomSecret = "the output of `openssl rand -hex 32`" //nolint:gosec // advice
+const randomSecret = "the output of `openssl rand -hex 32`"
 
 // IsExample reports whether anyone can know a secret. It also recognizes a recipe's command that no shell has run.
 func (s Secret) IsExample() bool {

@@ -75,7 +75,7 @@ func (k Kind) checkEgress(o component.Options) (map[string]any, error) {
 	return properties, err
 }
 
-func (k Kind) checkNewEgress(ctx context.Context, o component.Options) error {
+func (k Kind) checkNewEgress(o component.Options) error {
 	if err := k.Uploads.CheckNew("s3", o["s3"]); err != nil || !ComposesForEgress(o) {
 		return err
 	}

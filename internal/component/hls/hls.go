@@ -66,9 +66,9 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 }
 
 // CheckNew is for component.Admit.
-func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
+func (k Kind) CheckNew(_ context.Context, o component.Options) error {
 	if isEgress(o) {
-		return k.checkNewEgress(ctx, o)
+		return k.checkNewEgress(o)
 	}
 	return k.Uploads.CheckNew("s3", o["s3"])
 }

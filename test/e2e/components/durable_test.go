@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -90,12 +91,21 @@ func frames(t *testing.T, name string) int {
 	return strings.Count(tool(t, "ffmpeg", "-i", name, "-vsync", "passthrough", "-enc_time_base", "1:90000", "-f", "framecrc", "-"), "\n0,")
 }
 
+// endingRooms adds the setting with which rooms, and so their recordings, end with the process.
+func endingRooms(env map[string]string) map[string]string {
+	all := map[string]string{"FJ_RESTART_IN_PLACE": "false"}
+	maps.Copy(all, env)
+	return all
+}
+
 // TestNoRecordingIsLost records 20 sessions under five room IDs, while the store fails at random
 // and the node is stopped, killed, drained and given a new key.
 func TestNoRecordingIsLost(t *testing.T) {
 	t.Parallel()
-	testkit.NeedTools(t, "erl")
-	cam, bucket, n := camera.Start(t, camera.Options{Sound: "libopus", GOP: 15}), startUnreliable(t, 30), start(t)
+	testkit.NeedTools(t, "erl", "ffmpeg", "ffprobe")
+	cam, bucket := camera.Start(t, camera.Options{Sound: "libopus", GOP: 15}), startUnreliable(t, 30)
+	n := &node{t: t, resources: t.TempDir(), env: endingRooms(nil)}
+	n.restart()
 	s3 := credentials(&bucket.Bucket, testkit.BucketSecret)
 	rooms := []struct {
 		id, kind string
@@ -141,7 +151,7 @@ func TestNoRecordingIsLost(t *testing.T) {
 			testkit.Within(t, limit, "a few seconds are in "+folder, func() bool { return n.mediaBytes(folder) > before+200_000 })
 		}
 		round.end()
-		n.env = round.env
+		n.env = endingRooms(round.env)
 		n.restart()
 	}
 	bucket.fail(0)
@@ -200,7 +210,7 @@ func lastSegment(dir, name string) bool {
 func TestDrainUploads(t *testing.T) {
 	t.Parallel()
 	cam, bucket := camera.Start(t, camera.Options{Sound: "libopus", GOP: 15}), startUnreliable(t, 1)
-	n := &node{t: t, resources: t.TempDir(), env: map[string]string{"FJ_DRAIN_TIMEOUT": "1", "FJ_SECRET_KEY_BASE": ""}}
+	n := &node{t: t, resources: t.TempDir(), env: endingRooms(map[string]string{"FJ_DRAIN_TIMEOUT": "1", "FJ_SECRET_KEY_BASE": ""})}
 	n.restart()
 	s3 := credentials(&bucket.Bucket, testkit.BucketSecret)
 	record := func(id string) {
