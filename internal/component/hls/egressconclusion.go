@@ -168,29 +168,39 @@ func (c *conclusion) storeRequested(ctx context.Context) error {
 		return fmt.Errorf("upload %s: %w", key, err)
 	}
 
-	if err := c.endLive(ctx); err != nil {
+	live, err := c.endLive(ctx)
+	if err != nil {
 		return err
 	}
-	c.describe(line, key, c.names().Live, notes...)
+	c.describe(line, key, live, notes...)
 	c.addFile(line, key, component.File{Size: c.state.Size})
 	return nil
 }
 
-// endLive leaves a live playlist that is another's, or that the store does not let it replace.
-func (c *conclusion) endLive(ctx context.Context) error {
+// endLive returns the key of the live playlist with its end, or "" if that belongs to another run.
+func (c *conclusion) endLive(ctx context.Context) (key string, _ error) {
 	names := c.names()
 	listed := c.list.only(func(e entry) bool { return e.stored && !e.skipped })
 	if names.Live == "" || len(listed) == 0 {
-		return nil
+		return "", nil
 	}
 
 	_, omitted := c.listed()
 	c.live.entitled, c.live.doubted = true, true
-	err := c.replace(ctx, &c.live, names.Live, names.liveText(listed, omitted, true))
-	if err == nil || store.Refused(err) || errors.Is(err, errSucceeded) {
-		return nil
+	key, text := names.Live, names.liveText(listed, omitted, true)
+	err := c.replace(ctx, &c.live, key, text)
+	if store.Refused(err) {
+		key = names.secondKey(key)
+		err = c.sendNew(ctx, store.Object{Key: key, Data: text}, true)
 	}
-	return fmt.Errorf("upload %s: %w", names.Live, err)
+
+	switch {
+	case errors.Is(err, errSucceeded):
+		return "", nil
+	case err != nil:
+		return "", fmt.Errorf("upload %s: %w", key, err)
+	}
+	return key, nil
 }
 
 // storeBeside ends the egress without touching a requested name.
@@ -235,7 +245,7 @@ func (c *conclusion) storeSucceeded(ctx context.Context, standing component.Stan
 		if err != nil && !store.Refused(err) && !errors.Is(err, errSucceeded) {
 			return fmt.Errorf("upload %s: %w", names.Playlist, err)
 		}
-		if err := c.endLive(ctx); err != nil {
+		if _, err := c.endLive(ctx); err != nil {
 			return err
 		}
 		if err == nil && isElsewhere {

@@ -227,6 +227,7 @@ func TestStoreThatRefusesReplacementsGetsEverySegment(t *testing.T) {
 
 			last := l.end()
 			l.expect(last.Location, want)
+			l.expect(last.LiveLocation, want)
 			if last.Err != nil || last.Problem != "the playlist has another name, because "+errRefused.Error() {
 				t.Errorf("%+v: %+v", p, last)
 			}
