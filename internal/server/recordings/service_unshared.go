@@ -24,7 +24,7 @@ func (s *Service) newDisk() *diskcopy.Disk {
 		Root: s.opts.Config.ResourcesBasePath, Sources: filepath.Join(s.opts.Config.ResourcesBasePath, SourcesFolder), Address: s.opts.Config.Host, Space: s.spaceForCopies,
 		Library: s.Library, Archive: s.Archive, Cluster: s.opts.Nodes, Draining: s.opts.Draining, Group: s.opts.Group, Logger: s.main,
 	}
-	s.Archive.Own.OpenAny = d.Open
+	s.Archive.Own.OpenAny, s.Archive.Own.Digest = d.Open, d.StreamDigest
 	d.Clean()
 	return d
 }

@@ -46,11 +46,32 @@ func TestNodesThatFailNoDeletion(t *testing.T) {
 	archive.Down = func() []string { return []string{"d"} }
 	expect(t, "forced, and not found", archive.Delete(t.Context(), "r", "1", true), fs.ErrNotExist)
 
-	a.stream("r")
-	archive.Spanning = false
-	expect(t, "a stream that only one node has", archive.DeleteStream(t.Context(), "r", false), nil)
-
 	a.record("r", "1", 1, Finished)
 	archive.Removed = func(node string) bool { return node == "d" }
 	expect(t, "a node that has left for good", archive.Delete(t.Context(), "r", "1", false), nil)
+}
+
+func TestDeletionOfACopiedStreamWithoutSpanning(t *testing.T) {
+	for _, routed := range []bool{false, true} {
+		archive, a, b, c, _ := threeNodes(t)
+		for n, digest := range map[*testNode]string{a: "copied", b: "unrelated", c: "copied"} {
+			n.Digest = func(string) string { return digest }
+			n.stream("r")
+			n.stream("forced")
+		}
+		archive.Own, archive.Spanning, archive.Routed = a.Node, false, routed
+
+		c.err = nodes.ErrSilent
+		expect(t, "while the copy's node is silent", archive.DeleteStream(t.Context(), "r", false), ErrNodeFailed)
+		expect(t, "forced", archive.DeleteStream(t.Context(), "forced", true), nil)
+		if !a.hasStream("r") || a.hasStream("forced") || !b.hasStream("forced") {
+			t.Errorf("routed: %t; the wrong streams are deleted while a node is silent", routed)
+		}
+
+		c.err = nil
+		expect(t, "after its return", archive.DeleteStream(t.Context(), "r", false), nil)
+		if a.hasStream("r") || c.hasStream("r") || !b.hasStream("r") {
+			t.Errorf("routed: %t; a, b and c have the stream: %t, %t, %t", routed, a.hasStream("r"), b.hasStream("r"), c.hasStream("r"))
+		}
+	}
 }

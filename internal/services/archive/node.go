@@ -38,6 +38,8 @@ type Node struct {
 	Pending func(folder string) bool // whether a folder waits for its upload; nil: none does
 	// OpenAny opens any file of a part or, without one, of a stream, for a copy. nil: none is copied.
 	OpenAny func(room, part, name string) (*os.File, error)
+	// Digest is equal for a room's stream and its copies; nil or "": unknown.
+	Digest func(room string) string
 }
 
 // Requests between nodes. Their names and fields are shared with other releases.
@@ -56,8 +58,9 @@ type request struct {
 	Part   string `json:"part,omitempty"` // "": the room's persistent stream
 	Name   string `json:"name,omitempty"`
 	Force  bool   `json:"force,omitempty"`
-	Whole  bool   `json:"whole,omitempty"` // list recordings with their parts, not directories
-	Any    bool   `json:"any,omitempty"`   // the file is opened with OpenAny
+	Whole  bool   `json:"whole,omitempty"`  // list recordings with their parts, not directories
+	Any    bool   `json:"any,omitempty"`    // the file is opened with OpenAny
+	Digest bool   `json:"digest,omitempty"` // the status of a stream has it
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
@@ -107,6 +110,7 @@ type status struct {
 	State   State  `json:"state"` // "": nothing
 	Address string `json:"address"`
 	Earlier bool   `json:"earlier,omitempty"` // it serves a stream's recording as it was before
+	Digest  string `json:"digest,omitempty"`  // see Node
 }
 
 // stored reports whether the node has it, and no longer writes it.
@@ -125,7 +129,11 @@ func (s status) refusal(force bool) error {
 
 func (n *Node) status(r request) (status, error) {
 	if r.Part == "" {
-		return status{n.streamState(r.Room), n.Address, n.Earlier != nil && n.Earlier(r.Room)}, nil
+		s := status{State: n.streamState(r.Room), Address: n.Address, Earlier: n.Earlier != nil && n.Earlier(r.Room)}
+		if r.Digest && n.Digest != nil {
+			s.Digest = n.Digest(r.Room)
+		}
+		return s, nil
 	}
 	found, err := n.describe(r.Room, r.Part)
 	if err != nil || found.State == "" {

@@ -136,6 +136,15 @@ func digest(files []File) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
+// StreamDigest implements archive.Node.Digest.
+func (d *Disk) StreamDigest(room string) string {
+	files, err := readFiles(d.directory(room, ""))
+	if err != nil || len(files) == 0 {
+		return ""
+	}
+	return digest(files)
+}
+
 func checksum(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {

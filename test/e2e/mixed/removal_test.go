@@ -153,7 +153,7 @@ func TestRemovalWhoseTargetIsLost(t *testing.T) {
 
 		respondsWith(t, leaving, http.MethodDelete, "/drain", "", http.StatusNoContent, "")
 		reaches(`"state":"none"`)
-		for _, status := range []int{http.StatusNoContent, http.StatusNoContent, http.StatusNotFound} { // its own, then the other node's
+		for _, status := range []int{http.StatusNoContent, http.StatusNotFound} { // the first deletes the other node's copy too
 			respondsWith(t, target, http.MethodDelete, "/recording/s", "", status, "")
 		}
 	})
