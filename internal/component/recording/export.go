@@ -25,7 +25,7 @@ const (
 	exportList = "exports.txt"
 )
 
-// export links a file of a part below ExportFolder. It replaces an earlier file, as an upload does.
+// export links a file of a part below ExportFolder. It replaces an earlier file, so see exportKey.
 func (l *Library) export(f *folder, name, to string) error {
 	list, err := os.OpenFile(filepath.Join(f.path, exportList), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
@@ -92,6 +93,9 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 		return r, nil
 	}
 
+	// Deliver and hasRival read the recording's end from the file. After a failure they get a later time, which spares more.
+	_ = os.Chtimes(files.first, time.Time{}, endOf(result.Files))
+
 	list := describeFiles(job, result.Files)
 	for i := range list {
 		if list[i].Size, err = f.keep(files.name(i), list[i].Name); err != nil {
@@ -160,20 +164,27 @@ func (j Joiner) Deliver(job ledger.Job) {
 	if _, err := os.Stat(filepath.Join(f.path, webmName)); err == nil {
 		job.Order = asWebM(job.Order)
 	}
-	for _, further := range job.Further {
-		j.deliver(job, f, further.Name, further.Key, "")
+
+	name, ended := readOrder(job.Order).name(), time.Now()
+	if info, err := os.Stat(filepath.Join(f.path, name)); err == nil {
+		ended = info.ModTime()
 	}
-	j.deliver(job, f, readOrder(job.Order).name(), bucketKey(job), alternativeKey(job))
+
+	to := destinationOf(job, ended)
+	for _, further := range job.Further {
+		j.deliver(job, f, further.Name, destination{key: further.Key, headers: to.headers})
+	}
+	j.deliver(job, f, name, to)
 }
 
 // deliver brings one file of a folder to a key.
-func (j Joiner) deliver(job ledger.Job, f *folder, name, key, alternative string) {
+func (j Joiner) deliver(job ledger.Job, f *folder, name string, to destination) {
 	d := readOrder(job.Order)
 	prefix := path.Join(d.Prefix, job.Room, job.Part)
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
-		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: store.HeadersOf(d.Options["credentials"]), Local: j.target(d) == nil,
-		Selection: store.Selection{Only: name, Rename: name, To: key}, Alternative: alternative,
+		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: to.headers, Local: j.target(d) == nil,
+		Selection: store.Selection{Only: name, Rename: name, To: to.key}, Alternative: to.alternative,
 	})
 	if err == nil { // Begin has reported a failure
 		upload.Finish(nil)
@@ -202,7 +213,8 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 		p.Stage = component.Ending
 	}
 	if r.Size > 0 {
-		p.Location = j.locate(d, o.Location, o.Uploaded, d.Path, secondKey(d.Path, filepath.Base(filepath.Dir(o.Location))))
+		part := filepath.Base(filepath.Dir(o.Location))
+		p.Location = j.locate(d, o.Location, o.Uploaded, d.Path, secondKey(d.Path, part), rivalKey(d.Path, part))
 	}
 	if p.Location != "" && !o.Retrying {
 		p.Files = j.reportFiles(d, r, cmp.Or(o.Key, j.Library.exportName(p.Location)), p.Location)

@@ -20,6 +20,7 @@ import (
 const (
 	keepingOrder = `{"path":"talk.mp4","options":{"keepExisting":true}}`
 	keyWithTime  = "talk_20270101120100.mp4"
+	keyOfRival   = "talk_20270101120100000000.mp4"
 )
 
 func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
@@ -39,6 +40,22 @@ func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
 		if key(job) != c.key || alternativeKey(job) != c.alternative {
 			t.Errorf("%+v: %q, else %q", c, key(job), alternativeKey(job))
 		}
+	}
+}
+
+func TestRequestedFileReplacesWhatEndedBeforeItsFirstPart(t *testing.T) {
+	const first, last = "part_2027-01-01 12:00:00.000000Z", "part_2027-01-01 12:01:00.000000Z"
+	manifest := ledger.Manifest{Component: "c", Parts: []ledger.Part{{Name: first}, {Name: last}}}
+	job, ended := ledger.Job{Manifest: manifest, Order: `{"path":"talk.mp4"}`, Part: last}, Started(last).Add(time.Minute)
+
+	want := store.Origin{Writer: "c", Ended: ended.UnixMilli(), ReplacesUntil: Started(first).UnixMilli()}
+	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyOfRival, store.Headers{Origin: want}}) {
+		t.Errorf("a request: %+v", to)
+	}
+
+	job.Order, want.ReplacesUntil = keepingOrder, 0
+	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyWithTime, store.Headers{Origin: want}}) {
+		t.Errorf("a room's egress: %+v", to)
 	}
 }
 
@@ -73,12 +90,21 @@ func TestExportSparesAnEarlierRecording(t *testing.T) {
 	for _, c := range []struct {
 		order, want string
 		taken       bool
-	}{{keepingOrder, "talk.mp4", false}, {keepingOrder, keyWithTime, true}, {`{"path":"talk.mp4"}`, "talk.mp4", true}} {
+		overlap     time.Duration
+	}{
+		{keepingOrder, "talk.mp4", false, 0},
+		{keepingOrder, keyWithTime, true, 0},
+		{`{"path":"talk.mp4"}`, "talk.mp4", true, 0},
+		{`{"path":"talk.mp4"}`, keyOfRival, true, time.Second},
+	} {
 		j, job := lastPartOnly(t, false, nil)
 		job.Order = c.order
 		folder := filepath.Join(j.Library.Root, ExportFolder)
 		if c.taken {
 			writeExport(t, j.Library, "talk.mp4")
+			if err := os.Chtimes(filepath.Join(folder, "talk.mp4"), time.Time{}, startOf(job).Add(c.overlap)); err != nil {
+				t.Fatal(err)
+			}
 		}
 
 		for range 2 { // a crash repeats the join
@@ -92,7 +118,7 @@ func TestExportSparesAnEarlierRecording(t *testing.T) {
 		j.Notified(order, ledger.Result{Size: 1}, store.Outcome{Location: filepath.Join(KeptFolder, "r", job.Part, "meeting.mp4")})
 
 		first, _ := os.ReadFile(filepath.Join(folder, "talk.mp4"))
-		if spared := string(first) == "earlier"; location != filepath.Join(folder, c.want) || spared != (c.want == keyWithTime) {
+		if spared := string(first) == "earlier"; location != filepath.Join(folder, c.want) || spared != (c.want != "talk.mp4") {
 			t.Errorf("%+v: the file is %s; the earlier one is spared: %t", c, location, spared)
 		}
 	}

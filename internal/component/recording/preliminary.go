@@ -59,13 +59,14 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.WebM {
 		job.Order = asWebM(job.Order)
 	}
-	d, to, alternative := readOrder(job.Order), bucketKey(job), alternativeKey(job)
+	d, wanted := readOrder(job.Order), destinationOf(job, endOf(result.Files))
+	to, alternative := wanted.key, wanted.alternative
 	if job.Lacking { // also in a store that cannot tell whether a key is taken
 		to, alternative = cmp.Or(alternative, to), ""
 	}
 
 	put := func(i int, key, alternative string) (string, error) {
-		key, err := store.Put(ctx, *j.target(d), store.HeadersOf(d.Options["credentials"]), files.name(i), key, alternative)
+		key, err := store.Put(ctx, *j.target(d), wanted.headers, files.name(i), key, alternative)
 		if err != nil {
 			return "", fmt.Errorf("cannot upload %s: %w", key, err)
 		}

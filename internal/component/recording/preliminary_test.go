@@ -55,7 +55,11 @@ func lastPartOnly(t *testing.T, lost bool, bucket http.HandlerFunc) (Joiner, led
 func TestPreliminaryFileThatLacksAPartGetsASecondKey(t *testing.T) {
 	for lost, want := range map[bool]string{false: "talk.mp4", true: "talk_20270101120100.mp4"} {
 		paths := make(chan string, 1)
-		j, job := lastPartOnly(t, lost, func(_ http.ResponseWriter, r *http.Request) {
+		j, job := lastPartOnly(t, lost, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodHead {
+				w.WriteHeader(http.StatusNotFound)
+				return
+			}
 			_, _ = io.Copy(io.Discard, r.Body)
 			select {
 			case paths <- r.URL.Path:
@@ -73,7 +77,7 @@ func TestPreliminaryFileThatLacksAPartGetsASecondKey(t *testing.T) {
 }
 
 func TestFinalFileThatLacksAPartGetsAnAlternativeKey(t *testing.T) {
-	for lost, want := range map[bool]string{false: "", true: "talk_20270101120100.mp4"} {
+	for lost, want := range map[bool]string{false: keyOfRival, true: keyWithTime} {
 		// The refusal keeps the journal on disk.
 		j, job := lastPartOnly(t, lost, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 		result, err := j.Join(t.Context(), job)
@@ -87,7 +91,7 @@ func TestFinalFileThatLacksAPartGetsAnAlternativeKey(t *testing.T) {
 		if err == nil {
 			err = json.Unmarshal(text, &journal)
 		}
-		if err != nil || journal.Selection.To != "talk.mp4" || journal.Alternative != want {
+		if err != nil || journal.Selection.To != "talk.mp4" || journal.Alternative != want || (journal.Headers.Origin.ReplacesUntil == 0) != lost {
 			t.Errorf("lost: %t; the journal is %s: %v", lost, text, err)
 		}
 	}

@@ -122,6 +122,10 @@ func (l *stopLab) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		l.respond(w, r)
 		return
 	}
+	if r.Method == http.MethodHead {
+		w.WriteHeader(http.StatusNotFound)
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.uploaded = append(l.uploaded, r.Method+" "+r.URL.Path)

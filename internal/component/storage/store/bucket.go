@@ -36,14 +36,20 @@ type objectStore interface {
 	probe(ctx context.Context, key string) error
 	compare(ctx context.Context, key string, file *io.SectionReader) (presence, error)
 	get(ctx context.Context, key string) (data []byte, version string, err error)
+	origin(ctx context.Context, key string) (text, version string, err error)
 	put(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (version string, err error)
 	abort(ctx context.Context, key string, parts *multipart)
 }
 
-// openStore opens a bucket whose new objects get headers. Only S3 has those.
+// openStore opens a bucket whose new objects get headers. Google has only their Origin.
 func openStore(t Target, headers Headers) (objectStore, error) {
 	if t.Google != nil {
-		return openGoogleBucket(t)
+		b, err := openGoogleBucket(t)
+		if err != nil {
+			return nil, err
+		}
+		b.metadata = headers.Origin.metadata()
+		return b, nil
 	}
 
 	b, err := openBucket(t)

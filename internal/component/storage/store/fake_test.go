@@ -25,6 +25,7 @@ type fakeStore struct {
 	mu       sync.Mutex
 	objects  map[string]string
 	parts    map[string]map[int]string // by upload ID
+	origins  map[string]string         // by key
 	requests []string
 	headers  http.Header // of the last request
 
@@ -35,7 +36,7 @@ type fakeStore struct {
 }
 
 func newFakeStore(t *testing.T) *fakeStore {
-	s := &fakeStore{objects: map[string]string{}, parts: map[string]map[int]string{}}
+	s := &fakeStore{objects: map[string]string{}, origins: map[string]string{}, parts: map[string]map[int]string{}}
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.target = Target{Endpoint: server.URL, Region: "us-east-1", Bucket: "media", AccessKeyID: "id", SecretAccessKey: "the secret"}
@@ -103,6 +104,7 @@ func (s *fakeStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if status >= 300 {
 		text = "<Error><Code>" + text + "</Code><Message>from the test</Message></Error>"
 	}
+	w.Header().Set(metadataPrefix+originField, s.origins[strings.TrimPrefix(r.URL.Path, "/media/")])
 	w.Header().Set("ETag", `"opaque"`)
 	w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
@@ -151,7 +153,7 @@ func (s *fakeStore) apply(r *http.Request, body string) (status int, text string
 		delete(s.parts, id)
 		text = "<CompleteMultipartUploadResult><Bucket>media</Bucket></CompleteMultipartUploadResult>"
 	}
-	s.objects[key] = body
+	s.objects[key], s.origins[key] = body, r.Header.Get(metadataPrefix+originField)
 	return 200, text
 }
 

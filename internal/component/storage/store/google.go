@@ -28,11 +28,12 @@ const (
 // googleBucket makes the requests of one upload to Google Cloud Storage, with its JSON API. Its errors
 // have S3's form and codes, so that one set of rules decides about retries.
 type googleBucket struct {
-	name    string
-	url     string // of the store
-	account *jwt.Config
-	token   *oauth2.Token // nil before the first request
-	stall   time.Duration
+	name     string
+	url      string // of the store
+	account  *jwt.Config
+	token    *oauth2.Token // nil before the first request
+	stall    time.Duration
+	metadata map[string]string // of the objects that it writes
 }
 
 func openGoogleBucket(t Target) (*googleBucket, error) {
@@ -45,10 +46,12 @@ func openGoogleBucket(t Target) (*googleBucket, error) {
 
 // googleObject is the metadata of an object. With MD5, the store checks what it has received.
 type googleObject struct {
-	Name         string `json:"name"`
-	MD5          string `json:"md5Hash"`
-	ContentType  string `json:"contentType"`
-	CacheControl string `json:"cacheControl,omitempty"`
+	Name         string            `json:"name"`
+	MD5          string            `json:"md5Hash"`
+	ContentType  string            `json:"contentType"`
+	CacheControl string            `json:"cacheControl,omitempty"`
+	Generation   string            `json:"generation,omitempty"`
+	Metadata     map[string]string `json:"metadata,omitempty"`
 }
 
 // googleResponse has no error status.
@@ -165,7 +168,7 @@ func (b *googleBucket) put(ctx context.Context, key string, file *io.SectionRead
 	if err != nil {
 		return "", err
 	}
-	metadata, _ := json.Marshal(googleObject{Name: key, MD5: digest, ContentType: contentType(key), CacheControl: cacheControl(key)}) // plain data
+	metadata, _ := json.Marshal(googleObject{Name: key, MD5: digest, ContentType: contentType(key), CacheControl: cacheControl(key), Metadata: b.metadata}) // plain data
 
 	query := "uploadType=resumable"
 	if c.Absent {

@@ -18,6 +18,8 @@ import (
 // maxHeaderBytes is S3's limit for the names and values of an object's metadata.
 const maxHeaderBytes = 2 << 10
 
+const metadataPrefix = "x-amz-meta-"
+
 var metadataName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 
 // Headers are what a bucket stores with each object of an upload.
@@ -25,6 +27,7 @@ type Headers struct {
 	Metadata           string `json:"metadata,omitempty"` // as a URL query
 	Tagging            string `json:"tagging,omitempty"`  // likewise
 	ContentDisposition string `json:"contentDisposition,omitempty"`
+	Origin             Origin `json:"origin,omitzero"`
 }
 
 // HeadersOf reads them from the option that TargetOf reads.
@@ -67,7 +70,7 @@ func (h Headers) metadata() (map[string]string, error) {
 	}
 	headers, size := map[string]string{}, 0
 	for name := range pairs {
-		header, value := "x-amz-meta-"+strings.ToLower(name), mime.BEncoding.Encode("UTF-8", pairs.Get(name)) // S3 takes other text than ASCII as in RFC 2047
+		header, value := metadataPrefix+strings.ToLower(name), mime.BEncoding.Encode("UTF-8", pairs.Get(name)) // S3 takes other text than ASCII as in RFC 2047
 		if _, twice := headers[header]; twice || !metadataName.MatchString(name) {
 			return nil, errors.New("metadata has a name twice, or a name that an HTTP header cannot have")
 		}
@@ -75,6 +78,12 @@ func (h Headers) metadata() (map[string]string, error) {
 	}
 	if size > maxHeaderBytes {
 		return nil, fmt.Errorf("metadata has more than %d bytes", maxHeaderBytes)
+	}
+
+	for name, value := range h.Origin.metadata() {
+		if size+len(name)+len(value) <= maxHeaderBytes { // the store would refuse the file
+			headers[metadataPrefix+name] = value
+		}
 	}
 	return headers, nil
 }

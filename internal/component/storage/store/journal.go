@@ -45,7 +45,7 @@ type Entry struct {
 	Mirror    string    `json:"mirror,omitempty"`
 	Selection Selection `json:"selection,omitzero"`
 	Headers   Headers   `json:"headers,omitzero"`
-	// Alternative takes the place of Selection.To if one of those keys is taken; "": the files replace those objects.
+	// Alternative takes the place of Selection.To if one of those keys has an object that Headers.Origin spares; "": the files replace those objects.
 	Alternative string `json:"alternative,omitempty"`
 	// Target is given by a request; nil: that of the node's environment.
 	Target  *Target `json:"target"`

@@ -17,10 +17,10 @@ func Put(ctx context.Context, t Target, headers Headers, name, key, alternative 
 	}
 
 	err = withContent(file{path: name}, func(data *io.SectionReader) error {
-		err := putPatiently(ctx, b, key, data, alternative == "")
+		err := putPatiently(ctx, b, key, data, headers.Origin, alternative == "")
 		if errors.Is(err, errTaken) {
 			key = alternative
-			err = putPatiently(ctx, b, key, data, true)
+			err = putPatiently(ctx, b, key, data, headers.Origin, true)
 		}
 		return err
 	})
@@ -28,20 +28,24 @@ func Put(ctx context.Context, t Target, headers Headers, name, key, alternative 
 }
 
 // putPatiently may return errTaken, unless replace is set.
-func putPatiently(ctx context.Context, b objectStore, key string, data *io.SectionReader, replace bool) error {
+func putPatiently(ctx context.Context, b objectStore, key string, data *io.SectionReader, o Origin, replace bool) error {
 	var parts multipart
 	for progressed := time.Now(); ; {
 		var found presence
 		var err error
-		if !replace { // a store may ignore If-None-Match
+		var c Condition
+		if !replace {
+			c, err = o.condition(ctx, b, key)
+		}
+		if c.Absent { // a store may ignore If-None-Match
 			found, err = b.compare(ctx, key, data)
 		}
 		if err == nil && found != different && found != identical {
-			_, err = b.put(ctx, key, data, Condition{Absent: !replace}, &parts, func() { progressed = time.Now() })
+			_, err = b.put(ctx, key, data, c, &parts, func() { progressed = time.Now() })
 		}
 
 		// A policy may refuse the replacement before the store looks at the condition.
-		if taken := (err == nil && found == different) || exists(err) || (refused(err) && !replace); taken {
+		if taken := (err == nil && found == different) || exists(err) || (refused(err) && c.Absent); taken {
 			b.abort(ctx, key, &parts)
 			return errTaken
 		}

@@ -78,7 +78,7 @@ func (x *transfer) prefix() string {
 // shared reports whether another recording may have written below the prefix.
 func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.Apart }
 
-// spares reports whether the file must not replace an object, because it has an alternative key.
+// spares reports whether the file may have to spare an object, because it has an alternative key.
 func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart && !x.Second }
 
 func (x *transfer) key(name string) (key string, replace bool) {
@@ -134,14 +134,21 @@ func withContent(f file, use func(*io.SectionReader) error) error {
 }
 
 func (x *transfer) send(ctx context.Context, key string, replace bool, f file) error {
-	return withContent(f, func(data *io.SectionReader) error { return x.sendContent(ctx, key, replace, f, data) })
+	c := Condition{Absent: !replace}
+	if x.spares() {
+		var err error
+		if c, err = x.upload.entry.Headers.Origin.condition(ctx, x.bucket, key); err != nil {
+			return err
+		}
+	}
+	return withContent(f, func(data *io.SectionReader) error { return x.sendContent(ctx, key, c, f, data) })
 }
 
-func (x *transfer) sendContent(ctx context.Context, key string, replace bool, f file, data *io.SectionReader) error {
+func (x *transfer) sendContent(ctx context.Context, key string, c Condition, f file, data *io.SectionReader) error {
 	claim := x.shared() && x.Sent == 0
 
 	// Reading first protects earlier objects in a store that ignores If-None-Match.
-	if !x.writeOnly && !replace {
+	if !x.writeOnly && c.Absent {
 		found, err := x.bucket.compare(ctx, key, data)
 		if err == nil && found == absent && claim { // other servers name the media playlist differently
 			found, err = x.bucket.compare(ctx, path.Join(x.prefix(), indexName), nil)
@@ -164,7 +171,7 @@ func (x *transfer) sendContent(ctx context.Context, key string, replace bool, f 
 		}
 		x.save()
 	}
-	if _, err := x.bucket.put(ctx, key, data, Condition{Absent: !replace}, &x.Parts, partSent); !exists(err) {
+	if _, err := x.bucket.put(ctx, key, data, c, &x.Parts, partSent); !exists(err) {
 		return err
 	}
 	found, err := x.bucket.compare(ctx, key, data)
