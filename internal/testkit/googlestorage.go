@@ -47,6 +47,8 @@ type GoogleObject struct {
 	CacheControl string `json:"cacheControl,omitempty"`
 	Generation   string `json:"generation,omitempty"`
 	Data         []byte `json:"-"`
+
+	Metadata map[string]string `json:"metadata,omitempty"`
 }
 
 type googleSession struct {

@@ -74,3 +74,41 @@ func TestEachVisitKeepsItsRecording(t *testing.T) {
 		t.Errorf("the bucket has %q, and last week's file has %d bytes", keys, len(kept))
 	}
 }
+
+// Two rooms record to one filePath at once, and a third does after their end.
+func TestSimultaneousRecordingsShareNoObject(t *testing.T) {
+	t.Parallel()
+	bucket := testkit.StartBucket(t)
+	n := startLiveKit(t, "", "FJ_S3_ENDPOINT", bucket.URL, "FJ_S3_BUCKET", testkit.BucketName, "FJ_S3_REGION", "us-east-1",
+		"FJ_S3_ACCESS_KEY_ID", testkit.BucketKey, "FJ_S3_SECRET_ACCESS_KEY", testkit.BucketSecret)[0]
+	record := func(name string) (finish func()) {
+		room := n.room(name)
+		recorder := n.add(room, "recording", map[string]any{"meetingFile": true, "audioOnly": true, "participantFiles": false, "filePath": "talk.ogg"})
+		stop := n.publishWHIP(room, n.person(room).token, "black", numberedBeeps)
+		n.awaitComposed(room, 1, 1)
+
+		return func() {
+			n.do(http.MethodDelete, "/room/"+room+"/component/"+recorder.ID, "", http.StatusNoContent)
+			stop()
+			n.WaitLog(t, limit, `room_id=`+room+` .*prefix=talk.* Uploaded`)
+		}
+	}
+	requested := func() string { return string(must(os.ReadFile(filepath.Join(bucket.Folder, "talk.ogg")))) }
+
+	finishFirst, finishSecond := record("first"), record("second")
+	finishFirst()
+	first := requested()
+	finishSecond()
+	keys := objects(bucket)
+	if requested() != first || len(keys) != 2 || !regexp.MustCompile(`^talk_\d{20}\.ogg$`).MatchString(keys[1]) {
+		t.Fatalf("the second room has not spared the file of the first: %q", keys)
+	}
+	if m := avsync.Decode(t, filepath.Join(bucket.Folder, keys[1])); len(m.Errors) > 0 {
+		t.Errorf("%s: %q", keys[1], m.Errors)
+	}
+
+	record("third")()
+	if keys := objects(bucket); requested() == first || len(keys) != 2 {
+		t.Errorf("the third room has not replaced the file of the first: %q", keys)
+	}
+}

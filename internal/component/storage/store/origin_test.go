@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 func TestFileReplacesOnlyARecordingThatHadEnded(t *testing.T) {
@@ -56,5 +58,23 @@ func TestFileReplacesOnlyARecordingThatHadEnded(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestOriginInGoogleStorage(t *testing.T) {
+	g, name := testkit.StartGoogleStorage(t), filepath.Join(t.TempDir(), "file")
+	target := New(t.Context(), googleOptions(g)).Foreign(googleOption(testkit.BucketName, g.Account))
+
+	for _, c := range []struct {
+		origin Origin
+		want   string
+	}{{Origin{"first", 20, 10}, "talk"}, {Origin{"beside", 25, 15}, "second"}, {Origin{"later", 40, 30}, "talk"}} {
+		if err := os.WriteFile(name, []byte(c.origin.Writer), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		key, err := Put(t.Context(), *target, Headers{Origin: c.origin}, name, "talk", "second")
+		if key != c.want || err != nil || string(g.Object(key).Data) != c.origin.Writer {
+			t.Errorf("%s goes to %s: %v", c.origin.Writer, key, err)
+		}
 	}
 }
