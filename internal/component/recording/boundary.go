@@ -201,7 +201,12 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	}
 	begin := int64(1) // the previous part has not said where it ends, so everything is kept
 	if now := b.seat.Now(); previous.Wallclock != 0 {
-		begin = min(max(now+previous.Wallclock-time.Now().UnixNano(), asked), now)
+		begin = min(now+previous.Wallclock-time.Now().UnixNano(), now)
+
+		// After a partition, a node ends its part unasked when it learns of this one. An even earlier end is the error of its clock.
+		if begin < now-int64(time.Since(began)+minOverlap/2) {
+			begin = asked
+		}
 	}
 	previous.at = begin
 	b.setPrevious(previous)
