@@ -31,6 +31,8 @@ const (
 	maxMarks = 1000
 	// maxHeldUnits bounds what one track holds.
 	maxHeldUnits = 8192
+	// keepAll is a beginning before all samples.
+	keepAll = int64(1)
 )
 
 // ending is where a part has stopped.
@@ -43,7 +45,8 @@ type ending struct {
 	Since  int64 `json:"since,omitempty"`
 	Jumped bool  `json:"jumped,omitempty"`
 
-	at int64 // the same on the next part's clock
+	at      int64 // the same on the next part's clock
+	distant bool  // it seems to lie before the next part's beginning, so at is a guess
 }
 
 // boundary decides which media belongs to a part.
@@ -199,13 +202,14 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	if previous.Wallclock == 0 && ctx.Err() != nil { // the component has ended with the previous part
 		return nil
 	}
-	begin := int64(1) // the previous part has not said where it ends, so everything is kept
+	begin := keepAll // the previous part has not said where it ends
 	if now := b.seat.Now(); previous.Wallclock != 0 {
 		begin = min(now+previous.Wallclock-time.Now().UnixNano(), now)
 
-		// After a partition, a node ends its part unasked when it learns of this one. An even earlier end is the error of its clock.
+		// After a partition, a node ends its part unasked when it learns of this one. An even earlier
+		// end may be the error of its clock, which only a mark can tell.
 		if begin < now-int64(time.Since(began)+minOverlap/2) {
-			begin = asked
+			begin, previous.distant = asked, true
 		}
 	}
 	previous.at = begin
@@ -214,6 +218,9 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	b.overdue.Store(true)
 	for _, g := range b.all() {
 		err = cmp.Or(err, g.flush())
+	}
+	if previous.distant {
+		begin = keepAll
 	}
 	b.begin.CompareAndSwap(0, begin)
 	return err

@@ -46,8 +46,7 @@ func (r *recording) clockAt(sample int64) mediafile.Clock {
 	c := mediafile.Clock{Since: r.clock.wall, Jumped: r.clock.jumped}
 	epoch := r.clock.wall - r.clock.at
 
-	if previous := r.boundary.previous.Load(); previous != nil && previous.Since != 0 && !r.clock.jumped {
-		begin := cmp.Or(r.boundary.begin.Load(), previous.at) // the marks may not have arrived yet
+	if previous, begin, known := r.boundary.junction(); known && !r.clock.jumped {
 		epoch, c.Since, c.Jumped = previous.Time-begin, previous.Since, previous.Jumped
 	}
 
@@ -86,4 +85,15 @@ func (r *recording) noteStall(due time.Time) {
 		from := meetingfile.TimeText(r.clockAt(r.clock.at + int64(due.Sub(r.clock.opened))).Start)
 		r.seat.NoteLoss("stall", fmt.Errorf("the node stood still for %s from %s, so media may be missing", stall.Round(time.Second), from))
 	}
+}
+
+// junction returns the previous part's end, and its time on the room's clock. known is false if time may have passed between the parts.
+func (b *boundary) junction() (previous *ending, at int64, known bool) {
+	if previous = b.previous.Load(); previous == nil || previous.Since == 0 {
+		return nil, 0, false
+	}
+
+	begin := b.begin.Load()
+	isMarked := begin > keepAll
+	return previous, cmp.Or(begin, previous.at), isMarked || !previous.distant // the marks may not have arrived yet
 }

@@ -149,6 +149,25 @@ func TestMoveNeedsNoAgreementOfClocks(t *testing.T) {
 	expectEnd(t, p.Files[0], end)
 }
 
+// The previous node was paused after the end of its part, and before its response.
+func TestLateHandOverKeepsTheTime(t *testing.T) {
+	t.Parallel()
+	l := newTrackLab(t)
+	first := l.run(component.SeatOptions{}, nil)
+	l.speak(1)
+	saved, _ := suspend(first)
+	time.Sleep(time.Second)
+
+	last := l.run(component.SeatOptions{Previous: saved, Predecessor: func() (component.Saved, error) { return saved, nil }}, nil)
+	end := l.speak(2)
+	_ = last.Stop()
+	p := l.deliver()
+	if len(p.Files) != 1 || !strings.HasPrefix(p.Problem, "an interruption has left a gap") {
+		t.Fatalf("%+v", p)
+	}
+	expectEnd(t, p.Files[0], end)
+}
+
 func TestJumpOfTheClockBeginsAFurtherFile(t *testing.T) {
 	t.Parallel()
 	for _, whileRunning := range []bool{true, false} {
