@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
@@ -55,7 +56,7 @@ func (a *componentActor) Init(*actor.Self) error {
 func (a *componentActor) run(self *actor.Self) {
 	m := a.member
 	sys, pid := self.System(), self.PID()
-	a.tasks, a.over = run.NewGroup(context.Background(), "component", m.seat.Log()), make(chan struct{})
+	a.tasks, a.over = run.NewGroup(machine.With(context.Background(), m.room.local.machine), "component", m.seat.Log()), make(chan struct{})
 	a.tasks.GoOwned(m.config.Type, func(err error) { _ = sys.Send(pid, ran{err}) }, func(ctx context.Context) error {
 		defer close(a.over)
 		err := m.seat.Run(ctx, a.seats, m.kind, m.config.Options)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
@@ -31,6 +32,8 @@ const callTimeout = 5 * time.Second
 
 // LocalOptions configure the rooms of this node.
 type LocalOptions struct {
+	// Machine is that of the components; nil: the real one.
+	Machine machine.Machine
 	Address string        // FJ_HOST, told to those who create rooms
 	System  *actor.System // where the room supervisor runs
 	Logger  *slog.Logger  // nil: nowhere
@@ -58,6 +61,7 @@ type LocalOptions struct {
 // Local is the rooms of this node; it implements Service. Each room is an
 // actor; the room supervisor starts and ends them, and restarts none.
 type Local struct {
+	machine machine.Machine
 	address string
 	system  *actor.System
 	logger  *slog.Logger
@@ -97,6 +101,7 @@ var _ room.Service = (*Local)(nil)
 func NewLocal(opts LocalOptions) *Local {
 	l := &Local{
 		address: opts.Address,
+		machine: opts.Machine,
 		system:  opts.System,
 		logger:  opts.Logger,
 		events:  opts.Events,
