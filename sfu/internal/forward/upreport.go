@@ -111,7 +111,7 @@ func (u *uplink) senderReport(r *rtcp.SenderReport, arrival int64) {
 		return
 	}
 	s.reception.SenderReport(r.NTPTime, arrival)
-	if t := s.line.track.track.Load(); t != nil {
+	if t := s.line.track.track.Load(); t != nil && !u.clock.mayBeStale(r.NTPTime, arrival) {
 		before := u.clock
 		at := u.clock.local(r.NTPTime, arrival)
 		if fall := before.offset - u.clock.offset; before.known && fall > 0 && fall < maxClockStep {
@@ -146,11 +146,27 @@ const maxClockStep = int64(10 * time.Second)
 type ClockOffset struct {
 	known  bool
 	offset int64
+	lateAt int64 // see mayBeStale; 0: the last report was in time
+}
+
+func nanosOf(ntp uint64) int64 {
+	return int64(ntp>>32)*int64(time.Second) + int64((ntp&0xffffffff)*uint64(time.Second)>>32)
 }
 
 func (c *ClockOffset) local(ntp uint64, arrival int64) int64 {
-	nanos := int64(ntp>>32)*int64(time.Second) + int64((ntp&0xffffffff)*uint64(time.Second)>>32)
-	return nanos + c.Observe(nanos, arrival)
+	return nanosOf(ntp) + c.Observe(nanosOf(ntp), arrival)
+}
+
+// mayBeStale reports whether a report looks like a reset of the clock, but may have waited for a node that has paused.
+// Such reports arrive at once, so a later one tells the two apart.
+func (c *ClockOffset) mayBeStale(ntp uint64, arrival int64) bool {
+	if !c.known || arrival-nanosOf(ntp) <= c.offset+maxClockStep {
+		c.lateAt = 0
+		return false
+	}
+
+	c.lateAt = cmp.Or(c.lateAt, arrival)
+	return arrival-c.lateAt < int64(time.Second)
 }
 
 // Observe takes when something was sent, by the other clock, and returns the offset.

@@ -78,6 +78,8 @@ type cutter struct {
 
 	repeater repeater
 	still    [][]byte // the previous frame, if it is a keyframe
+	keyframe [][]byte // the last one in a chunk
+	rewound  bool     // see rewind
 }
 
 // segmentTarget is the intended duration of a segment that starts at a time.
@@ -238,9 +240,26 @@ func (s *Segmenter) emit(end ticks, endsSegment bool) error {
 	return nil
 }
 
+// rewind shows the last keyframe again in a segment of a fixed length that would have no frame, as after a pause of the node.
+// A player cannot begin with repeats alone. The frames up to the next keyframe no longer decode, and are dropped.
+func (s *Segmenter) rewind() {
+	hasFrame := len(s.frames) > 0 && s.frames[0].at < s.segmentAt+s.longestSegment()
+	if s.Duration == 0 || s.closed || s.chunkAt != s.segmentAt || hasFrame || s.still != nil || s.keyframe == nil {
+		return
+	}
+
+	s.still, s.independent = s.keyframe, true
+	s.repeater.follow(s.still)
+	for len(s.frames) > 0 && !s.frames[0].keyframe {
+		s.frames = s.frames[1:]
+	}
+	s.rewound = len(s.frames) == 0
+}
+
 // takeVideo returns samples that cover the chunk exactly. A gap or an overlap would make browsers
 // drop all frames up to the next keyframe.
 func (s *Segmenter) takeVideo(end ticks, c *Chunk) (samples []*fmp4.Sample, err error) {
+	s.rewind()
 	taken := 0
 	for at := s.chunkAt; at < end; {
 		var unit [][]byte
@@ -249,7 +268,7 @@ func (s *Segmenter) takeVideo(end ticks, c *Chunk) (samples []*fmp4.Sample, err 
 			f := s.frames[taken]
 			unit, s.still, taken = f.unit, nil, taken+1
 			if f.keyframe {
-				s.still = unit
+				s.still, s.keyframe = unit, unit
 			}
 			if f.header != nil {
 				c.Header = f.header

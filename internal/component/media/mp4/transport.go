@@ -27,6 +27,7 @@ type Transport struct {
 	writer mpegts.Writer
 	tracks map[int]*mpegts.Track // by the ID of the fragments' track
 	begun  map[uint16]bool       // by PID
+	sets   [][]byte              // the parameter sets of the video
 }
 
 // NewTransport takes an init segment of this package.
@@ -40,6 +41,8 @@ func NewTransport(header []byte) (*Transport, error) {
 	for _, track := range init.Tracks {
 		var codec tscodecs.Codec = &tscodecs.H264{}
 		switch c := track.Codec.(type) {
+		case *codecs.H264:
+			t.sets = [][]byte{c.SPS, c.PPS}
 		case *codecs.MPEG4Audio:
 			codec = &tscodecs.MPEG4Audio{Config: c.Config}
 		case *codecs.Opus:
@@ -58,6 +61,7 @@ type payload struct {
 	track   *mpegts.Track
 	at      int64 // at videoRate
 	samples []*fmp4.Sample
+	sets    [][]byte // precede a frame
 }
 
 // Convert returns the packets of a fragment. Those of a segment's first one can be decoded by themselves.
@@ -81,6 +85,7 @@ func (t *Transport) Convert(fragment []byte, startsSegment bool) ([]byte, error)
 
 	t.out.Reset()
 	if startsSegment && payloads[0].samples[0].IsNonSyncSample { // the writer adds them only to keyframes
+		payloads[0].sets = t.sets
 		if _, err := t.writer.WriteTables(); err != nil {
 			return nil, fmt.Errorf("MPEG-TS: %w", err)
 		}
@@ -120,7 +125,7 @@ func (t *Transport) write(p payload) error {
 		if err != nil {
 			return err
 		}
-		return t.writer.WriteH264(p.track, p.at, p.at, unit)
+		return t.writer.WriteH264(p.track, p.at, p.at, slices.Concat(p.sets, unit))
 	}
 
 	var units [][]byte

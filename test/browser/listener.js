@@ -1,0 +1,59 @@
+// A listener to a whole playlist, with the defaults of hls.js. It reports when each beep begins, and its pitch.
+import Hls from "hls.js";
+
+const state = { faults: [], beeps: [], playing: 0 };
+const loud = 0.1;
+
+// beepIn finds the last beep in some audio that has begun after silence, and has lasted long enough to tell its pitch.
+function beepIn(samples, rate) {
+  const [silence, skipped, measured] = [0.05, 0.02, 0.05].map((seconds) => Math.round(seconds * rate));
+  let [onset, lastLoud] = [-1, 0];
+  for (let i = 0; i < samples.length - skipped - measured; i++) {
+    if (Math.abs(samples[i]) < loud) continue;
+    if (i - lastLoud > silence) onset = i;
+    lastLoud = i;
+  }
+  if (onset < 0) return null;
+
+  const tone = samples.subarray(onset + skipped, onset + skipped + measured);
+  const rises = tone.filter((sample, i) => i > 0 && tone[i - 1] < 0 && sample >= 0).length;
+  return { age: (samples.length - onset) / rate, hertz: (rises * rate) / measured };
+}
+
+// listen plays from one position to another, in seconds. The analyser keeps 0.68 s, so a late timer misses no beep.
+function listen(audio, url, from, until) {
+  const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 80 }));
+  const analyser = new AnalyserNode(audio, { fftSize: 32768 });
+  audio.createMediaElementSource(video).connect(analyser).connect(audio.destination);
+
+  const hls = new Hls({ startPosition: from });
+  hls.on(Hls.Events.ERROR, (_, { fatal, details, error }) => {
+    console.info(`${url} at ${video.currentTime}: ${details}: ${error?.message}`);
+    if (fatal) state.faults.push(details);
+  });
+  video.addEventListener("error", () => state.faults.push(video.error.message));
+  hls.loadSource(url);
+  hls.attachMedia(video);
+
+  const samples = new Float32Array(analyser.fftSize);
+  const timer = setInterval(() => {
+    analyser.getFloatTimeDomainData(samples);
+    const [position, beep] = [video.currentTime, beepIn(samples, audio.sampleRate)];
+    if (beep && !video.ended) state.beeps.push({ url, position: position - beep.age, hertz: beep.hertz });
+    if (position < until && !video.ended) return;
+
+    clearInterval(timer);
+    hls.destroy();
+    state.playing--;
+  }, 100);
+  state.playing++;
+}
+
+globalThis.peer = {
+  // play listens to the pieces of some playlists at the same time, which takes only as long as one piece.
+  play({ pieces }) {
+    const audio = new AudioContext({ sampleRate: 48000 });
+    for (const { url, from, until } of pieces) listen(audio, url, from, until);
+  },
+  look: () => state,
+};
