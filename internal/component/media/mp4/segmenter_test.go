@@ -335,6 +335,29 @@ func TestStallOfTheProcess(t *testing.T) {
 	s.inSync(s.finish())
 }
 
+func TestSegmentsWithoutFramesBeginWithAKeyframe(t *testing.T) {
+	s := simulate(t)
+	s.Startup, s.Duration = 0, time.Second
+	s.frame(0, 0, true)
+	s.frame(100*time.Millisecond, 0, false)
+	if s.frame(8*time.Second, 0, false); !s.due {
+		t.Error("a frame that no longer decodes has not asked for a keyframe")
+	}
+
+	segments := 0
+	for i, c := range s.chunks {
+		if i > 0 && !s.chunks[i-1].EndsSegment {
+			continue
+		}
+		if segments++; !c.Independent {
+			t.Errorf("segment %d begins without a keyframe", segments)
+		}
+	}
+	if segments < 5 {
+		t.Errorf("there are %d segments", segments)
+	}
+}
+
 func TestAudioBeforeTheFirstKeyframe(t *testing.T) {
 	for at, want := range map[time.Duration]int{3 * time.Second: 150, time.Minute: 249} {
 		s := simulate(t)

@@ -110,7 +110,9 @@ func (t *Transport) payloadsOf(from *fmp4.PartTrack) (payloads []payload) {
 	}
 
 	at := int64(from.BaseTime)
-	for samples := range slices.Chunk(from.Samples, units) {
+	// ffmpeg knows no duration of the first unit that it reads, and would give its timestamp to the next one of that packet too.
+	first := min(1, len(from.Samples))
+	for _, samples := range slices.AppendSeq(slices.Collect(slices.Chunk(from.Samples[:first], 1)), slices.Chunk(from.Samples[first:], units)) {
 		payloads = append(payloads, payload{track: track, at: at*videoRate/rate + transportLead, samples: samples})
 		for _, s := range samples {
 			at += int64(s.Duration)
