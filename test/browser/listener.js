@@ -15,9 +15,12 @@ function beepIn(samples, rate) {
   }
   if (onset < 0) return null;
 
+  // A beep that a fault has cut, or that another one overlaps, has no steady pitch.
   const tone = samples.subarray(onset + skipped, onset + skipped + measured);
-  const rises = tone.filter((sample, i) => i > 0 && tone[i - 1] < 0 && sample >= 0).length;
-  return { age: (samples.length - onset) / rate, hertz: (rises * rate) / measured };
+  const rises = [...tone.keys()].filter((i) => i > 0 && tone[i - 1] < 0 && tone[i] >= 0);
+  const period = (rises.at(-1) - rises[0]) / (rises.length - 1);
+  const isSteady = rises.length > 10 && rises.slice(1).every((at, i) => Math.abs(at - rises[i] - period) <= Math.max(2, period / 10));
+  return isSteady ? { age: (samples.length - onset) / rate, hertz: rate / period } : null;
 }
 
 // listen plays from one position to another, in seconds. The analyser keeps 0.68 s, so a late timer misses no beep.
