@@ -344,7 +344,10 @@ func (h *recordedCalls) dismiss() {
 
 func (h *recordedCalls) mute(s *markSpeaker, muted bool) {
 	h.note("speaker %d is muted: %t", s.Number, muted)
-	s.Muted.Store(muted)
+	if s.Muted.Store(muted); muted {
+		time.Sleep(2 * marks.PacketTime) // the server would drop the rest of a beep
+	}
+
 	if client := s.session.Client(); client != nil && s.signals {
 		_ = client.Say("muteTrack", false, map[string]any{"trackId": "audio", "muted": muted}) // a session queues it
 		if !muted {
