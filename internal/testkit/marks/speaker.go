@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// Speakers is how many can be told apart.
+	// Speakers is how many have marks of their own.
 	Speakers = 4
 	// Tolerance is how far from its time a recording may have a mark.
 	Tolerance = 200 * time.Millisecond

@@ -63,7 +63,7 @@ type Write struct {
 // New makes an empty store.
 func New(kind Kind) *Store { return &Store{kind: kind, objects: map[string][]byte{}} }
 
-// Fail begins a fault. The previous one must have been mended.
+// Fail begins a fault. The previous one must have ended.
 func (s *Store) Fail(f Fault) (mend func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

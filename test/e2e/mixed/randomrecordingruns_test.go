@@ -24,7 +24,7 @@ const markTransit = 50 * time.Millisecond
 type sentMark struct {
 	marks.Mark
 	peer        string
-	publication int64           // counts the peer's connections, each of which publishes its tracks anew
+	publication int64           // counts the peer's connections, each of which publishes its tracks again
 	first, last []*spanlab.Node // that its first and its last packet have reached
 }
 
@@ -187,7 +187,7 @@ func received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
 }
 
 // unwanted reports whether a speaker's own node may have dropped a mark, because the speaker's session had ended
-// there, or because the end of a mute was still on its way.
+// there, or because the end of a mute was still in flight.
 func (h *recordedCalls) unwanted(m sentMark) bool {
 	speakers := slices.Concat(h.rooms[0].speakers[:], h.rooms[1].speakers[:])
 	for _, unmute := range speakers[m.Speaker].unmutes {

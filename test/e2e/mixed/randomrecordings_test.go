@@ -73,7 +73,7 @@ type recordedCalls struct {
 // recordedRoom is a name. The room may be deleted, and return with the same configuration.
 type recordedRoom struct {
 	name, egress string
-	sid          string // "": it does not exist, or a request has failed so that nobody knows
+	sid          string // "": it does not exist, or a request has failed so that the test does not know
 	speakers     [marks.Speakers / 2]*markSpeaker
 }
 
@@ -83,7 +83,7 @@ type markSpeaker struct {
 	peer    string
 	session *sfupeer.Session // nil: it is away
 	signals bool             // it tells the server of a mute, which then drops its packets
-	unmutes []time.Time      // that it has told
+	unmutes []time.Time      // that it has reported
 }
 
 type peerTrack struct {
