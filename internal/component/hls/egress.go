@@ -117,7 +117,7 @@ func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Opti
 
 	// The segments begin with the room's first track, as a file does.
 	previous, requested, _ := e.previous()
-	hasBegun := len(previous.Series) > 0
+	hasBegun := previous.hasBegun()
 	preparing, prepared := context.WithTimeout(ctx, component.MaxOverlap-time.Second/2)
 	defer prepared()
 	writer := &segmentWriter{egress: e, origin: time.Now().Add(-time.Duration(s.Now()))}
@@ -200,7 +200,7 @@ func (e *egress) open(orderly bool) (err error) {
 	if crashed {
 		e.state.Next, e.state.Contested = e.runs.Members().ownBlock(e.state.Next+spareNumbers), true
 	}
-	if crashed && len(e.list) > 0 {
+	if crashed && previous.hasBegun() {
 		s.NoteLoss("crash", errInterrupted)
 	}
 

@@ -105,7 +105,7 @@ func (c *conclusion) store(ctx context.Context, standing component.Standing) err
 
 	line, _ := c.arranged()
 	isOwnEnd := bytes.Equal(found.text, c.names().fullText(line.closed(), true))
-	isLaterEgress := found.author == rival && found.begun > line.end()
+	isLaterEgress := found.begun > line.end()
 	if found.author == finisher && !isOwnEnd || isLaterEgress {
 		return c.storeBeside(ctx, "the playlist has another name, because another run or egress has written the requested one")
 	}
@@ -147,7 +147,7 @@ func (c *conclusion) storeRequested(ctx context.Context) error {
 		return err
 	}
 	if c.state.Contested && !c.local && c.runs.Members().Down > 0 { // the store may let a run on such a node replace the playlist
-		if _, err := c.storeFurther(ctx, line, component.File{Spare: true}); err != nil {
+		if _, err := c.storeFurther(ctx, line, component.File{Size: c.state.Size, Spare: true}); err != nil {
 			return err
 		}
 	}

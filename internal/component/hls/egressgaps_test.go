@@ -81,3 +81,45 @@ func TestLongPlaylistIsStoredLessOftenBesideALiveOne(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashInTheFirstSegmentLeavesAGap(t *testing.T) {
+	l := newEgressLab(t, true)
+	saved := l.seat.Saved()
+	l.at += 2 * time.Second
+	l.move(&saved)
+	l.send(1)
+
+	p := l.end()
+	l.expect("all.m3u8", "- - 2 .")
+	if p.Began != l.origin.UnixNano() || !strings.Contains(p.Problem, errInterrupted.Error()) || !strings.Contains(p.Problem, "a gap of 2.0 s") {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestOnlyASegmentThatFitsIsInserted(t *testing.T) {
+	for begun, fits := range map[int64]bool{800: false, 950: true, 1050: true, 1200: false} {
+		list, rest := entries{{duration: 1000}, {begun: 2000, duration: 1000}}.withFitting(entries{{begun: begun, duration: 1000}})
+		if len(list)+len(rest) != 3 || (len(rest) == 0) != fits {
+			t.Errorf("from %d: %+v, and %+v", begun, list, rest)
+		}
+	}
+}
+
+// Under overload, the list may have a run's own segment end up to 400 ms late.
+func TestOnlyAnotherRunsOverlapSetsASegmentAside(t *testing.T) {
+	for init, aside := range map[int]int{0: 0, 7: 1} {
+		c := catalog{layout: layout{Seconds: 1}, list: entries{{begun: 1000, duration: 1000}}}
+		if c.add(entry{number: 7, init: init, begun: 1700, duration: 1000}); len(c.aside) != aside || len(c.list) != 2-aside {
+			t.Errorf("with the init segment %d: %+v, and %+v", init, c.list, c.aside)
+		}
+	}
+}
+
+func TestOnlyALongPauseIsNamed(t *testing.T) {
+	for mixedAt, named := range map[time.Time]bool{{}: false, time.Now().Add(time.Minute): false, time.Now().Add(-time.Minute): true} {
+		s := component.NewSeat(component.SeatOptions{})
+		if notePause(s, mixedAt); strings.Contains(s.Problem().Past, "stood still") != named {
+			t.Errorf("after %v: %q", mixedAt, s.Problem().Past)
+		}
+	}
+}

@@ -148,9 +148,7 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 	awaitAudio := goAwaited(s, "mixer", func() error {
 		var mixedAt time.Time
 		return mix.Run(ctx, s, roommix.Broadcast(roommix.Batched), func(unit []byte, at int64, d time.Duration) error {
-			if paused := time.Since(mixedAt); paused > leastPause && !mixedAt.IsZero() {
-				s.NoteLoss("pause", fmt.Errorf("the node has not run for %s from %s", seconds(paused.Milliseconds()), dateOf(mixedAt.UnixMilli())))
-			}
+			notePause(s, mixedAt)
 			mixedAt = time.Now()
 
 			return p.add(sample{at: at, audio: unit, frames: int((d*sound.Rate + time.Second/2) / time.Second)})
@@ -180,6 +178,13 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 		})
 	})()
 	return nil
+}
+
+// notePause takes the time of the mixer's previous unit, which is zero before the first.
+func notePause(s *component.Seat, mixedAt time.Time) {
+	if paused := time.Since(mixedAt); paused > leastPause && !mixedAt.IsZero() {
+		s.NoteLoss("pause", fmt.Errorf("the node stood still for %s from %s, so media may be missing", seconds(paused.Milliseconds()), dateOf(mixedAt.UnixMilli())))
+	}
 }
 
 // goAwaited is Seat.Go. Its result waits for the goroutine.

@@ -30,6 +30,8 @@ type egressState struct {
 	Apart   bool `json:"apart,omitzero"`
 }
 
+func (st egressState) hasBegun() bool { return st.Zero != 0 || len(st.Series) > 0 }
+
 // savedState hides the state of MPEG-TS from a node that would list its segments as fragmented MP4.
 type savedState struct {
 	egressState

@@ -75,7 +75,7 @@ func (w *segmentWriter) begin(first sample, like *mp4.Segmenter) time.Duration {
 	if at.Before(end) { // dates must not go back
 		w.origin, at = w.origin.Add(end.Sub(at)), end
 	}
-	w.list = append(w.list, w.fillers(w.list.end(), at.UnixMilli())...)
+	w.list = append(w.list, w.fillers(cmp.Or(w.list.end(), w.state.Zero), at.UnixMilli())...)
 
 	ahead := max(0, end.Add(audioOverhang).Sub(at))
 	w.ahead = ahead.Milliseconds()

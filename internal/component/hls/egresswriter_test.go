@@ -171,6 +171,11 @@ func TestNodeInAMinorityEndsNoEgress(t *testing.T) {
 	if last, _ := l.abandon(); last.Stage != component.Active || len(l.kind.Streams.Leftovers.all()) != 1 {
 		t.Errorf("%+v", last)
 	}
+
+	l.record.Load().standing.Stopped = true
+	if !l.runs.knowsOfEnd("tag") {
+		t.Error("it waits although a request has stopped the egress")
+	}
 }
 
 func TestAbandonedRunLeavesALaterEgress(t *testing.T) {
@@ -281,5 +286,50 @@ func TestNodesKeepToTheirOwnNumbers(t *testing.T) {
 	}
 	if len(taken) != 7500 {
 		t.Errorf("three nodes have taken %d numbers", len(taken))
+	}
+}
+
+func TestRenamedEgressGetsNoLivePlaylistUnasked(t *testing.T) {
+	c := catalog{layout: layout{Playlist: "all.m3u8"}, state: egressState{Renamed: true, Zero: 1}}
+	if names := c.names(); names.Live != "" || names.Playlist != "all_19700101000000001.m3u8" {
+		t.Errorf("%+v", names)
+	}
+}
+
+func TestNextRunSendsNoStoredInitSegment(t *testing.T) {
+	l := unstartedLab(t, true)
+	l.bucket.policy = policy{createOnly: true}
+	l.begin(component.Saved{}, false)
+	l.send(1)
+	l.cut(1)
+
+	l.move(nil)
+	l.collectOnce()
+	if l.publishAll(); l.bucket.objects["part_00001.m4s"] == nil {
+		t.Errorf("the segments are %+v", l.list)
+	}
+}
+
+func TestFurtherPlaylistAvoidsANameThatTheStoreKeeps(t *testing.T) {
+	a := unstartedLab(t, true)
+	a.bucket.policy, a.bucket.objects["all_until_00001.m3u8"] = policy{createOnly: true}, []byte("of last week")
+	a.begin(component.Saved{}, false)
+	a.send(1)
+	b := a.takeOver(0)
+	b.send(1)
+	b.end()
+
+	a.rejoin(b)
+	a.cut(1)
+	a.leave()
+	a.abandon()
+	a.expectFiles("0 b1 .", "0 1 .")
+}
+
+func TestRunCollectsNoSegmentsOfAnotherFormat(t *testing.T) {
+	l := newEgressLab(t, true)
+	other := manifest{Layout: layout{Transport: true}, egressState: egressState{Series: entries{{number: 5, duration: 1000}}.pack()}}
+	if _, err := l.merge(other); !errors.Is(err, errConflict) {
+		t.Error(err)
 	}
 }

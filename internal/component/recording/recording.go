@@ -34,8 +34,8 @@ type Kind struct {
 	Progress    component.Reporter
 	HasSpace    func(folder string) bool // nil: always
 
-	rejoinWait time.Duration // 0: the constant rejoinWait
-	clockStep func() time.Duration // is added to the node's clock; may be nil
+	rejoinWait time.Duration        // 0: the constant rejoinWait
+	clockStep  func() time.Duration // is added to the node's clock; may be nil
 }
 
 // Check implements component.Kind.

@@ -29,7 +29,7 @@ type output struct {
 	pendingBytes    int
 
 	clock     func() Clock // nil: the file has none
-	file      File // nil: not created yet
+	file      File         // nil: not created yet
 	container container
 	size      int64
 	duration  time.Duration

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts"
 	tscodecs "github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts/codecs"
+	"github.com/bluenviron/mediacommon/v2/pkg/formats/mpegts/substructs"
 )
 
 const (
@@ -46,7 +48,7 @@ func NewTransport(header []byte) (*Transport, error) {
 		case *codecs.MPEG4Audio:
 			codec = &tscodecs.MPEG4Audio{Config: c.Config}
 		case *codecs.Opus:
-			codec = &tscodecs.Opus{ChannelCount: c.ChannelCount}
+			codec = &tscodecs.Opus{Desc: &substructs.OpusAudioDescriptor{ChannelConfigCode: uint8(c.ChannelCount)}}
 		}
 		t.tracks[track.ID] = &mpegts.Track{Codec: codec}
 		t.writer.Tracks = append(t.writer.Tracks, t.tracks[track.ID])
@@ -123,8 +125,8 @@ func (t *Transport) payloadsOf(from *fmp4.PartTrack) (payloads []payload) {
 
 func (t *Transport) write(p payload) error {
 	if p.track.Codec.IsVideo() {
-		unit, err := p.samples[0].GetH264()
-		if err != nil {
+		var unit h264.AVCC
+		if err := unit.Unmarshal(p.samples[0].Payload); err != nil {
 			return err
 		}
 		return t.writer.WriteH264(p.track, p.at, p.at, slices.Concat(p.sets, unit))
