@@ -42,6 +42,8 @@ func (s *segmentStore) storeSegment(ctx context.Context, e entry) error {
 
 	s.noteStored(e, size, isTaken)
 	if !s.local { // a run on another disk will need all segments
+		// After a crash, only the manifest says that a segment without a file is stored. On a full disk, the removal helps.
+		_ = s.writeManifest()
 		_ = os.Remove(filepath.Join(s.upload.Folder(), segmentName(e.number)))
 	}
 	return nil

@@ -40,7 +40,10 @@ const (
 // received, at its time. Consecutive seeds take the kinds of stores in turn.
 func TestRandomRecordings(t *testing.T) {
 	kinds := []s3model.Kind{s3model.Amazon, s3model.PutOnly, s3model.RefusesConditions, s3model.Amazon, s3model.IgnoresConditions, s3model.WriteOnce}
-	for number := range simlab.Seeds(t, len(kinds), 300) {
+	pinned := []uint64{
+		177, // A node is killed after it has stored the segments that waited, and before it has listed them.
+	}
+	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
 		kind := kinds[number%uint64(len(kinds))]
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
