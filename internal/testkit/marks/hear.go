@@ -32,7 +32,9 @@ func Hear(pcm []int16, began time.Time) (found []Mark) {
 		}
 
 		for beep := range lastHeard {
-			if level(samples, hertz(beep)) < loud {
+			// The edge of a beep also reaches the next pitches.
+			own := level(samples, hertz(beep))
+			if own < loud || own < level(samples, hertz(beep-1)) || own < level(samples, hertz(beep+1)) {
 				continue
 			}
 			if at.Sub(lastHeard[beep]) > Tolerance/2 {
