@@ -28,12 +28,18 @@ func (s *mediaNode) hasArrivals() bool {
 	return false
 }
 
-var errLaterMove = errors.New("the other node has given up this move, and has begun another")
+var errSuperseded = errors.New("the peer has connected again since this move began, or another move has begun")
 
-// hasLaterArrival is true for a move whose request has waited out a pause of this node. It must not
-// replace the move that followed it. Service.mu is held.
-func (p *part) hasLaterArrival(peer string, c *connection) bool {
-	return slices.ContainsFunc(p.joining[peer], func(o *connection) bool { return o.arrives && o.generation.Compare(c.generation) > 0 })
+// supersedes is true for a move whose request or last step has waited out a pause. It must not replace the move
+// or the connection that followed it, because the records keep only the later one. A websocket that has not
+// joined yet does not count, because it can resume the moved session. Service.mu is held.
+func (p *part) supersedes(peer string, move *connection) bool {
+	isLater := func(c *connection) bool { return c.generation.Compare(move.generation) > 0 }
+	if current := p.connections[peer]; current != nil && isLater(current) {
+		return true
+	}
+
+	return slices.ContainsFunc(p.joining[peer], func(c *connection) bool { return isLater(c) && (c.arrives || c.recorded) })
 }
 
 // admit takes over a connection.
@@ -55,10 +61,15 @@ func (s *mediaNode) admit(ctx context.Context, from string, r moveRequest, sink 
 	}
 	// The moved connection needs the room's tracks from the other nodes.
 	s.await(ctx, newsWait+s.opts.Members.MaxMargin(), func() bool { return s.opts.Relay.Synced(string(r.Room)) })
-	if locked(s.shared, func() bool { return p.hasLaterArrival(r.Peer, c) }) {
-		return nil, errLaterMove
+	superseded := func() bool { return p.supersedes(r.Peer, c) }
+	if locked(s.shared, superseded) {
+		return nil, errSuperseded
 	}
 	err = s.opts.Relay.Admit(ctx, string(r.Room), r.Peer, from, r.ID, r.Offer, func() (err error) {
+		if locked(s.shared, superseded) {
+			return errSuperseded
+		}
+
 		session, err = s.opts.Local.Join(ctx, r.Room, r.Peer, c)
 		return err
 	})

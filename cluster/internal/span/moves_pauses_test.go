@@ -58,7 +58,7 @@ func TestRefusalOfAReplacedMoveStaysOnItsNode(t *testing.T) {
 	d.mu.Lock()
 	d.serve(socketKey{"b", 1}, joining{}, func(ctx context.Context, _ *remoteSocket) (room.PeerSession, error) {
 		first <- ctx
-		return nil, errLaterMove
+		return nil, errSuperseded
 	})
 	d.serve(socketKey{"b", 1}, joining{}, func(context.Context, *remoteSocket) (room.PeerSession, error) {
 		<-(<-first).Done()

@@ -69,6 +69,7 @@ func TestRandomPauses(t *testing.T) {
 		111087, // A move begins in the middle of a resume.
 		200933, // A paused signaling node holds back the first message of a resume.
 		407596, // The retry of a move begins before the resume that the failed one has caused.
+		701667, // A client reaches its paused target before the last step of its move does.
 	}
 	for number := range simlab.Seeds(t, len(points), 300, pinned...) {
 		point := points[number%uint64(len(points))]
