@@ -75,8 +75,8 @@ func NewSource(mode Mode) *Source { return &Source{mode: mode} }
 type Packet struct {
 	Timestamp uint32
 	Arrival   int64
-	// Sampled is the packet's time by the sender reports, if Reported. Only its difference between
-	// the tracks of a source is used.
+	// Sampled is the packet's time by the sender reports, if Reported. It relates the tracks of a source,
+	// and places no track by itself.
 	Sampled  int64
 	Reported bool
 }
@@ -164,6 +164,9 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	if t.reported = p.Reported; p.Reported {
 		t.sender = p.Sampled - position
 	}
+	if first && t.audio && p.Reported && p.Arrival-p.Sampled > int64(riseWindow) { // the track may begin with the end of a stall
+		t.doubtedUntil, t.offsetBefore = p.Arrival+int64(riseWindow), p.Sampled-position
+	}
 	if first {
 		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
 	} else if fall := t.delay.floor - sample; fall > int64(2*jump) {
@@ -205,7 +208,7 @@ func (t *Track) takeBack(sample int64) {
 
 // mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
 // node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
-// Live audio is played from its first packet on, so it cannot move back.
+// Live audio is played from its first packet on, so only takeBack moves it.
 func (t *Track) mayCatchUp() bool {
 	return t.arrival-t.opened < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
 }

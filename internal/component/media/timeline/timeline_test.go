@@ -343,3 +343,15 @@ func TestStallIsNotTakenForOtherTimestamps(t *testing.T) {
 		}
 	}
 }
+
+func TestLiveAudioThatBeginsWithTheEndOfAStallIsNotLate(t *testing.T) {
+	const zero = int64(time.Hour)
+	track := NewSource(Live).NewTrack(true, 1000)
+	for sent := time.Duration(0); sent <= 2*second; sent += 20 * ms {
+		track.Observe(Packet{uint32(sent.Milliseconds()), zero + int64(max(sent, 1500*ms)), zero + int64(sent), true})
+	}
+
+	if late := time.Duration(track.Time(2000)-zero) - 2*second; late.Abs() > 100*ms {
+		t.Errorf("audio is %v late", late)
+	}
+}
