@@ -66,6 +66,7 @@ func level(samples []int16, pitch float64) float64 {
 type ear struct {
 	opus    *gopus.Decoder
 	aac     func(unit []byte) ([]int16, error)
+	skipped []byte // the packet of Opus before the next, if it was not decoded
 	buffer  []int16
 	pcm     []int16 // at HearingRate
 	samples int     // at audioRate
@@ -83,10 +84,21 @@ func newEar() (*ear, error) {
 }
 
 func (e *ear) addOpus(packet []byte) error {
+	samples := int(opus.PacketDuration2(packet))
 	if len(packet) <= silentSize {
-		e.add(nil, int(opus.PacketDuration2(packet)))
+		e.skipped = packet
+		e.add(nil, samples)
 		return nil
 	}
+
+	// A mix codes its energy relative to the silence before it. Without that, a beep begins with a burst
+	// in other pitches. A speaker's own beeps were encoded without any.
+	if isMix := samples != packetFrames*frameSamples; isMix && e.skipped != nil {
+		if _, err := e.opus.DecodeInt16(e.skipped, e.buffer); err != nil {
+			return err
+		}
+	}
+	e.skipped = nil
 
 	n, err := e.opus.DecodeInt16(packet, e.buffer)
 	e.add(e.buffer[:n], n)
