@@ -64,9 +64,10 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 
 // Packet is what a firewall rule sees.
 type Packet struct {
-	From, To netip.AddrPort
-	UDP      bool
-	Size     int // of the payload
+	From, To  netip.AddrPort
+	UDP       bool
+	Size      int  // of the payload
+	Handshake bool // of DTLS, by the first bytes of a datagram
 }
 
 type rule struct {

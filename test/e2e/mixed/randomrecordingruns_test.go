@@ -43,9 +43,13 @@ func (tr *traffic) send(m sentMark) {
 // watch knows the encrypted marks by their size and their time, from a speaker or from another node.
 func (tr *traffic) watch(n *spanlab.Node) {
 	n.Host.Simulated.Watch(func(p simnet.Packet, at time.Time) {
+		if !p.UDP || p.Handshake { // a handshake may have the size of a mark that was sent before its end
+			return
+		}
+
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
-		for i := len(tr.sent) - 1; p.UDP && i >= 0 && at.Sub(tr.sent[i].At) < marks.PacketTime+markTransit; i-- {
+		for i := len(tr.sent) - 1; i >= 0 && at.Sub(tr.sent[i].At) < marks.PacketTime+markTransit; i-- {
 			m := &tr.sent[i]
 			age := at.Sub(m.At)
 			if m.Fits(p.Size) && age < markTransit {

@@ -41,8 +41,9 @@ const (
 func TestRandomRecordings(t *testing.T) {
 	kinds := []s3model.Kind{s3model.Amazon, s3model.PutOnly, s3model.RefusesConditions, s3model.Amazon, s3model.IgnoresConditions, s3model.WriteOnce}
 	pinned := []uint64{
-		177, // A node is killed after it has stored the segments that waited, and before it has listed them.
-		331, // A mix begins while the node of a speaker is paused.
+		177,   // A node is killed after it has stored the segments that waited, and before it has listed them.
+		331,   // A mix begins while the node of a speaker is paused.
+		10168, // A speaker begins a beep before its handshake has ended.
 	}
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
 		kind := kinds[number%uint64(len(kinds))]
