@@ -44,6 +44,7 @@ func TestRandomRecordings(t *testing.T) {
 		177,   // A node is killed after it has stored the segments that waited, and before it has listed them.
 		331,   // A mix begins while the node of a speaker is paused.
 		10168, // A speaker begins a beep before its handshake has ended.
+		10083, // The first packet of a speaker who has moved is held up.
 	}
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
 		kind := kinds[number%uint64(len(kinds))]

@@ -46,6 +46,8 @@ const (
 	jump = time.Second
 	// For doubtTime after a large rise of delay, a packet that is earlier than its place by disproof takes the rise back.
 	doubtTime, disproof = 3 * time.Second, 50 * time.Millisecond
+	// longestPacket is that of Opus. Timestamps that advance by more have a pause between them.
+	longestPacket = 120 * time.Millisecond
 	// deadBand is the error that is left uncorrected, so that exact timestamps stay exact.
 	deadBand = 10 * time.Millisecond
 	// videoSlew is the rate at which video converges on its audio, in parts per million.
@@ -150,9 +152,11 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	t.source.mu.Lock()
 	defer t.source.mu.Unlock()
 	first, elapsed := !t.begun, max(0, p.Arrival-t.arrival)
+	var advance int64
 	if !first {
-		t.ticks += int64(int32(p.Timestamp - t.timestamp))
+		advance = int64(int32(p.Timestamp - t.timestamp))
 	}
+	t.ticks += advance
 	t.begun, t.timestamp, t.arrival = true, p.Timestamp, max(t.arrival, p.Arrival)
 	t.opened = cmp.Or(t.opened, p.Arrival)
 	position := t.nanos(t.ticks)
@@ -179,6 +183,7 @@ func (t *Track) Observe(p Packet) (settled bool) {
 			t.doubt()
 		}
 		t.takeBack(sample)
+		t.shortenPause(t.nanos(advance))
 	}
 	t.steer(first, elapsed)
 	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp()
@@ -206,9 +211,22 @@ func (t *Track) takeBack(sample int64) {
 	}
 }
 
+// shortenPause moves new Live audio towards its goal by the pause before a packet. A track whose first packet
+// was held up is late by as much, and no audio is lost in a pause.
+func (t *Track) shortenPause(advance int64) {
+	mode, pause := t.source.mode, advance-int64(longestPacket)
+	isLiveAudio := t.audio && mode.jitter > 0 && mode.spike == 0
+	if !isLiveAudio || pause <= 0 || t.arrival-t.opened >= int64(doubtTime) {
+		return
+	}
+
+	goal, _ := t.goal()
+	t.offset = min(t.offset, approach(t.offset, goal, pause))
+}
+
 // mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
 // node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
-// Live audio is played from its first packet on, so only takeBack moves it.
+// Live audio is played from its first packet on, so only takeBack and shortenPause move it.
 func (t *Track) mayCatchUp() bool {
 	return t.arrival-t.opened < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
 }

@@ -355,3 +355,22 @@ func TestLiveAudioThatBeginsWithTheEndOfAStallIsNotLate(t *testing.T) {
 		t.Errorf("audio is %v late", late)
 	}
 }
+
+// The first packet of a speaker who has moved waits for the connection, and has no sender report yet.
+func TestLiveAudioMakesUpForALateFirstPacketInItsPauses(t *testing.T) {
+	const zero, held = int64(time.Hour), 420 * ms
+	track := NewSource(Live).NewTrack(true, 1000)
+	track.Absorb(second) // as the mix of a stream does
+	placed := Audio{End: zero}
+	for _, sent := range []time.Duration{0, held, 840 * ms, 900 * ms, 960 * ms} {
+		timestamp := uint32(sent.Milliseconds())
+		track.Observe(Packet{Timestamp: timestamp, Arrival: zero + int64(max(sent, held))})
+		if _, keep := placed.Place(track.Time(timestamp), 60*ms, false); !keep {
+			t.Errorf("the packet of %v is skipped", sent)
+		}
+	}
+
+	if late := time.Duration(track.Time(960)-zero) - 960*ms; late.Abs() > deadBand {
+		t.Errorf("audio is %v late", late)
+	}
+}
