@@ -43,6 +43,7 @@ func TestRandomRecordings(t *testing.T) {
 	pinned := []uint64{
 		177,   // A node is killed after it has stored the segments that waited, and before it has listed them.
 		331,   // A mix begins while the node of a speaker is paused.
+		10011, // The only frame of a track still waits for its time when the room ends.
 		10168, // A speaker begins a beep before its handshake has ended.
 		10083, // The first packet of a speaker who has moved is held up.
 	}
