@@ -54,9 +54,11 @@ func (u Terminal) ServeRecommended(t testing.TB, added ...string) (Terminal, *Fj
 	t.Helper()
 	u.Dir = t.TempDir()
 	u.Run(t, "fjord init --env-file="+settingsFile+" --https=proxy call.example.com")
+
+	mediaPort := FreePortText(t) // a server of another suite may have 50000
 	local := []string{
 		u.Settings(t), "FJ_HOST=127.0.0.1:" + u.Setting(t, "FJ_PORT"), "FJ_WEBRTC_TURN_IP=127.0.0.1",
-		"FJ_RESOURCES_BASE_PATH=" + filepath.Join(u.Dir, "resources"),
+		"FJ_RESOURCES_BASE_PATH=" + filepath.Join(u.Dir, "resources"), "FJ_WEBRTC_TURN_PORT_RANGE=" + mediaPort + "-" + mediaPort,
 	}
 	u.SaveSettings(t, strings.Join(slices.Concat(local, added), "\n")+"\n")
 
