@@ -46,7 +46,7 @@ const (
 	jump = time.Second
 	// For doubtTime after a large rise of delay, a packet that is earlier than its place by disproof takes the rise back.
 	doubtTime, disproof = 3 * time.Second, 50 * time.Millisecond
-	// longestPacket is that of Opus. Timestamps that advance by more have a pause between them.
+	// longestPacket is that of Opus. Timestamps that advance by more enclose silence.
 	longestPacket = 120 * time.Millisecond
 	// deadBand is the error that is left uncorrected, so that exact timestamps stay exact.
 	deadBand = 10 * time.Millisecond
@@ -211,7 +211,7 @@ func (t *Track) takeBack(sample int64) {
 	}
 }
 
-// shortenPause moves new Live audio towards its goal by the pause before a packet. A track whose first packet
+// shortenPause moves new Live audio towards its goal by the silence that precedes a packet. A track whose first packet
 // was held up is late by as much, and no audio is lost in a pause.
 func (t *Track) shortenPause(advance int64) {
 	mode, pause := t.source.mode, advance-int64(longestPacket)
