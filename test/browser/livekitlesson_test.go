@@ -144,6 +144,7 @@ func (l *lesson) talk() {
 	began := time.Now()
 	time.Sleep(2 * time.Second)
 	l.calm = append(l.calm, l.script.Since(began)...)
+	time.Sleep(marks.Tolerance) // the last beep ends before a mute can cut it
 }
 
 // pauseRecorder stops the first node, which has had the room since the restart of the second, until that has continued the lesson.
@@ -164,7 +165,6 @@ func (l *lesson) pauseRecorder() {
 // end deletes the room, and returns the results.
 func (l *lesson) end() []*lkpb.EgressInfo {
 	l.t.Helper()
-	time.Sleep(marks.Tolerance) // the last beep ends
 	l.request("RoomService/DeleteRoom", `{"room":"talk"}`)
 
 	var list lkpb.ListEgressResponse

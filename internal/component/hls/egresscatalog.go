@@ -101,7 +101,7 @@ func (c *catalog) takeNumber() int {
 func (c *catalog) add(e entry) {
 	isUsual := len(c.list) == 0 || e.isCutAfter(c.list[len(c.list)-1]) && e.begun < c.list.end()+c.duration().Milliseconds()
 	if !isUsual {
-		if overlaps := e.begun <= c.list.end()-leastGap && e.init != c.list[len(c.list)-1].init; overlaps {
+		if e.overlaps(c.list[len(c.list)-1]) {
 			e.skipped = true
 			c.aside = append(c.aside, e)
 			return

@@ -129,7 +129,7 @@ func (e *egress) adopt(line entries, theirs egressState) {
 	for _, s := range own {
 		switch {
 		case known[s.number] == nil:
-		case !s.skipped && s.begun > e.list.end()-leastGap:
+		case !s.skipped && (len(e.list) == 0 || !s.overlaps(e.list[len(e.list)-1])):
 			e.list = append(append(e.list, e.fillers(e.list.end(), s.begun)...), s)
 		case !s.filler:
 			s.skipped = true

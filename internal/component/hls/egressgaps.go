@@ -45,11 +45,28 @@ func (e entry) movedTo(end int64) entry {
 	return e
 }
 
+// overlaps reports whether an entry begins before another run's has ended. Only a run's first segment, and
+// fillers, have timestamps that make room for the audio before them.
+func (e entry) overlaps(previous entry) bool {
+	switch {
+	case e.init == previous.init && !e.filler && !previous.filler:
+		return false
+	case e.init == e.number || e.filler || previous.filler:
+		return e.begun <= previous.end()-leastGap
+	}
+	return e.begun < previous.end()+audioOverhang.Milliseconds()
+}
+
+// collides is overlaps for entries that may also be of one run.
+func (e entry) collides(previous entry) bool {
+	return e.overlaps(previous) || e.begun <= previous.end()-leastGap
+}
+
 // withFitting inserts the candidates that overlap no entry, and returns the others.
 func (list entries) withFitting(candidates entries) (_, rest entries) {
 	for _, e := range candidates {
 		i, _ := slices.BinarySearchFunc(list, e.begun, func(other entry, begun int64) int { return cmp.Compare(other.begun, begun) })
-		if list[:i].end() >= e.begun+leastGap || i < len(list) && e.end() >= list[i].begun+leastGap {
+		if i > 0 && e.collides(list[i-1]) || i < len(list) && list[i].collides(e) {
 			rest = append(rest, e)
 		} else {
 			list = slices.Insert(list, i, e)

@@ -123,3 +123,15 @@ func TestOnlyALongPauseIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestTimestampsOfTwoRunsDoNotOverlap(t *testing.T) {
+	previous := entry{number: 2000, init: 2000, begun: 1000, duration: 1000}
+	for e, want := range map[entry]bool{
+		{number: 7, begun: 1970}: true, {number: 7, begun: 2010}: true, {number: 7, begun: 2030}: false,
+		{number: 7, init: 7, begun: 1970}: false, {number: 7, init: 7, begun: 1800}: true,
+	} {
+		if e.overlaps(previous) != want {
+			t.Errorf("%+v", e)
+		}
+	}
+}

@@ -72,7 +72,7 @@ func TestStoreDecidesBetweenTwoRuns(t *testing.T) {
 			a.rejoin(b)
 			survivor, want := b, "0 1 2 b3 b4 b5 ."
 			if firstSurvives {
-				survivor, want = a, "0 1 2 b3 b4 5 6 ."
+				survivor, want = a, "0 1 2 b3 b4 - 6 ." // the audio of b4 may last into 5
 				a.collectFrom(b)
 			} else {
 				b.collectFrom(a)
@@ -82,11 +82,7 @@ func TestStoreDecidesBetweenTwoRuns(t *testing.T) {
 
 			survivor.end()
 			a.expect("all.m3u8", want)
-			if firstSurvives {
-				a.expectFiles(want, "3 4 .")
-			} else {
-				a.expectFiles(want, "3 4 5 .")
-			}
+			a.expectFiles(want, "3 4 5 .")
 			if _, _, files := a.record.Load().get(); !strings.HasPrefix(files[0].Note, "two nodes have recorded") {
 				t.Errorf("no overlap is named: %+v", files)
 			}
