@@ -92,7 +92,11 @@ func (l *serviceLab) endSegments(n *spanlab.Node, egress string, parts ...string
 	l.twirp(n, "Egress/ListEgress", egress, http.StatusOK, append(parts, fmt.Sprintf(`"segment_count":"%d"`, len(p.Segments)),
 		`"playlist_location":"`+filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "meeting_files/show/all.m3u8"))...)
 
-	if live := l.storedSegments(n, "live.m3u8"); !p.Ended || !live.Ended || !strings.HasPrefix(p.Segments[0].URI, "all_00000.") {
+	first := "all_00000.m4s"
+	if p.Segments[0].Map == "" {
+		first = "all_00000.ts"
+	}
+	if live := l.storedSegments(n, "live.m3u8"); !p.Ended || !live.Ended || p.Segments[0].URI != first {
 		l.t.Errorf("the playlists are %+v and %+v", p, live)
 	}
 	if left := runFolders(n); len(left) > 0 {
