@@ -99,7 +99,7 @@ func (c *catalog) takeNumber() int {
 
 // add appends a segment of this run, at its time. c.mu is held.
 func (c *catalog) add(e entry) {
-	isUsual := len(c.list) == 0 || e.isCutAfter(c.list[len(c.list)-1]) && e.begun < c.list.end()+c.duration().Milliseconds()
+	isUsual := len(c.list) == 0 || (e.isCutAfter(c.list[len(c.list)-1]) && e.begun < c.list.end()+c.duration().Milliseconds())
 	if !isUsual {
 		if e.overlaps(c.list[len(c.list)-1]) {
 			e.skipped = true

@@ -61,9 +61,9 @@ func (e *egress) merge(m manifest) (wanted entries, _ error) {
 	known := e.byNumber()
 	clashes := func(s entry) bool {
 		own := known[s.number]
-		return e.growing[s.number] || own != nil && (own.begun != s.begun || own.filler != s.filler)
+		return e.growing[s.number] || (own != nil && (own.begun != s.begun || own.filler != s.filler))
 	}
-	hasOtherNames := m.Layout.Transport != e.Transport || m.Apart && m.Zero != e.state.Zero
+	hasOtherNames := m.Layout.Transport != e.Transport || (m.Apart && m.Zero != e.state.Zero)
 	if hasOtherNames || slices.ContainsFunc(theirs, clashes) {
 		return nil, errConflict
 	}

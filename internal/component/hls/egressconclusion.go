@@ -106,7 +106,7 @@ func (c *conclusion) store(ctx context.Context, standing component.Standing) err
 	line, _ := c.arranged()
 	isOwnEnd := bytes.Equal(found.text, c.names().fullText(line.closed(), true))
 	isLaterEgress := found.begun > line.end()
-	if found.author == finisher && !isOwnEnd || isLaterEgress {
+	if (found.author == finisher && !isOwnEnd) || isLaterEgress {
 		return c.storeBeside(ctx, "the playlist has another name, because another run or egress has written the requested one")
 	}
 
@@ -223,7 +223,7 @@ func (c *conclusion) storeBeside(ctx context.Context, note string) error {
 func (c *conclusion) storeSucceeded(ctx context.Context, standing component.Standing, found finding) error {
 	names := c.names()
 	line, further := c.arranged()
-	isKept := func(e entry) bool { return e.filler || e.stored && (c.tag == "" || names.isIn(found.text, e)) }
+	isKept := func(e entry) bool { return e.filler || (e.stored && (c.tag == "" || names.isIn(found.text, e))) }
 	if isCovered := found.author != thisRun || c.tag == ""; isCovered && len(further) == 0 && len(line.only(isKept)) == len(line) {
 		return nil
 	}
@@ -295,7 +295,8 @@ func (c *conclusion) describe(line entries, key, live string, notes ...string) {
 	r := &c.receipt
 	r.Problem = component.JoinProblems(slices.Concat(notes, []string{c.state.Problem}, line.gapNotes())...)
 	r.Segments, r.Size, r.Duration, r.Began = len(line), c.state.Size, int64(line.closed().duration()), time.UnixMilli(line[0].begun).UnixNano()
-	if r.Location, r.LiveLocation = c.upload.Location(key), ""; live != "" {
+	r.Location, r.LiveLocation = c.upload.Location(key), ""
+	if live != "" {
 		r.LiveLocation = c.upload.Location(live)
 	}
 }

@@ -154,7 +154,7 @@ func (f *fence) conditionFor(found finding, keeps, rejected bool) (store.Conditi
 		return store.Condition{}, errSucceeded
 	}
 
-	f.broken = f.broken || rejected && found.version != "" && found.version == f.version
+	f.broken = f.broken || (rejected && found.version != "" && found.version == f.version)
 	f.version = found.version
 	return store.Condition{Version: found.version}, nil
 }

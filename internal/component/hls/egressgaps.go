@@ -66,7 +66,7 @@ func (e entry) collides(previous entry) bool {
 func (list entries) withFitting(candidates entries) (_, rest entries) {
 	for _, e := range candidates {
 		i, _ := slices.BinarySearchFunc(list, e.begun, func(other entry, begun int64) int { return cmp.Compare(other.begun, begun) })
-		if i > 0 && e.collides(list[i-1]) || i < len(list) && list[i].collides(e) {
+		if (i > 0 && e.collides(list[i-1])) || (i < len(list) && list[i].collides(e)) {
 			rest = append(rest, e)
 		} else {
 			list = slices.Insert(list, i, e)

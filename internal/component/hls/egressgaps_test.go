@@ -31,7 +31,7 @@ func TestGapBetweenRunsIsFilled(t *testing.T) {
 
 		p := l.end()
 		l.expect("all.m3u8", c.content)
-		if p.Duration != c.duration || !strings.Contains(p.Problem, c.note) || c.note == "" && p.Problem != "" {
+		if p.Duration != c.duration || !strings.Contains(p.Problem, c.note) || (c.note == "" && p.Problem != "") {
 			t.Errorf("after %v: %+v", c.gap, p)
 		}
 	}
@@ -76,7 +76,8 @@ func TestLongPlaylistIsStoredLessOftenBesideALiveOne(t *testing.T) {
 			t.Errorf("with %q, it has %d segments", live, length())
 		}
 		l.fullAt = l.fullAt.Add(-fullPeriod)
-		if l.send(1); length() != 123 {
+		l.send(1)
+		if length() != 123 {
 			t.Errorf("with %q, it has %d segments a minute later", live, length())
 		}
 	}
@@ -109,7 +110,8 @@ func TestOnlyASegmentThatFitsIsInserted(t *testing.T) {
 func TestOnlyAnotherRunsOverlapSetsASegmentAside(t *testing.T) {
 	for init, aside := range map[int]int{0: 0, 7: 1} {
 		c := catalog{layout: layout{Seconds: 1}, list: entries{{begun: 1000, duration: 1000}}}
-		if c.add(entry{number: 7, init: init, begun: 1700, duration: 1000}); len(c.aside) != aside || len(c.list) != 2-aside {
+		c.add(entry{number: 7, init: init, begun: 1700, duration: 1000})
+		if len(c.aside) != aside || len(c.list) != 2-aside {
 			t.Errorf("with the init segment %d: %+v, and %+v", init, c.list, c.aside)
 		}
 	}
@@ -118,7 +120,8 @@ func TestOnlyAnotherRunsOverlapSetsASegmentAside(t *testing.T) {
 func TestOnlyALongPauseIsNamed(t *testing.T) {
 	for mixedAt, named := range map[time.Time]bool{{}: false, time.Now().Add(time.Minute): false, time.Now().Add(-time.Minute): true} {
 		s := component.NewSeat(component.SeatOptions{})
-		if notePause(s, mixedAt); strings.Contains(s.Problem().Past, "stood still") != named {
+		notePause(s, mixedAt)
+		if strings.Contains(s.Problem().Past, "stood still") != named {
 			t.Errorf("after %v: %q", mixedAt, s.Problem().Past)
 		}
 	}

@@ -52,11 +52,11 @@ func etagOf(data []byte) string { return fmt.Sprintf(`"%x"`, md5.Sum(data)) }
 
 func (b *checkingBucket) status(r *http.Request, present []byte) int {
 	ifMatch := r.Header.Get("If-Match")
-	isMet := (ifMatch == "" || ifMatch == etagOf(present) && !b.policy.failsIfMatch) && (r.Header.Get("If-None-Match") == "" || present == nil)
+	isMet := (ifMatch == "" || (ifMatch == etagOf(present) && !b.policy.failsIfMatch)) && (r.Header.Get("If-None-Match") == "" || present == nil)
 	switch {
 	case b.refuses != nil && b.refuses():
 		return http.StatusServiceUnavailable
-	case b.policy.putOnly && (r.Method != http.MethodPut || ifMatch != "" && !b.policy.ignoresConditions):
+	case b.policy.putOnly && (r.Method != http.MethodPut || (ifMatch != "" && !b.policy.ignoresConditions)):
 		return http.StatusForbidden
 	case present == nil && (r.Method != http.MethodPut || ifMatch != ""):
 		return http.StatusNotFound
@@ -100,7 +100,7 @@ func (b *checkingBucket) check(name, text string, header http.Header) {
 	}
 
 	isMissing := func(s hlscheck.Segment) bool {
-		return b.objects[s.URI] == nil || s.Map != "" && b.objects[s.Map] == nil
+		return b.objects[s.URI] == nil || (s.Map != "" && b.objects[s.Map] == nil)
 	}
 	if err != nil || slices.ContainsFunc(p.Segments, isMissing) || header.Get("Cache-Control") != "no-cache" {
 		b.t.Errorf("%s is invalid, may be cached, or names a missing object: %v\n%s", name, err, text)

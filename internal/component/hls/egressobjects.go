@@ -128,7 +128,7 @@ func (s *segmentStore) noteStored(stored entry, size int64, wasTaken bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state.Apart = s.state.Apart || stored.apart
-	s.state.Renamed = s.state.Renamed || wasTaken && s.state.Wrote == 0
+	s.state.Renamed = s.state.Renamed || (wasTaken && s.state.Wrote == 0)
 
 	e := s.find(stored.number)
 	if e == nil { // a filler that the entries of another run have just replaced

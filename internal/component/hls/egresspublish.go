@@ -86,7 +86,7 @@ func (p *publisher) step(ctx context.Context) (worked bool, _ error) {
 
 	next, found := p.nextToStore()
 	catchingUp := found && (!next.skipped || p.local) && time.Since(p.listedAt) < p.duration()
-	segmentFirst := catchingUp || found && p.listFailed
+	segmentFirst := catchingUp || (found && p.listFailed)
 	switch {
 	case p.outdated && !segmentFirst && p.mayList(ctx):
 		return true, p.storePlaylists(ctx)
@@ -180,7 +180,7 @@ func (p *publisher) replaceBoth(ctx context.Context, listed entries, omitted int
 	}
 
 	// The full playlist decides which run writes.
-	p.live.entitled = p.live.entitled || refusal == nil && p.fullAt.After(p.listedAt)
+	p.live.entitled = p.live.entitled || (refusal == nil && p.fullAt.After(p.listedAt))
 	return cmp.Or(p.replace(ctx, &p.live, names.Live, names.liveText(listed, omitted, false)), refusal)
 }
 

@@ -54,7 +54,7 @@ func (r Runs) knowsOfEnd(tag string) bool {
 
 // succeeds reports whether another run has continued or ended the egress of the run with a claim.
 func succeeds(s component.Standing, claim int64) bool {
-	return s.Claim > claim || s.Stage == component.Ended && s.Reporter != claim
+	return s.Claim > claim || (s.Stage == component.Ended && s.Reporter != claim)
 }
 
 // newClaim is greater than a known one, whatever the nodes' clocks say.

@@ -301,7 +301,8 @@ func TestNextRunSendsNoStoredInitSegment(t *testing.T) {
 
 	l.move(nil)
 	l.collectOnce()
-	if l.publishAll(); l.bucket.objects["part_00001.m4s"] == nil {
+	l.publishAll()
+	if l.bucket.objects["part_00001.m4s"] == nil {
 		t.Errorf("the segments are %+v", l.list)
 	}
 }

@@ -226,12 +226,14 @@ func TestStandstillIsNamed(t *testing.T) {
 		now := time.Now()
 		r := &recording{seat: component.NewSeat(component.SeatOptions{}), clock: clock{opened: now, wall: now.UnixNano()}}
 		time.Sleep(minStall - time.Second)
-		if r.noteStall(now); r.seat.Problem().Past != "" {
+		r.noteStall(now)
+		if r.seat.Problem().Past != "" {
 			t.Errorf("buffers cover this: %s", r.seat.Problem().Past)
 		}
 
 		time.Sleep(time.Minute)
-		if r.noteStall(now.Add(4 * time.Second)); !strings.HasPrefix(r.seat.Problem().Past, "the node stood still for 1m0s from 2000-01-01T00:00:04.000Z") {
+		r.noteStall(now.Add(4 * time.Second))
+		if !strings.HasPrefix(r.seat.Problem().Past, "the node stood still for 1m0s from 2000-01-01T00:00:04.000Z") {
 			t.Error(r.seat.Problem().Past)
 		}
 	})

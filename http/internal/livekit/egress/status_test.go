@@ -148,7 +148,8 @@ func TestDeliveredNameOfAnEscapedLocation(t *testing.T) {
 func TestFileStartsAtItsFirstSample(t *testing.T) {
 	info := &lkpb.EgressInfo{FileResults: []*lkpb.FileInfo{{}}}
 	o := output{Began: 10, Location: "talk.mp4", Files: []component.File{{Location: "other.mp4", Began: 30}, {Location: "talk.mp4", Began: 20}}}
-	if o.describeFile(info); len(info.FileResults) != 2 || info.FileResults[0].StartedAt != 20 || info.FileResults[1].StartedAt != 30 {
+	o.describeFile(info)
+	if len(info.FileResults) != 2 || info.FileResults[0].StartedAt != 20 || info.FileResults[1].StartedAt != 30 {
 		t.Errorf("%v", info.FileResults)
 	}
 }

@@ -101,7 +101,7 @@ func TestEachPartIsAtItsTime(t *testing.T) {
 			file, r := join(t, c.Options, withClock(t, data, run(0)), withClock(t, data, moved(10)), withClock(t, data, run(13.4)), withClock(t, data, run(25.7)))
 
 			m, want := avsync.Decode(t, file), marks(0, 10, 13.4, 25.7)
-			if !c.NoAudio && !near(m.Beeps(), want) || !c.NoVideo && !near(m.Flashes(100), want) || len(m.Errors) > 0 {
+			if (!c.NoAudio && !near(m.Beeps(), want)) || (!c.NoVideo && !near(m.Flashes(100), want)) || len(m.Errors) > 0 {
 				t.Errorf("beeps at %.2f, flashes at %.2f: %q", m.Beeps(), m.Flashes(100), m.Errors)
 			}
 			if f := r.Files[0]; f.Began != noon || math.Abs(f.Duration.Seconds()-28.7) > 0.1 {

@@ -40,7 +40,7 @@ type Result struct {
 func Join(ctx context.Context, create func() (*os.File, error), sources []Source, o Options) (result Result, err error) {
 	result.Faults = make([]error, len(sources))
 	parts, whole, err := probeAll(sources, result.Faults, o)
-	if err != nil || whole.audio == nil || o.NoAudio && whole.video == nil {
+	if err != nil || whole.audio == nil || (o.NoAudio && whole.video == nil) {
 		return result, err
 	}
 	result.WebM = !o.Ogg && webmCodec(whole) != ""

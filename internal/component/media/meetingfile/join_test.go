@@ -227,7 +227,7 @@ func FuzzJoin(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, ogg bool) {
 		for _, intact := range [][]byte{sample, timed} {
 			_, r, err := joinAll(t, Options{Ogg: ogg}, sourceOf(data), sourceOf(intact))
-			if err != nil || !ogg && r.Faults[1] == nil && len(r.Files) == 0 {
+			if err != nil || (!ogg && r.Faults[1] == nil && len(r.Files) == 0) {
 				t.Errorf("the intact part is lost: %v", err)
 			}
 		}

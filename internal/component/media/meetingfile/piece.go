@@ -53,7 +53,7 @@ func (e *entry) pass(video []sample, reached bool) (due []sample) {
 	}
 
 	for _, s := range video {
-		if s.key && s.at <= e.from || e.size > maxBox {
+		if (s.key && s.at <= e.from) || e.size > maxBox {
 			e.held, e.size, e.decodes = nil, 0, false
 		}
 		reached, e.decodes = reached || s.at >= e.from, e.decodes || s.key
@@ -75,7 +75,7 @@ func (p piece) isBlank(ctx context.Context, withVideo bool) bool {
 	sounds := func(s sample) bool { return !p.opus || len(s.data) > len(mediafile.OpusSilence.Data) }
 
 	err := p.read(ctx, func(video, audio []sample) error {
-		if withVideo && len(video) > 0 || slices.ContainsFunc(audio, sounds) {
+		if (withVideo && len(video) > 0) || slices.ContainsFunc(audio, sounds) {
 			return errFound
 		}
 		return nil

@@ -67,7 +67,7 @@ func (p piece) interruptedBefore(next piece) bool {
 
 func (p piece) endsFileBefore(next piece) bool {
 	gap, outage := p.gapBefore(next), time.Duration(next.clock.Since-p.clock.Until)
-	return gap > maxPause || p.interruptedBefore(next) && min(gap, outage) > maxOutage
+	return gap > maxPause || (p.interruptedBefore(next) && min(gap, outage) > maxOutage)
 }
 
 // draft is the content of one file.
@@ -116,7 +116,7 @@ func eras(parts []*part) [][]*part {
 			end = p.start + int64(p.duration)
 		}
 
-		jumped := p.clock.Jumped && p.clock.Since != since || p.clock.Since < since-int64(maxSetback)
+		jumped := (p.clock.Jumped && p.clock.Since != since) || p.clock.Since < since-int64(maxSetback)
 		if p.timed() && since != 0 && jumped {
 			list, since = append(list, nil), 0
 		}

@@ -110,7 +110,7 @@ func (s *Segmenter) AddVideo(unit [][]byte, sampled int64) (due bool, err error)
 			}
 		}
 	}
-	if s.rewound = s.rewound && !f.keyframe; s.damaged != nil || s.rewound || !s.begun && !f.keyframe {
+	if s.rewound = s.rewound && !f.keyframe; s.damaged != nil || s.rewound || (!s.begun && !f.keyframe) {
 		return true, s.damaged
 	}
 	if !s.begun {

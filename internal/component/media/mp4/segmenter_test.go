@@ -340,7 +340,8 @@ func TestSegmentsWithoutFramesBeginWithAKeyframe(t *testing.T) {
 	s.Startup, s.Duration = 0, time.Second
 	s.frame(0, 0, true)
 	s.frame(100*time.Millisecond, 0, false)
-	if s.frame(8*time.Second, 0, false); !s.due {
+	s.frame(8*time.Second, 0, false)
+	if !s.due {
 		t.Error("a frame that no longer decodes has not asked for a keyframe")
 	}
 
@@ -349,7 +350,8 @@ func TestSegmentsWithoutFramesBeginWithAKeyframe(t *testing.T) {
 		if i > 0 && !s.chunks[i-1].EndsSegment {
 			continue
 		}
-		if segments++; !c.Independent {
+		segments++
+		if !c.Independent {
 			t.Errorf("segment %d begins without a keyframe", segments)
 		}
 	}

@@ -117,7 +117,7 @@ func (l *Ledger) dueManifests() (due []Manifest, revisions map[string]int) {
 	defer l.mu.Unlock()
 	revisions = map[string]int{}
 	for id, e := range l.entries {
-		if e.sent < e.revision || len(e.Own) > 0 && !e.closed() || e.holds() {
+		if e.sent < e.revision || (len(e.Own) > 0 && !e.closed()) || e.holds() {
 			due, revisions[id] = append(due, e.Manifest), e.revision
 		}
 	}

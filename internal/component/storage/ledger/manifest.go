@@ -82,7 +82,7 @@ func (m Manifest) Newest() string {
 func (m Manifest) Ended() bool { return m.Last != "" || m.reported() }
 
 // reported reports whether a final notification has been sent.
-func (m Manifest) reported() bool { return m.Reported || m.Last == "" && m.Abandoned == m.Newest() }
+func (m Manifest) reported() bool { return m.Reported || (m.Last == "" && m.Abandoned == m.Newest()) }
 
 // closed reports whether no further notification is due.
 func (m Manifest) closed() bool { return m.reported() && m.latePart() == "" }

@@ -225,7 +225,7 @@ func (l *Ledger) arrived(e *entry, o store.Outcome) {
 	}
 
 	// A part has appeared meanwhile, on this node or on another, so the file was only a preliminary one.
-	if r.Size == 0 || !r.Absent && r.Basis != 0 && r.Basis < e.basis() {
+	if r.Size == 0 || (!r.Absent && r.Basis != 0 && r.Basis < e.basis()) {
 		e.Manifest, m.Result = e.merged(Manifest{Room: e.Room, Component: e.Component, Key: m.arrived.Key}), Result{}
 		l.publish(e)
 		return

@@ -56,7 +56,7 @@ func (m Manifest) finalPart() string { return cmp.Or(m.latePart(), m.Last, m.New
 func (e *entry) holds() bool { return e.Meeting != nil && len(e.Meeting.Held) > 0 }
 
 // mayReopen reports whether this node could still have to join a closed recording.
-func (e *entry) mayReopen() bool { return e.holds() || e.Meeting != nil && !e.settled() }
+func (e *entry) mayReopen() bool { return e.holds() || (e.Meeting != nil && !e.settled()) }
 
 // noteSilence precedes each exchange, so that a node counts as returned only when its manifest is asked for.
 func (l *Ledger) noteSilence(others nodes.Cluster) {

@@ -44,7 +44,8 @@ func (d *disks) expectWhole(t *testing.T) {
 	}
 
 	deliveries := len(d.jobs)
-	if d.pass(2 * missingWait); len(d.jobs) != deliveries || d.nodes[0].entries["c"].Meeting != nil || d.nodes[1].entries["c"].Meeting != nil {
+	d.pass(2 * missingWait)
+	if len(d.jobs) != deliveries || d.nodes[0].entries["c"].Meeting != nil || d.nodes[1].entries["c"].Meeting != nil {
 		t.Errorf("it has not ended: %+v", d.jobs[deliveries:])
 	}
 }

@@ -33,7 +33,7 @@ type Object struct {
 }
 
 func (o Object) check() error {
-	if o.Data == nil && o.File != filepath.Base(o.File) || !filepath.IsLocal(o.Key) {
+	if (o.Data == nil && o.File != filepath.Base(o.File)) || !filepath.IsLocal(o.Key) {
 		return fmt.Errorf("%s or its key %s is outside of its folder", o.File, o.Key)
 	}
 	return nil

@@ -212,7 +212,7 @@ func (up *Upload) queue() {
 				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
 			switch {
-			case e.Failure == "" && (e.Continued && e.Closed || empty && (e.Continued || up.follows)):
+			case e.Failure == "" && ((e.Continued && e.Closed) || (empty && (e.Continued || up.follows))):
 				up.log().Info("Part of a recording finished")
 			case o.Err != nil:
 				up.log().Warn("Recording failed", "reason", o.Err)
