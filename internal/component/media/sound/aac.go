@@ -29,6 +29,9 @@ type StreamEncoder struct {
 	config  mpeg4audio.AudioSpecificConfig
 	pending [channels][]float32 // less than a frame
 	unit    []byte
+
+	silentFrames int    // in a row, up to primingFrames
+	last         []byte // the unit of the last frame that was encoded
 }
 
 // monoTolerance is a difference between the channels that does not count: −54 dBFS. Concealing a
@@ -73,7 +76,7 @@ func (e *StreamEncoder) Encode(samples []byte, emit func(unit []byte, frames int
 		if len(e.pending[0]) < aac.FrameSize {
 			continue
 		}
-		unit, err := e.encodeFrame()
+		unit, err := e.nextUnit()
 		if err != nil {
 			return fmt.Errorf("AAC: %w", err)
 		}
@@ -87,6 +90,23 @@ func (e *StreamEncoder) Encode(samples []byte, emit func(unit []byte, frames int
 		}
 	}
 	return nil
+}
+
+// nextUnit repeats the unit of silence once the encoder holds nothing else. Encoding silence would cost
+// about as much as speech.
+func (e *StreamEncoder) nextUnit() (_ []byte, err error) {
+	sounds := func(sample float32) bool { return sample != 0 }
+	switch {
+	case slices.ContainsFunc(e.pending[0], sounds), slices.ContainsFunc(e.pending[1], sounds):
+		e.silentFrames = 0
+	case e.silentFrames == primingFrames:
+		return e.last, nil
+	default:
+		e.silentFrames++
+	}
+
+	e.last, err = e.encodeFrame()
+	return e.last, err
 }
 
 func (e *StreamEncoder) encodeFrame() (unit []byte, err error) {
