@@ -51,7 +51,8 @@ func SimulateFrom(t *testing.T, begin time.Time, test func(*testing.T)) {
 	testkit.SimulateFrom(t, begin, fjord, test)
 }
 
-// Seeds is seed.List for a test that has no real form, after the pinned seeds, which have found faults.
+// Seeds is seed.List for a test that has no real form, after the pinned seeds, which have found faults,
+// unless FJORD_SEED names others.
 // Only the simulated lab runs its long form, because the real lab would run the same simulations again.
 // That form ends when OutOfTime says so.
 func Seeds(t *testing.T, short, long int, pinned ...uint64) iter.Seq[uint64] {
@@ -59,6 +60,10 @@ func Seeds(t *testing.T, short, long int, pinned ...uint64) iter.Seq[uint64] {
 	if os.Getenv("FJORD_LAB") == "real" {
 		long = 0
 	}
+	if os.Getenv("FJORD_SEED") != "" {
+		pinned = nil
+	}
+
 	seeds, outOfTime := slices.Concat(pinned, seed.List(t, short, long)), OutOfTime(t)
 	return func(yield func(uint64) bool) {
 		for _, number := range seeds {
