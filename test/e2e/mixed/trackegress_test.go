@@ -109,6 +109,32 @@ func TestTrackEgressOutlastsTheCrashOfANode(t *testing.T) {
 	}
 }
 
+// The next owner takes no components until it has given up those on the silent node.
+func TestTrackThatAppearsWhileTheOwnerIsSilentIsRecorded(t *testing.T) {
+	withServices(t, 3, "spanning", nil, func(t *testing.T, l *serviceLab) {
+		l.twirp(l.Nodes[0], "RoomService/CreateRoom", roomWithTracks, http.StatusOK)
+		owner := l.Nodes[slices.IndexFunc(l.Nodes, func(n *spanlab.Node) bool { return len(n.Matches(`Created room`)) > 0 })]
+		other := l.Nodes[slices.IndexFunc(l.Nodes, func(n *spanlab.Node) bool { return n != owner })]
+		l.JoinResuming(other, "talk", spanlab.Audio("first"))
+		l.expectStatuses(other, "ACTIVE")
+
+		defer l.Freeze(owner, time.Minute)()
+		logged := func(text string) bool {
+			return slices.ContainsFunc(l.Others(owner), func(n *spanlab.Node) bool { return len(n.Matches(text)) > 0 })
+		}
+		testkit.Within(t, spanlab.Limit, "the room has another owner", func() bool { return logged("Took over a room") })
+		l.JoinResuming(other, "talk", spanlab.Audio("second"))
+		testkit.Within(t, spanlab.Limit, "the room refuses the egress", func() bool { return logged("Cannot start the egress") })
+		testkit.Within(t, time.Minute, "the room takes components", func() bool { return logged("Added component") })
+
+		began := time.Now()
+		l.expectStatuses(other, "ACTIVE", "ACTIVE")
+		if waited := time.Since(began); waited > 2*time.Second {
+			t.Errorf("the egress starts %s after the room has taken components", waited)
+		}
+	})
+}
+
 func TestRoomStartsOneEgressForEachPublication(t *testing.T) {
 	for _, routing := range []string{"off", "spanning"} {
 		t.Run(routing, func(t *testing.T) {

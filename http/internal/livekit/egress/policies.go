@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -21,6 +22,8 @@ const (
 	confirmPeriod = time.Hour
 	// startLimit bounds the start of one egress.
 	startLimit = 10 * time.Second
+	// retryPeriod is short, because a track is not recorded meanwhile. The owner refuses without asking other nodes.
+	retryPeriod = 250 * time.Millisecond
 	// maxStarting bounds the egresses that a node starts at once. Others wait for the next check.
 	maxStarting = 256
 )
@@ -74,7 +77,7 @@ func (ps *policies) takeDue() map[room.ID]bool {
 
 // ApplyPolicies starts the egresses of participants and tracks in the rooms that this node owns, until ctx is done.
 func (t *Tracker) ApplyPolicies(ctx context.Context, all room.Service, owns func(room.ID) bool) error {
-	e := enforcer{Tracker: t, rooms: all, group: run.NewGroup(ctx, "egress policies", t.options.Records.Logger)}
+	e := enforcer{Tracker: t, rooms: all, owns: owns, group: run.NewGroup(ctx, "egress policies", t.options.Records.Logger)}
 	defer func() { _ = e.group.StopAndWait(context.WithoutCancel(ctx)) }()
 	tick := time.NewTicker(policyPeriod)
 	defer tick.Stop()
@@ -109,6 +112,7 @@ func (t *Tracker) ApplyPolicies(ctx context.Context, all room.Service, owns func
 type enforcer struct {
 	*Tracker
 	rooms room.Service
+	owns  func(room.ID) bool
 	group *run.Group
 }
 
@@ -157,7 +161,10 @@ func (e enforcer) apply(ctx context.Context, p policy) {
 
 	for _, w := range missing {
 		if !starting[w.subject] && ps.begin(w.subject) {
-			e.do(func(ctx context.Context) { e.start(ctx, p, w) })
+			e.group.GoOwned("start", nil, func(ctx context.Context) error {
+				e.start(ctx, p, w)
+				return nil
+			})
 		}
 	}
 }
@@ -192,8 +199,82 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 		delete(e.policies.starting, w.subject)
 	}()
 
-	a := API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}}
-	_ = a.startUnattended(ctx, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
-		return a.add(ctx, first, configs)
+	limited, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+
+	var planned record
+	var components []room.ComponentConfig
+	err := e.api().startUnattended(limited, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
+		planned, components = first, configs
+		return e.api().add(limited, first, configs)
 	})
+	if errors.Is(err, room.ErrUnreachable) {
+		e.retry(ctx, p, planned, components)
+	}
+}
+
+func (e enforcer) api() API { return API{Tracker: e.Tracker, Rooms: rooms.Rooms{Service: e.rooms}} }
+
+// retry adds the components of an announced egress as soon as the room takes them. The room refuses
+// while its other components may still run on a node that is silent.
+func (e enforcer) retry(ctx context.Context, p policy, first record, configs []room.ComponentConfig) {
+	tick := time.NewTicker(retryPeriod)
+	defer tick.Stop()
+
+	for err := error(room.ErrUnreachable); errors.Is(err, room.ErrUnreachable); {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+
+		known := e.records.Local(sharedrecord.Selection{ID: first.Egress})
+		if len(known) == 0 || !known[0].awaitsComponents() || !e.owns(p.Room) {
+			return
+		}
+
+		e.renew(ctx, known[0])
+		err = e.addAgain(ctx, p, first, configs)
+	}
+}
+
+// renew keeps the sweep from taking the outputs of a waiting egress for lost.
+func (e enforcer) renew(ctx context.Context, r record) {
+	now := time.Now()
+	if now.Sub(time.Unix(0, r.updated(now))) < policyPeriod {
+		return
+	}
+
+	for kind := range r.Outputs {
+		r = r.with(kind, output{Stage: component.Starting, Updated: now.UnixNano()})
+	}
+	e.records.Put(r)
+	e.do(e.Flush)
+}
+
+// addAgain reports a refusal. The sweep ends an egress whose room has ended, or whose fate is unknown.
+func (e enforcer) addAgain(ctx context.Context, p policy, first record, configs []room.ComponentConfig) error {
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+
+	if _, err := e.read(ctx, p); err != nil {
+		return err
+	}
+
+	err := e.api().add(ctx, first, configs)
+	isNameTaken := errors.Is(err, errFileTaken) || errors.Is(err, errSegmentsTaken) // its successor takes another
+	if err != nil && !isNameTaken && !errors.Is(err, room.ErrUnreachable) {
+		e.api().reportFailure(ctx, first, err)
+	}
+	return err
+}
+
+// awaitsComponents reports whether no component of the egress has run, and nothing has ended the egress.
+func (r record) awaitsComponents() bool {
+	for _, o := range r.Outputs {
+		if o.Component != "" || o.Stage != component.Starting || o.lost() {
+			return false
+		}
+	}
+	return r.Stopped == 0
 }

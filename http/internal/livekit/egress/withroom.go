@@ -92,13 +92,17 @@ func (a API) startUnattended(ctx context.Context, r request, base record, roomSI
 		return nil
 	}
 
+	a.reportFailure(ctx, first, failure)
+	return failure
+}
+
+func (a API) reportFailure(ctx context.Context, first record, failure error) {
 	a.Tracker.options.Records.Logger.ErrorContext(ctx, "Cannot start the egress of a room's configuration", "room_id", first.Room, "egress_id", first.Egress, "reason", failure)
 	if !errors.Is(failure, room.ErrUnreachable) && ctx.Err() == nil { // after a timeout it may run, and the sweep ends it if it does not
 		first = first.failed(failure, time.Now())
 	}
 	a.Tracker.tell(first, time.Now())
 	a.Tracker.Flush(ctx)
-	return failure
 }
 
 // unplanned is the record of a request that has no components.
