@@ -33,8 +33,8 @@ func TestMonoThenStereo(t *testing.T) {
 	}
 }
 
-// TestSoundAfterSilence: ffmpeg decodes a long silence as such, and the sound after it at its time.
-func TestSoundAfterSilence(t *testing.T) {
+// TestAudioAfterSilence: ffmpeg decodes a long silence as such, and the audio after it at its time.
+func TestAudioAfterSilence(t *testing.T) {
 	testkit.NeedTools(t, "ffmpeg")
 	for _, right := range []float64{1, 0} {
 		var in []int16
