@@ -28,7 +28,7 @@ const (
 	// markAge is the age from which the next part cannot have received a unit.
 	markAge = 15 * time.Second
 	// maxMarks keeps the state below component.MaxState.
-	maxMarks = 1000
+	maxMarks = 900
 	// maxHeldUnits bounds what one track holds.
 	maxHeldUnits = 8192
 	// keepAll is a beginning before all samples.
@@ -61,13 +61,13 @@ type boundary struct {
 
 	mu    sync.Mutex
 	gates []*gate
-	mixed map[uint32]placement // by gate.id; see notePlacement
+	mixed map[trackKey]placement // see notePlacement
 }
 
 // gate passes the units of one track that belong to the part.
 type gate struct {
 	boundary        *boundary
-	id              uint32
+	id              trackKey
 	origin          string
 	video           bool
 	clockRate       int
@@ -80,7 +80,18 @@ type gate struct {
 	at        atomic.Int64 // of that unit; 0: none
 }
 
-func gateID(t *sfu.Track) uint32 { return crc32.ChecksumIEEE([]byte(t.ID())) }
+// trackKey has the checksums of a track's id and of its owner's. Several peers may give their tracks the same id.
+type trackKey struct{ name, owner uint32 }
+
+func gateID(t *sfu.Track) trackKey {
+	return trackKey{crc32.ChecksumIEEE([]byte(t.ID())), crc32.ChecksumIEEE([]byte(t.Owner()))}
+}
+
+// marksOf includes the marks that were stored without an owner.
+func (e *ending) marksOf(track trackKey) []mark {
+	isForeign := func(m mark) bool { return m.Owner != 0 && m.Owner != track.owner }
+	return slices.DeleteFunc(slices.Clone(e.Marks[track.name]), isForeign)
+}
 
 func (b *boundary) newGate(t *sfu.Track) *gate {
 	g := &gate{
@@ -144,7 +155,7 @@ func (g *gate) release() (err error) {
 	if previous == nil || !g.holding {
 		return nil
 	}
-	last, marks := -1, previous.Marks[g.id]
+	last, marks := -1, previous.marksOf(g.id)
 	for _, m := range marks {
 		if last = m.find(g.held, g.clockRate, previous.at); last < 0 {
 			continue
@@ -243,9 +254,13 @@ func (b *boundary) linger(ctx context.Context, composed func() bool) {
 func (b *boundary) ending() ending {
 	end := b.end.Load()
 	e := ending{Marks: map[uint32][]mark{}, Wallclock: time.Now().UnixNano() - (b.seat.Now() - end), MixLead: b.mixLead()}
+
+	count := 0
 	for _, g := range b.all() {
-		if at := g.at.Load(); at != 0 && at > end-int64(markAge) && len(e.Marks) < maxMarks {
-			e.Marks[g.id] = append(e.Marks[g.id], mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds()})
+		if at := g.at.Load(); at != 0 && at > end-int64(markAge) && count < maxMarks {
+			m := mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds(), Owner: g.id.owner}
+			e.Marks[g.id.name] = append(e.Marks[g.id.name], m)
+			count++
 		}
 	}
 	return e

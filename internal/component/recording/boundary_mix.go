@@ -26,7 +26,7 @@ func (b *boundary) notePlacement(t *sfu.Track, timestamp uint32, at int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.mixed == nil {
-		b.mixed = map[uint32]placement{}
+		b.mixed = map[trackKey]placement{}
 	}
 	if _, known := b.mixed[gateID(t)]; !known {
 		b.mixed[gateID(t)] = placement{timestamp, at}

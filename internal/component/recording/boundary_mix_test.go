@@ -19,10 +19,10 @@ func TestMixContinuesWhereThePreviousPartHasEnded(t *testing.T) {
 		"the mix is behind":          {[]placement{heard(-300 * ms)}, 0},
 		"the timestamps have jumped": {[]placement{{last + 1<<30, end}}, 0},
 	} {
-		old := &boundary{seat: newLab(t).record("mp4").Seat, mixed: map[uint32]placement{}}
+		old := &boundary{seat: newLab(t).record("mp4").Seat, mixed: map[trackKey]placement{}}
 		old.end.Store(end)
 		for i, p := range c.tracks {
-			g := &gate{id: uint32(i), timestamp: last}
+			g := &gate{id: trackKey{name: uint32(i)}, timestamp: last}
 			g.at.Store(end)
 			old.gates, old.mixed[g.id] = append(old.gates, g), p
 		}

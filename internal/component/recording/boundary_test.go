@@ -2,6 +2,9 @@ package recording
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
+	"hash/crc32"
 	"os"
 	"testing"
 	"time"
@@ -104,6 +107,29 @@ func TestNewestMarkDecides(t *testing.T) {
 	}
 	if written != 89 {
 		t.Errorf("%d packets are written, want the 89 after the newer mark", written)
+	}
+}
+
+// The sample has the marks of two peers' tracks "audio", whose timestamps are 0.8 s apart. See docs/develop/formats.md.
+func TestMarkOfAnotherPeerDecidesNothing(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	var s state
+	text, err := os.ReadFile("../../../testdata/formats/marks-1/saved-state.txt")
+	if err := cmp.Or(err, json.Unmarshal(text, &s)); err != nil {
+		t.Fatal(err)
+	}
+	b := &boundary{}
+	s.Ending.at = end
+	b.setPrevious(s.Ending)
+
+	bob := trackKey{crc32.ChecksumIEEE([]byte("audio")), crc32.ChecksumIEEE([]byte("bob"))}
+	g, written := &gate{boundary: b, id: bob, clockRate: 48000, holding: true}, 0
+	for i := range int64(200) {
+		_, _ = g.pass(unit{timestamp: uint32(i * 960), at: end + (i-111)*frame, write: func(int64) error { written++; return nil }})
+	}
+
+	if late := time.Duration(b.begin.Load() - end); written != 89 || late != 0 {
+		t.Errorf("%d packets are written, want the 89 after its own mark; the mix begins %v late", written, late)
 	}
 }
 

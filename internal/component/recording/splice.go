@@ -24,6 +24,8 @@ type mark struct {
 	Timestamp uint32 `json:"t"`
 	// Millis is its time since the end of the composed file. It relates the clocks of two nodes.
 	Millis int64 `json:"m"`
+	// Owner is trackKey.owner. It is the format marks-1.
+	Owner uint32 `json:"o,omitzero"`
 }
 
 // find returns the index of the last unit that the previous part has, or -1. That part has ended at
