@@ -126,16 +126,25 @@ func (h *recordedCalls) restartNode(n *spanlab.Node) {
 			h.killNode(n)
 		}
 	}
+
+	// The end of a simulated process does not release its locks on folders, so the next start would leave those alone.
+	if h.lifeOf(n).killed.IsZero() {
+		h.replaceDisk(n)
+	}
 	h.launchNode(n)
 }
 
 // killNode gives the next start a copy of the disk. The goroutines of a simulated node outlive a kill, and
 // would finish its recordings in order.
 func (h *recordedCalls) killNode(n *spanlab.Node) {
-	synctest.Wait()
-	n.Env["FJ_RESOURCES_BASE_PATH"] = copyDisk(h.t, n.Env["FJ_RESOURCES_BASE_PATH"])
+	h.replaceDisk(n)
 	h.lifeOf(n).killed = time.Now()
 	n.Kill(h.t)
+}
+
+func (h *recordedCalls) replaceDisk(n *spanlab.Node) {
+	synctest.Wait()
+	n.Env["FJ_RESOURCES_BASE_PATH"] = copyDisk(h.t, n.Env["FJ_RESOURCES_BASE_PATH"])
 }
 
 // copyDisk keeps the hard links within a folder.

@@ -46,6 +46,8 @@ func TestRandomRecordings(t *testing.T) {
 		10011, // The only frame of a track still waits for its time when the room ends.
 		10168, // A speaker begins a beep before its handshake has ended.
 		10083, // The first packet of a speaker who has moved is held up.
+		10410, // A node exits with segments that neither the store nor its successor has taken.
+		20013, // A file moves while two speakers' tracks have the same id and similar timestamps.
 	}
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
 		kind := kinds[number%uint64(len(kinds))]
