@@ -14,6 +14,7 @@ func TestAudioFilesAreRecognized(t *testing.T) {
 		"WAV":                   {"RIFF\x00\x00\x00\x00WAVE", "wav"},
 		"MP3":                   {mp3, "mp3"},
 		"AAC":                   {aac, "aac"},
+		"MP3 behind zeros":      {"\x00\x00\x00\x00" + mp3, "mp3"},
 		"padded MP3":            {tag + "\x00\x00" + mp3, "mp3"},
 		"AAC behind two tags":   {tag + tag + aac, "aac"},
 		"AAC behind a footer":   {"ID3\x04\x00\x10\x00\x00\x00\x003DI\x04\x00\x10\x00\x00\x00\x00" + aac, "aac"},

@@ -49,6 +49,19 @@ func demux(data []byte) (frames int, skipped, err error) {
 }
 
 // TestDamagedContainers: each fault is named, and no size or count of a file decides what is allocated.
+func TestM2TSHasItsUnlabeledAudio(t *testing.T) {
+	data := seed(t, "aac.m2ts")
+	p, err := newPlan(io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), request{path: "a"})
+	if err != nil || p.audio == nil || p.audio.codec != codecAAC || p.obstacles() != "" {
+		t.Fatalf("%+v: %v", p, err)
+	}
+
+	const want = 8 + 10 // of video and audio
+	if frames, skipped, err := demux(data); frames != want || skipped != nil || err != nil {
+		t.Errorf("%d frames: %v, %v", frames, skipped, err)
+	}
+}
+
 func TestDamagedContainers(t *testing.T) {
 	patch := func(name, after string, offset int, with string) []byte {
 		data := seed(t, name)

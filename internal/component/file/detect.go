@@ -60,7 +60,7 @@ func detect(file *io.SectionReader) (*container, error) {
 	if c := openRaw(head); c != nil {
 		return c, nil
 	}
-	if c := openAudioFrames(head); c != nil {
+	if c := openAudioFrames(bytes.TrimLeft(head, "\x00")); c != nil { // a removed tag may leave padding
 		return c, nil
 	}
 	return nil, errUnknown

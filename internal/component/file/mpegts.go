@@ -13,7 +13,12 @@ import (
 const (
 	tsPacketSize = 188
 	tsSync       = 0x47
+	tsPrivate    = 0x06 // a stream type
+	// tsAudioWithin is the number of bytes in which a track of audio begins. One of subtitles may begin much later.
+	tsAudioWithin = 4 << 20
 )
+
+const codecMPEGAudio = "MP2 or MP3"
 
 var errTSDamaged = errors.New("an MPEG-TS packet is damaged or missing")
 
@@ -135,6 +140,9 @@ func openTS(file *io.SectionReader, stride int) (*container, error) {
 		var descriptors []byte
 		descriptors, streams = cutDescriptors(streams[3:])
 		t := tsTrack(kind, descriptors)
+		if t == nil && kind == tsPrivate {
+			t = unlabeledAudio(file, stride, pid)
+		}
 		if t == nil || slices.Contains(pids, pid) {
 			continue
 		}
@@ -143,6 +151,22 @@ func openTS(file *io.SectionReader, stride int) (*container, error) {
 		c.tracks, pids = append(c.tracks, t), append(pids, pid)
 	}
 	return c, nil
+}
+
+// unlabeledAudio recognizes private data by its first frame, or returns nil. In M2TS, ffmpeg writes AAC and MPEG audio without a descriptor.
+func unlabeledAudio(file *io.SectionReader, stride int, pid uint16) (t *track) {
+	_ = readTSPackets(io.NewSectionReader(file, 0, tsAudioWithin), stride, func(error) {}, func(p tsPacket) error { // the other tracks report damage
+		if p.pid != pid || !p.start {
+			return nil
+		}
+
+		payload, _, _, _ := cutPESHeader(p.payload)
+		if c := openAudioFrames(payload); c != nil {
+			t = &track{codec: map[string]string{"aac": codecAAC, "mp3": codecMPEGAudio}[c.format]}
+		}
+		return errEnough
+	})
+	return t
 }
 
 // cutDescriptors splits behind a list of descriptors that starts with its 12-bit length.
@@ -157,9 +181,9 @@ func tsTrack(kind byte, descriptors []byte) *track {
 		return &track{video: true, codec: codec}
 	}
 	t := &track{codec: map[byte]string{
-		0x03: "MP2 or MP3", 0x04: "MP2 or MP3", 0x0f: codecAAC, 0x11: "AAC in LATM", 0x80: "PCM", 0x81: "AC-3", 0x82: "DTS", 0x87: "E-AC-3",
+		0x03: codecMPEGAudio, 0x04: codecMPEGAudio, 0x0f: codecAAC, 0x11: "AAC in LATM", 0x80: "PCM", 0x81: "AC-3", 0x82: "DTS", 0x87: "E-AC-3",
 	}[kind]}
-	for kind == 0x06 && len(descriptors) >= 2 { // private data, which a descriptor identifies
+	for kind == tsPrivate && len(descriptors) >= 2 { // private data, which a descriptor identifies
 		tag, end := descriptors[0], min(2+int(descriptors[1]), len(descriptors))
 		body := descriptors[2:end]
 		switch descriptors = descriptors[end:]; {
