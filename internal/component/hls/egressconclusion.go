@@ -153,19 +153,21 @@ func (c *conclusion) storeRequested(ctx context.Context) error {
 	}
 
 	c.full.entitled, c.full.doubted = true, true
-	key, text, notes := c.names().Playlist, c.names().fullText(line.closed(), true), []string{}
-	err = c.replace(ctx, &c.full, key, text)
+	full := store.Object{Key: c.names().Playlist, Data: c.names().fullText(line.closed(), true)}
+	err = c.replace(ctx, &c.full, full.Key, full.Data)
 	c.full.entitled = false
-	switch {
-	case errors.Is(err, errTaken):
+	if errors.Is(err, errTaken) {
 		c.state.Renamed = true
 		return c.storeRequested(ctx)
-	case store.Refused(err):
-		key, notes = c.names().secondKey(key), []string{"the playlist has another name, because " + errRefused.Error()}
-		err = c.sendNew(ctx, store.Object{Key: key, Data: text}, true)
 	}
+
+	key, err := c.orSecondKey(ctx, full, err)
 	if err != nil {
-		return fmt.Errorf("upload %s: %w", key, err)
+		return err
+	}
+	var notes []string
+	if key != full.Key {
+		notes = append(notes, "the playlist has another name, because "+errRefused.Error())
 	}
 
 	live, err := c.endLive(ctx)
@@ -187,20 +189,26 @@ func (c *conclusion) endLive(ctx context.Context) (key string, _ error) {
 
 	_, omitted := c.listed()
 	c.live.entitled, c.live.doubted = true, true
-	key, text := names.Live, names.liveText(listed, omitted, true)
-	err := c.replace(ctx, &c.live, key, text)
-	if store.Refused(err) {
-		key = names.secondKey(key)
-		err = c.sendNew(ctx, store.Object{Key: key, Data: text}, true)
+	live := store.Object{Key: names.Live, Data: names.liveText(listed, omitted, true)}
+	err := c.replace(ctx, &c.live, live.Key, live.Data)
+	if errors.Is(err, errSucceeded) {
+		return "", nil
+	}
+	return c.orSecondKey(ctx, live, err)
+}
+
+// orSecondKey takes the result of a playlist's upload, and returns the key that has the playlist. That is
+// its second key if the store has refused the first, or if that is taken.
+func (c *conclusion) orSecondKey(ctx context.Context, playlist store.Object, err error) (key string, _ error) {
+	if store.Refused(err) || errors.Is(err, errTaken) {
+		playlist.Key = c.names().secondKey(playlist.Key)
+		err = c.sendNew(ctx, playlist, true)
 	}
 
-	switch {
-	case errors.Is(err, errSucceeded):
-		return "", nil
-	case err != nil:
-		return "", fmt.Errorf("upload %s: %w", key, err)
+	if err != nil {
+		return "", fmt.Errorf("upload %s: %w", playlist.Key, err)
 	}
-	return key, nil
+	return playlist.Key, nil
 }
 
 // storeBeside ends the egress without touching a requested name.
@@ -267,16 +275,15 @@ func (c *conclusion) storeFurther(ctx context.Context, list entries, file compon
 	o := store.Object{Key: names.untilKey(list), Data: names.fullText(list.closed(), true)}
 
 	_, err := c.upload.Send(ctx, o, store.Condition{Absent: c.KeepExisting})
-	if errors.Is(err, store.ErrChanged) || store.Refused(err) {
-		o.Key = names.secondKey(o.Key)
-		err = c.sendNew(ctx, o, true)
-	}
-	if err != nil {
-		return "", fmt.Errorf("upload %s: %w", o.Key, err)
+	if errors.Is(err, store.ErrChanged) {
+		err = errTaken
 	}
 
-	c.addFile(list, o.Key, file)
-	return o.Key, nil
+	key, err = c.orSecondKey(ctx, o, err)
+	if err == nil {
+		c.addFile(list, key, file)
+	}
+	return key, err
 }
 
 func (c *conclusion) addFile(list entries, key string, f component.File) {
