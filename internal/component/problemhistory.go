@@ -2,6 +2,7 @@ package component
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 const (
 	// LastingProblem is how long a problem must last before a backend is notified of it.
 	LastingProblem = 30 * time.Second
+	// minStandstill is the shortest standstill of the process that a result names. Buffers cover most of a shorter one.
+	minStandstill = 3 * time.Second
 	// maxPastProblems and maxJoinedProblems, in bytes, bound what is stored and replicated.
 	maxPastProblems   = 16
 	maxJoinedProblems = 2000
@@ -86,6 +89,16 @@ func (s *Seat) NoteLoss(part string, err error) {
 	s.problem.mu.Lock()
 	defer s.problem.mu.Unlock()
 	s.problem.history.remember(part, cause(err))
+}
+
+// NoteStandstill is NoteLoss for a time in which the process has not run. It ignores a short one.
+func (s *Seat) NoteStandstill(from time.Time, lasted time.Duration) {
+	if lasted < minStandstill {
+		return
+	}
+
+	date := from.UTC().Format("2006-01-02T15:04:05.000Z")
+	s.NoteLoss("standstill", fmt.Errorf("the node stood still for %.1f s from %s, so media may be missing", lasted.Seconds(), date))
 }
 
 // WatchProblem calls changed after each change of ProblemState.Current or Lasting, until the component ends.

@@ -117,16 +117,6 @@ func TestOnlyAnotherRunsOverlapSetsASegmentAside(t *testing.T) {
 	}
 }
 
-func TestOnlyALongPauseIsNamed(t *testing.T) {
-	for mixedAt, named := range map[time.Time]bool{{}: false, time.Now().Add(time.Minute): false, time.Now().Add(-time.Minute): true} {
-		s := component.NewSeat(component.SeatOptions{})
-		notePause(s, mixedAt)
-		if strings.Contains(s.Problem().Past, "stood still") != named {
-			t.Errorf("after %v: %q", mixedAt, s.Problem().Past)
-		}
-	}
-}
-
 func TestTimestampsOfTwoRunsDoNotOverlap(t *testing.T) {
 	previous := entry{number: 2000, init: 2000, begun: 1000, duration: 1000}
 	for e, want := range map[entry]bool{

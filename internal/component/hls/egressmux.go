@@ -3,7 +3,6 @@ package hls
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -24,8 +23,6 @@ const (
 	spliceTime = component.MaxOverlap + time.Second
 	// maxHeld bounds the samples that wait for the first keyframe.
 	maxHeld = 10 * time.Second
-	// leastPause is the shortest pause of the process that a result names. Buffers cover most of a shorter one.
-	leastPause = 3 * time.Second
 	// shortestFirst is the least duration of a run's first segment. A shorter one is added to the second.
 	shortestFirst = 300 * time.Millisecond
 )
@@ -148,7 +145,9 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 	awaitAudio := goAwaited(s, "mixer", func() error {
 		var mixedAt time.Time
 		return mix.Run(ctx, s, roommix.Broadcast(roommix.Batched), func(unit []byte, at int64, d time.Duration) error {
-			notePause(s, mixedAt)
+			if !mixedAt.IsZero() {
+				s.NoteStandstill(mixedAt, time.Since(mixedAt))
+			}
 			mixedAt = time.Now()
 
 			return p.add(sample{at: at, audio: unit, frames: int((d*sound.Rate + time.Second/2) / time.Second)})
@@ -178,13 +177,6 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 		})
 	})()
 	return nil
-}
-
-// notePause takes the time of the mixer's previous unit, which is zero before the first.
-func notePause(s *component.Seat, mixedAt time.Time) {
-	if paused := time.Since(mixedAt); paused > leastPause && !mixedAt.IsZero() {
-		s.NoteLoss("pause", fmt.Errorf("the node stood still for %s from %s, so media may be missing", seconds(paused.Milliseconds()), dateOf(mixedAt.UnixMilli())))
-	}
 }
 
 // goAwaited is Seat.Go. Its result waits for the goroutine.

@@ -3,19 +3,15 @@ package recording
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/media/mediafile"
-	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 )
 
 const (
 	clockPeriod = time.Second
 	// minJump is the least step of the node's clock that begins a further file.
 	minJump = 2 * time.Second
-	// minStall is the shortest standstill of the process that the result names. Buffers cover a shorter one.
-	minStall = 5 * time.Second
 )
 
 // clock is the node's clock as it was when a part began. Later changes of that do not move the part's samples.
@@ -65,7 +61,9 @@ func (r *recording) watchClock(ctx context.Context) error {
 		case <-tick.C:
 		}
 
-		r.noteStall(last.Add(clockPeriod))
+		due := last.Add(clockPeriod)
+		from := r.clockAt(r.clock.at + int64(due.Sub(r.clock.opened))).Start
+		r.seat.NoteStandstill(time.Unix(0, from), time.Since(due))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -76,14 +74,6 @@ func (r *recording) watchClock(ctx context.Context) error {
 			close(r.clockJumps)
 			return nil
 		}
-	}
-}
-
-// noteStall takes the time at which this goroutine should have run.
-func (r *recording) noteStall(due time.Time) {
-	if stall := time.Since(due); stall >= minStall {
-		from := meetingfile.TimeText(r.clockAt(r.clock.at + int64(due.Sub(r.clock.opened))).Start)
-		r.seat.NoteLoss("stall", fmt.Errorf("the node stood still for %s from %s, so media may be missing", stall.Round(time.Second), from))
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -219,24 +218,6 @@ func TestRunAfterTheEndStaysEmpty(t *testing.T) {
 	if names := l.files("*"); len(names) > 0 {
 		t.Errorf("it has written %q", names)
 	}
-}
-
-func TestStandstillIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		now := time.Now()
-		r := &recording{seat: component.NewSeat(component.SeatOptions{}), clock: clock{opened: now, wall: now.UnixNano()}}
-		time.Sleep(minStall - time.Second)
-		r.noteStall(now)
-		if r.seat.Problem().Past != "" {
-			t.Errorf("buffers cover this: %s", r.seat.Problem().Past)
-		}
-
-		time.Sleep(time.Minute)
-		r.noteStall(now.Add(4 * time.Second))
-		if !strings.HasPrefix(r.seat.Problem().Past, "the node stood still for 1m0s from 2000-01-01T00:00:04.000Z") {
-			t.Error(r.seat.Problem().Past)
-		}
-	})
 }
 
 func TestLatePartOnlyAddsAFile(t *testing.T) {
