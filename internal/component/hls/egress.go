@@ -68,7 +68,7 @@ func (k Kind) checkEgress(o component.Options) (map[string]any, error) {
 		// Fishjam's SDKs refuse a component of this type without these.
 		"playable": false, "lowLatency": false, "persistent": false, "targetWindowDuration": nil, "s3": nil,
 	}
-	warning, err := store.CheckTarget(o, "s3", k.Uploads.Foreign(o["s3"]), "")
+	warning, err := k.Uploads.CheckBucket(o, "s3", "")
 	if warning != "" {
 		properties["problem"] = warning
 	}

@@ -24,6 +24,7 @@ func (r *recording) checkpoints(ctx context.Context) error {
 		case <-tick.C:
 		}
 		r.sequence.update(func(*state) {})
+		r.problems.Report("bucket", r.sequence.kind.Uploads.FaultOf(r.sequence.options["credentials"]))
 		r.upload.NoteProblem(r.seat.Problem().Past)
 		err := r.checkpoint(n%syncEvery == 0)
 		if err != nil {

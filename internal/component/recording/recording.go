@@ -62,7 +62,7 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	if err := store.HeadersOf(o["credentials"]).Check(); err != nil {
 		return nil, err
 	}
-	warning, err := store.CheckTarget(o, "credentials", k.Uploads.Foreign(o["credentials"]), cmp.Or(prefix, k.Prefix))
+	warning, err := k.Uploads.CheckBucket(o, "credentials", cmp.Or(prefix, k.Prefix))
 	if err != nil {
 		return nil, err
 	}

@@ -206,7 +206,8 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 	var components []room.ComponentConfig
 	err := e.api().startUnattended(limited, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
 		planned, components = first, configs
-		return e.api().add(limited, first, configs)
+		_, err := e.api().add(limited, first, configs)
+		return err
 	})
 	if errors.Is(err, room.ErrUnreachable) {
 		e.retry(ctx, p, planned, components)
@@ -261,7 +262,7 @@ func (e enforcer) addAgain(ctx context.Context, p policy, first record, configs 
 		return err
 	}
 
-	err := e.api().add(ctx, first, configs)
+	_, err := e.api().add(ctx, first, configs)
 	isNameTaken := errors.Is(err, errFileTaken) || errors.Is(err, errSegmentsTaken) // its successor takes another
 	if err != nil && !isNameTaken && !errors.Is(err, room.ErrUnreachable) {
 		e.api().reportFailure(ctx, first, err)

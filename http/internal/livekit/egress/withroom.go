@@ -131,5 +131,7 @@ func (a API) launchInNewRoom(ctx context.Context, r request, first record, confi
 	if err != nil {
 		return err
 	}
-	return a.launch(ctx, in, r, first, configs)
+
+	_, err = a.launch(ctx, in, r, first, configs) // the components report their problems
+	return err
 }

@@ -52,6 +52,24 @@ func CheckTarget(o component.Options, option string, t *Target, prefix string) (
 	return "", fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, wrong)
 }
 
+// CheckBucket is CheckTarget for a component that uses the node's own bucket unless the option names another.
+// A fault of that bucket only causes a warning, because the files wait until the operator has corrected it.
+func (u *Uploads) CheckBucket(o component.Options, option, prefix string) (warning string, err error) {
+	if fault := u.FaultOf(o[option]); fault != nil {
+		return fault.Error(), nil
+	}
+	return CheckTarget(o, option, u.Foreign(o[option]), prefix)
+}
+
+// FaultOf is EnvironmentFault for a backend whose component has these credentials; nil: it uses another bucket.
+func (u *Uploads) FaultOf(credentials any) error {
+	fault := u.EnvironmentFault()
+	if fault == nil || u.Foreign(credentials) != nil {
+		return nil
+	}
+	return fmt.Errorf("the node cannot upload to its bucket, so the files wait on its disk: %w", fault)
+}
+
 // probeFor prefers the recording to the probe where media would be lost. The upload then reports any fault.
 func probeFor(o component.Options, t Target, prefix string) error {
 	if o.Is(component.RestoredOption) {
