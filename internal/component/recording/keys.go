@@ -63,16 +63,34 @@ func destinationOf(job ledger.Job, ended time.Time) destination {
 	to := destination{bucketKey(job), alternativeKey(job), store.HeadersOf(readOrder(job.Order).Options["credentials"])}
 	to.headers.Origin = store.Origin{Writer: job.Component, Ended: ended.UnixMilli()}
 
-	if to.alternative == "" && key(job) != "" && len(job.Joined) == 0 {
-		to.alternative, to.headers.Origin.ReplacesUntil = rivalKey(to.key, job.Part), startOf(job).UnixMilli()
+	switch o := &to.headers.Origin; {
+	case to.alternative != "" && job.Lacking: // the key may have the only copy of what this file lacks
+		o.IfUnreadable = store.Avoid
+	case to.alternative == "" && key(job) != "" && len(job.Joined) == 0:
+		to.alternative, o.ReplacesUntil = rivalKey(to.key, job.Part), startOf(job).UnixMilli()
+		if job.Key != to.key { // otherwise it has this recording's preliminary file
+			o.IfUnreadable = readOrder(job.Order).caution()
+		}
 	}
 	return to
 }
 
+// caution is for a recording that may replace ended ones. The nodes keep only egresses from running with one key.
+func (d order) caution() store.Caution {
+	if d.Options.Text(component.EgressOption) != "" {
+		return ""
+	}
+	return store.Spare
+}
+
 // rivalKey has microseconds, because many rooms may start to record in one second.
 func rivalKey(first, part string) string {
-	extension, at := path.Ext(first), Started(part)
-	return fmt.Sprintf("%s_%s%06d%s", strings.TrimSuffix(first, extension), at.Format(keyTime), at.Nanosecond()/1e3, extension)
+	extension := path.Ext(first)
+	return strings.TrimSuffix(first, extension) + "_" + rivalTime(Started(part)) + extension
+}
+
+func rivalTime(at time.Time) string {
+	return fmt.Sprintf("%s%06d", at.UTC().Format(keyTime), at.Nanosecond()/1e3)
 }
 
 func startOf(job ledger.Job) time.Time {
@@ -115,8 +133,7 @@ func (l *Library) exportKey(f *folder, job ledger.Job) string {
 
 // hasRival reports whether a job's path below ExportFolder has another recording, which had not ended when this one began.
 func (l *Library) hasRival(job ledger.Job) bool {
-	info, err := os.Lstat(filepath.Join(l.Root, ExportFolder, key(job)))
-	if err != nil || !info.Mode().IsRegular() || !info.ModTime().After(startOf(job)) {
+	if !l.isWrittenSince(key(job), startOf(job)) {
 		return false
 	}
 
@@ -128,6 +145,12 @@ func (l *Library) hasRival(job ledger.Job) bool {
 		}
 	}
 	return true
+}
+
+// isWrittenSince reports whether a path below ExportFolder has a file that is newer than a time.
+func (l *Library) isWrittenSince(to string, since time.Time) bool {
+	info, err := os.Lstat(filepath.Join(l.Root, ExportFolder, to))
+	return err == nil && info.Mode().IsRegular() && info.ModTime().After(since)
 }
 
 // isForeign reports whether a path below ExportFolder has a file that a part has not exported.
@@ -145,21 +168,45 @@ func (l *Library) isForeign(f *folder, to string) bool {
 	return true
 }
 
-// alternativeImagePrefix is that of the images if one of their keys is taken; "": they replace those objects.
-func (q *sequence) alternativeImagePrefix() string {
-	if q.order.ImagePrefix == "" || !q.order.keepsExisting() {
-		return ""
-	}
-
+// began is the start of the recording's first part.
+func (q *sequence) began() time.Time {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.order.ImagePrefix + q.state.Began.UTC().Format(keyTime) + "_"
+	return q.state.Began
 }
 
-// imageKey is the path of an image below ExportFolder. After one that is taken, a part keeps the alternative.
+// alternativeImagePrefix is that of the images if they must spare the object of one of their keys; "": their keys are the part's own.
+func (q *sequence) alternativeImagePrefix() string {
+	switch {
+	case q.order.ImagePrefix == "":
+		return ""
+	case q.order.keepsExisting():
+		return q.order.ImagePrefix + q.began().UTC().Format(keyTime) + "_"
+	}
+	return q.order.ImagePrefix + rivalTime(q.began()) + "_"
+}
+
+// partHeaders are those of a part's files. They let its images spare the same recordings as the meeting file does.
+func (q *sequence) partHeaders() store.Headers {
+	headers := store.HeadersOf(q.options["credentials"])
+	if q.order.ImagePrefix == "" {
+		return headers
+	}
+
+	headers.Origin.Writer = q.seat.ID()
+	if !q.order.keepsExisting() {
+		headers.Origin.ReplacesUntil, headers.Origin.IfUnreadable = q.began().UnixMilli(), q.order.caution()
+	}
+	return headers
+}
+
+// imageKey is the path of an image below ExportFolder. After one that it must spare, a part keeps the alternative.
 func (r *recording) imageKey(suffix string) string {
 	q := r.sequence
-	if q.kind.Library.isForeign(r.folder, q.order.ImagePrefix+suffix) {
+	l, requested := q.kind.Library, q.order.ImagePrefix+suffix
+
+	mustSpare := q.order.keepsExisting() || l.isWrittenSince(requested, q.began())
+	if mustSpare && l.isForeign(r.folder, requested) {
 		r.imagePrefix = q.alternativeImagePrefix()
 	}
 	return cmp.Or(r.imagePrefix, q.order.ImagePrefix) + suffix

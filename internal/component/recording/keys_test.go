@@ -48,12 +48,12 @@ func TestRequestedFileReplacesWhatEndedBeforeItsFirstPart(t *testing.T) {
 	manifest := ledger.Manifest{Component: "c", Parts: []ledger.Part{{Name: first}, {Name: last}}}
 	job, ended := ledger.Job{Manifest: manifest, Order: `{"path":"talk.mp4"}`, Part: last}, Started(last).Add(time.Minute)
 
-	want := store.Origin{Writer: "c", Ended: ended.UnixMilli(), ReplacesUntil: Started(first).UnixMilli()}
+	want := store.Origin{Writer: "c", Ended: ended.UnixMilli(), ReplacesUntil: Started(first).UnixMilli(), IfUnreadable: store.Spare}
 	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyOfRival, store.Headers{Origin: want}}) {
 		t.Errorf("a request: %+v", to)
 	}
 
-	job.Order, want.ReplacesUntil = keepingOrder, 0
+	job.Order, want.ReplacesUntil, want.IfUnreadable = keepingOrder, 0, ""
 	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyWithTime, store.Headers{Origin: want}}) {
 		t.Errorf("a room's egress: %+v", to)
 	}
@@ -135,14 +135,24 @@ func writeExport(t *testing.T, l *Library, name string) {
 	}
 }
 
-func TestImagesSpareThoseOfAnEarlierRecording(t *testing.T) {
-	for keeps, want := range map[bool]string{false: "still_", true: "still_20270101120000_"} {
-		l := &Library{Root: t.TempDir()}
+func TestImagesSpareThoseOfAnotherRecording(t *testing.T) {
+	began := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		keeps   bool
+		written time.Duration // the other image, after the start
+		want    string
+	}{{false, -time.Second, "still_"}, {false, time.Second, "still_20270101120000000000_"}, {true, -time.Second, "still_20270101120000_"}} {
+		l, keeps, want := &Library{Root: t.TempDir()}, c.keeps, c.want
 		q := &sequence{kind: Kind{Library: l}, order: order{ImagePrefix: "still_", Options: component.Options{component.KeepExistingOption: keeps}}}
-		q.state.Began = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+		q.state.Began, q.seat = began, component.NewSeat(component.SeatOptions{})
+		if o := q.partHeaders().Origin; (o.ReplacesUntil == began.UnixMilli()) == keeps || (o.IfUnreadable == store.Spare) == keeps {
+			t.Errorf("keeps: %t; the images have the origin %+v", keeps, o)
+		}
+
 		r := &recording{sequence: q, folder: l.begin("r", "part_1", slog.Default())}
 		writeExport(t, l, "still_1")
-		if err := cmp.Or(r.folder.replace("own", nil), l.export(r.folder, "own", "another")); err != nil {
+		dated := os.Chtimes(filepath.Join(l.Root, ExportFolder, "still_1"), began, began.Add(c.written))
+		if err := cmp.Or(dated, r.folder.replace("own", nil), l.export(r.folder, "own", "another")); err != nil {
 			t.Fatal(err)
 		}
 
@@ -151,6 +161,23 @@ func TestImagesSpareThoseOfAnEarlierRecording(t *testing.T) {
 		}
 		if q.order.ImagePrefix = ""; q.alternativeImagePrefix() != "" {
 			t.Error("images beside the part's files have an alternative")
+		}
+	}
+}
+
+func TestCautionOfAFileWhoseKeyIsUnreadable(t *testing.T) {
+	const rest, egress = `{"path":"talk.mp4"}`, `{"path":"talk.mp4","options":{"egress":"e"}}`
+	for name, c := range map[string]struct {
+		job  ledger.Job
+		want store.Caution
+	}{
+		"REST":                     {ledger.Job{Order: rest}, store.Spare},
+		"after a preliminary file": {ledger.Job{Order: rest, Manifest: ledger.Manifest{Key: "talk.mp4"}}, ""},
+		"an egress":                {ledger.Job{Order: egress}, ""},
+		"in a partition":           {ledger.Job{Order: egress, Lacking: true}, store.Avoid},
+	} {
+		if to := destinationOf(c.job, time.Now()); to.headers.Origin.IfUnreadable != c.want || to.alternative == "" {
+			t.Errorf("%s: %+v", name, to)
 		}
 	}
 }

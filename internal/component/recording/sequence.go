@@ -141,7 +141,7 @@ func (q *sequence) begin(endPrevious func() ending, clockJumped bool) (*recordin
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
 		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
-		Selection: q.expectJoin(), Alternative: q.alternativeImagePrefix(), Headers: store.HeadersOf(o["credentials"]),
+		Selection: q.expectJoin(), Alternative: q.alternativeImagePrefix(), Headers: q.partHeaders(),
 	})
 	if err != nil {
 		r.folder.removeIfEmpty()

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -19,13 +20,27 @@ const (
 	lateAfter = time.Minute
 )
 
+// Caution is what a file with an alternative key does if the store does not let it examine the first one.
+// Without any, it replaces the object there, unless it is late or Origin.ReplacesUntil is 0.
+type Caution string
+
+// The values of Caution.
+const (
+	// Spare asks the store to keep the object, which one without conditional writes does not.
+	Spare Caution = "spare"
+	// Avoid takes the alternative key, so it is safe in any store.
+	Avoid Caution = "avoid"
+)
+
 // Origin is the recording of a file. Its times are in Unix milliseconds.
 type Origin struct {
 	Writer string `json:"writer"` // the component's id
-	Ended  int64  `json:"ended"`
+	Ended  int64  `json:"ended"` // 0: Upload.Finish sets it
 	// ReplacesUntil lets a file that has an alternative key replace its writer's object, one without
 	// an origin, and one whose recording had ended by then; 0: it replaces none.
 	ReplacesUntil int64 `json:"replacesUntil,omitempty"`
+	// IfUnreadable is new in origin-2.
+	IfUnreadable Caution `json:"ifUnreadable,omitempty"`
 }
 
 // metadata is what an object keeps of its origin.
@@ -33,12 +48,15 @@ func (o Origin) metadata() map[string]string {
 	if o.Writer == "" {
 		return nil
 	}
-	return map[string]string{originField: fmt.Sprint(o.Ended, " ", o.Writer)}
+
+	ended := cmp.Or(o.Ended, time.Now().UnixMilli()) // a crash has left it unknown
+	return map[string]string{originField: fmt.Sprint(ended, " ", o.Writer)}
 }
 
 // condition is that of a file with an alternative key. It is Absent if the file must spare the key's object.
+// errTaken says that the file must not try the key.
 func (o Origin) condition(ctx context.Context, b objectStore, key string) (Condition, error) {
-	if o.ReplacesUntil == 0 {
+	if o.ReplacesUntil == 0 && o.IfUnreadable != Avoid {
 		return Condition{Absent: true}, nil
 	}
 
@@ -49,17 +67,28 @@ func (o Origin) condition(ctx context.Context, b objectStore, key string) (Condi
 	case response.StatusCode == http.StatusNotFound:
 		return Condition{Absent: true}, nil
 	case refused(err), response.StatusCode == http.StatusNotImplemented:
-		return Condition{Absent: time.Since(time.UnixMilli(o.Ended)) > lateAfter}, nil
+		return o.blindCondition()
 	case err != nil:
 		return Condition{}, err
 	}
 
 	var found Origin
 	_, _ = fmt.Sscan(text, &found.Ended, &found.Writer) // other programs leave none
-	if found.Writer != o.Writer && found.Ended > o.ReplacesUntil {
+	hasOverlapped := found.Writer != o.Writer && found.Ended > o.ReplacesUntil
+	if hasOverlapped || o.ReplacesUntil == 0 {
 		return Condition{Absent: true}, nil
 	}
 	return Condition{Version: version}, nil
+}
+
+// blindCondition is condition for a key that cannot be examined.
+func (o Origin) blindCondition() (Condition, error) {
+	if o.IfUnreadable == Avoid {
+		return Condition{}, errTaken
+	}
+
+	isLate := time.Since(time.UnixMilli(o.Ended)) > lateAfter
+	return Condition{Absent: isLate || o.IfUnreadable == Spare}, nil
 }
 
 // origin returns an object's originField.

@@ -45,7 +45,7 @@ func putPatiently(ctx context.Context, b objectStore, key string, data *io.Secti
 		}
 
 		// A policy may refuse the replacement before the store looks at the condition.
-		if taken := (err == nil && found == different) || exists(err) || (refused(err) && c.Absent); taken {
+		if taken := (err == nil && found == different) || errors.Is(err, errTaken) || exists(err) || (refused(err) && c.Absent); taken {
 			b.abort(ctx, key, &parts)
 			return errTaken
 		}

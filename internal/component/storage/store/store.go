@@ -185,6 +185,10 @@ const interrupted = "the recording was interrupted, because its node stopped abr
 // is incomplete, if it is; what was written is uploaded all the same.
 func (up *Upload) Finish(failure error) {
 	up.entry.Closed = true
+	if o := &up.entry.Headers.Origin; o.Writer != "" && o.Ended == 0 {
+		o.Ended = time.Now().UnixMilli()
+	}
+
 	failure = cmp.Or(failure, up.syncNames())
 	if failure != nil {
 		up.entry.Failure = failure.Error()
