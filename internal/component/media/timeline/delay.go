@@ -1,6 +1,9 @@
 package timeline
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// window is how long a higher delay must last before it counts.
@@ -8,44 +11,77 @@ const (
 	// riseWindow replaces it for a large rise. Packets that a stalled connection has held up catch
 	// up within it, and those that have a longer path or other timestamps do not.
 	riseWindow = 250 * time.Millisecond
+	// unevenRiseWindow replaces that while the delay varies too much to tell the two apart.
+	unevenRiseWindow = 2 * time.Second
+	// Jitter counts once it has recurred in so many windows. An output that waits long, see Track.Absorb,
+	// keeps its tracks in place through a few stalls in a row.
+	jitterWindows, keptWindows = 2, 5
 )
 
 // delay follows the difference between the arrival of a track's packets and their timestamps.
 // Windows end only with a packet, so a pause and the burst after it fall into one.
 type delay struct {
 	floor int64 // of the fastest recent packet
-	peak  int64 // that both of the last two windows have reached
 
 	began     int64 // the current window
 	low, high int64
-	previous  int64 // high of the window before
+	highs     [keptWindows]int64 // of the windows before, the newest first
 
-	rising          bool // all packets since roseAt are late by a large rise
-	roseAt, riseLow int64
-	risen           int64 // when the floor has followed a large rise; 0: never
+	rising         bool // all packets since roseAt are late by a large rise
+	roseAt         int64
+	level, levelAt int64 // the samples since levelAt are near level
+	riseLow        int64 // the least of those
+	risen          int64 // when the floor has followed a large rise; 0: never
 }
 
 func newDelay(sample, now int64) delay {
-	return delay{floor: sample, peak: sample, began: now, low: sample, high: sample, previous: sample}
+	d := delay{floor: sample, began: now, low: sample, high: sample}
+	for i := range d.highs {
+		d.highs[i] = sample
+	}
+	return d
 }
+
+// peak is the delay that each of the last windows has reached.
+func (d *delay) peak(windows int) int64 { return slices.Min(d.highs[:windows]) }
 
 // add takes a sample. rise is the least increase that counts as large.
 func (d *delay) add(sample, now int64, rise time.Duration) {
-	if !d.rising {
-		d.roseAt, d.riseLow = now, sample
-	}
-	d.rising, d.riseLow = sample-d.floor > int64(rise), min(d.riseLow, sample)
+	wasRising := d.rising
+	d.rising = sample-d.floor > int64(rise)
 	d.floor, d.low = min(d.floor, sample), min(d.low, sample)
+	if !wasRising {
+		d.roseAt = now
+	}
+	if !wasRising || time.Duration(sample-d.level).Abs() > riseWindow/2 {
+		d.levelAt, d.level, d.riseLow = now, sample, sample
+	}
+	d.riseLow = min(d.riseLow, sample)
+
+	// What a stall has held up may be read slowly, or in pieces. A longer path delivers at the pace of the timestamps.
+	keepsPace := now-d.levelAt >= int64(riseWindow)
+	isLasting := now-d.roseAt >= int64(unevenRiseWindow)
+
 	switch {
-	case d.rising && now-d.roseAt >= int64(riseWindow):
+	case d.rising && (keepsPace || isLasting):
 		*d = newDelay(d.riseLow, now)
 		d.risen = now
 	case now-d.began < int64(window):
 		d.high = max(d.high, sample)
 	default:
-		d.floor, d.peak, d.previous = d.low, min(d.high, d.previous), d.high
+		d.endWindow(rise)
 		d.began, d.low, d.high = now, sample, sample
 	}
+}
+
+// endWindow leaves a large rise of the floor to add, because all packets of a window may be from a stall.
+func (d *delay) endWindow(rise time.Duration) {
+	if d.low-d.floor <= int64(rise) {
+		d.floor = d.low
+	}
+
+	copy(d.highs[1:], d.highs[:])
+	d.highs[0] = d.high
 }
 
 // hasRisen reports whether a large rise is under way, or has just ended.

@@ -91,6 +91,7 @@ type Track struct {
 
 	// guarded by source.mu
 	jitter    time.Duration // see Mode
+	windows   int           // in which jitter must recur
 	opened    int64         // the first arrival, which a restart keeps
 	begun     bool
 	timestamp uint32 // of the newest packet
@@ -109,7 +110,7 @@ type Track struct {
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
 func (s *Source) NewTrack(audio bool, rate int) *Track {
-	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1)), jitter: s.mode.jitter}
+	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1)), jitter: s.mode.jitter, windows: jitterWindows}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if audio {
@@ -131,7 +132,7 @@ func (t *Track) Close() {
 func (t *Track) Absorb(jitter time.Duration) {
 	t.source.mu.Lock()
 	defer t.source.mu.Unlock()
-	t.jitter = max(t.jitter, jitter)
+	t.jitter, t.windows = max(t.jitter, jitter), keptWindows
 }
 
 // Restart says that the next packet has unrelated timestamps, as after a simulcast layer switch.
@@ -286,7 +287,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 // goal is the right offset. follows says that it comes from the source's audio.
 func (t *Track) goal() (offset int64, follows bool) {
 	if jitter := int64(t.jitter); t.audio && jitter > 0 {
-		variation := max(t.delay.peak-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
+		variation := max(t.delay.peak(t.windows)-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
 		return t.delay.floor + min(max(0, variation-jitter), int64(jump)), false
 	}
 	if audio := t.leader(); audio != nil {

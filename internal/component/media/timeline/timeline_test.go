@@ -374,3 +374,52 @@ func TestLiveAudioMakesUpForALateFirstPacketInItsPauses(t *testing.T) {
 		t.Errorf("audio is %v late", late)
 	}
 }
+
+// A node that resumes reads what its socket has kept, perhaps slowly, and perhaps pauses again.
+func TestStallsDoNotMoveAnOutputThatWaits(t *testing.T) {
+	const zero = int64(time.Hour)
+	for name, arrival := range map[string]func(sent time.Duration) time.Duration{
+		"read slowly": func(sent time.Duration) time.Duration { return max(sent, 8*second+(sent-2*second)/5) },
+		"read in pieces": func(sent time.Duration) time.Duration {
+			return max(sent, 6*second+min(sent-2*second, 60*ms)*20)
+		},
+		"three in a row": func(sent time.Duration) time.Duration {
+			return step(6500*ms, 2*second+(sent-2*second).Truncate(1500*ms)+1500*ms, sent)(sent)
+		},
+	} {
+		track := NewSource(Live).NewTrack(true, 1000)
+		track.Absorb(second)
+		for sent := time.Duration(0); sent <= 12*second; sent += 20 * ms {
+			timestamp := uint32(sent.Milliseconds())
+			track.Observe(Packet{Timestamp: timestamp, Arrival: zero + int64(step(2*second, sent, arrival(sent))(sent))})
+
+			if late := time.Duration(track.Time(timestamp)-zero) - sent; late.Abs() > 50*ms {
+				t.Fatalf("%s: the audio of %v is %v late", name, sent, late)
+			}
+		}
+	}
+}
+
+func TestOutputThatWaitsFollowsLastingJitter(t *testing.T) {
+	const zero, burst = int64(time.Hour), 1500 * ms
+	track := NewSource(Live).NewTrack(true, 1000)
+	track.Absorb(second)
+	track.Observe(Packet{Arrival: zero})
+	for sent := 20 * ms; sent <= 15*second; sent += 20 * ms {
+		timestamp, arrival := uint32(sent.Milliseconds()), zero+int64(sent.Truncate(burst)+burst)
+		track.Observe(Packet{Timestamp: timestamp, Arrival: arrival})
+
+		if late := time.Duration(arrival - track.Time(timestamp)); sent > 10*second && late > second+2*deadBand {
+			t.Fatalf("the audio of %v arrives %v after its place", sent, late)
+		}
+	}
+}
+
+func TestLiveAudioFollowsAnUnevenRise(t *testing.T) {
+	c := call{length: 30 * second, delay: func(now time.Duration) time.Duration {
+		return step(6*second, 0, 3*second+200*ms-now%(200*ms))(now)
+	}}
+	if r := c.play(t, Live, 9*second); r.late > 200*ms {
+		t.Errorf("%+v", r)
+	}
+}
