@@ -110,3 +110,21 @@ func TestFileCatchesUp(t *testing.T) {
 		l.checkComplete("the file", r, len(packets))
 	})
 }
+
+// What an output could not wait for is left out. It would otherwise be heard seconds after it was said.
+func TestStaleSpeechIsNotMixed(t *testing.T) {
+	packets := scale(t, 5*time.Second)
+	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Paced), "stream": Stream(Paced)} {
+		simulate(t, func(l *lab) {
+			r := l.listen("output", output)
+			l.speak("ana", packets[:75], func(n int) time.Duration {
+				if n < 50 {
+					return 0
+				}
+				return 6*time.Second - time.Duration(n)*Paced
+			})
+			time.Sleep(9 * time.Second)
+			l.checkComplete(name, r, 50)
+		})
+	}
+}

@@ -15,6 +15,8 @@ const (
 	// lookahead is how long before its place a packet is decoded. A gap is concealed when the packet
 	// after it is decoded, so this must be longer than sound.MaxConcealed.
 	lookahead = int64(300 * time.Millisecond)
+	// staleAge is the delay from which the timeline follows a longer path within a quarter of a second.
+	staleAge = int64(time.Second)
 	// maxWaiting bounds the packets of a publisher that sends faster than real time.
 	maxWaiting = 4096
 	// dtxSize is the largest Opus packet that stands for discontinuous transmission.
@@ -45,7 +47,7 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	if o.grace > 0 {
 		input.Absorb(o.wait + o.grace - Paced)
 	}
-	return &reader{voice: v, input: input, seat: s, part: "audio " + t.ID(), problems: component.NewProblems(s), live: o.live, onPlaced: o.OnPlaced}
+	return &reader{voice: v, input: input, seat: s, part: "audio " + t.Owner() + " " + t.ID(), problems: component.NewProblems(s), live: o.live, onPlaced: o.OnPlaced}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
@@ -76,7 +78,7 @@ func (r *reader) mix(until int64) error {
 	}
 	done := 0
 	for ; done < len(r.waiting) && (r.waiting[done].At < until+lookahead || len(r.waiting)-done > maxWaiting); done++ {
-		r.note(r.addFrame(r.waiting[done]))
+		r.note(r.addUnlessStale(r.waiting[done]))
 	}
 	r.waiting = slices.Delete(r.waiting, 0, done)
 	if done > 0 && r.onPlaced != nil {
@@ -88,6 +90,15 @@ func (r *reader) mix(until int64) error {
 	return r.err
 }
 
+// addUnlessStale drops what a stall has held up, in the network or in the socket of a paused node. The voice would
+// play it now, as it does with audio that is a little late.
+func (r *reader) addUnlessStale(f component.Frame) error {
+	if f.At < position(r.mixer) && r.seat.Now()-f.At > staleAge {
+		return errLate
+	}
+	return r.addFrame(f)
+}
+
 // note takes the result of voice.add.
 func (r *reader) note(failure error) {
 	switch t := r.track(); {
@@ -95,7 +106,7 @@ func (r *reader) note(failure error) {
 		r.input.CountLate()
 		r.late++
 		if r.late == audibleLoss {
-			r.seat.NoteLoss("late "+t.ID(), fmt.Errorf("some audio of %s is left out: it arrived too late", t.Owner()))
+			r.seat.NoteLoss("late "+r.part, fmt.Errorf("some audio of %s is left out: it arrived too late", t.Owner()))
 		}
 	case failure != nil:
 		r.seat.Log().Debug("audio cannot be decoded", "track_id", t.ID(), "reason", failure)
