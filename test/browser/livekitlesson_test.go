@@ -33,8 +33,6 @@ type lesson struct {
 }
 
 // Each recording must have each beep within 0.2 s of the time at which it was sent, by its own started_at.
-//
-//fjord:soak takes 70 s, and fails when the paused node mixes a beep that has waited in its socket
 func TestLiveKitLessonKeepsItsClock(t *testing.T) {
 	overlap(t, heavy)
 	l := startLesson(t)
