@@ -106,6 +106,7 @@ type Track struct {
 	last      int64 // the newest result of Time
 
 	doubtedUntil, offsetBefore int64 // see doubt
+	heldUpAt                   int64 // the last arrival of a new track that its sender reports show to be late
 }
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
@@ -172,6 +173,9 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	if first && t.audio && p.Reported && p.Arrival-p.Sampled > int64(riseWindow) { // the track may begin with the end of a stall
 		t.doubtedUntil, t.offsetBefore = p.Arrival+int64(riseWindow), p.Sampled-position
 	}
+	if isNew := p.Arrival-t.opened < int64(doubtTime); isNew && p.Reported && p.Arrival-p.Sampled > int64(jump/2) {
+		t.heldUpAt = p.Arrival // what a stall has kept may arrive in several bursts
+	}
 	if first {
 		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
 	} else if fall := t.delay.floor - sample; fall > int64(2*jump) {
@@ -229,7 +233,7 @@ func (t *Track) shortenPause(advance int64) {
 // node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
 // Live audio is played from its first packet on, so only takeBack and shortenPause move it.
 func (t *Track) mayCatchUp() bool {
-	return t.arrival-t.opened < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
+	return t.arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
 }
 
 // ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
