@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,8 +51,22 @@ func (l *serviceLab) storedSegments(n *spanlab.Node, name string) *hlscheck.Play
 		l.t.Fatalf("%v\n%s", err, text)
 	}
 
+	l.overhangs(n, p)
+	return p
+}
+
+// overhangs returns the dates of the segments whose last unit of audio overlaps the next segment. Only a
+// filler's may. That has an init segment of its own, and the result tells whether it is one.
+func (l *serviceLab) overhangs(n *spanlab.Node, p *hlscheck.Playlist) (dates []time.Time) {
+	l.t.Helper()
+	const (
+		unit     = 1024
+		rounding = 2 * 48 // another run knows a segment's start and duration only in milliseconds
+	)
+	folder := filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "meeting_files/show")
+
 	var end uint64
-	for _, s := range p.Segments {
+	for i, s := range p.Segments {
 		if _, err := os.Stat(filepath.Join(folder, s.URI)); err == nil && s.Map == "" { // TestRandomRecordings reads MPEG-TS
 			continue
 		}
@@ -59,12 +74,33 @@ func (l *serviceLab) storedSegments(n *spanlab.Node, name string) *hlscheck.Play
 		var parts fmp4.Parts
 		_, initErr := os.Stat(filepath.Join(folder, s.Map))
 		data, err := os.ReadFile(filepath.Join(folder, s.URI))
-		if err := errors.Join(initErr, err, parts.Unmarshal(data)); err != nil || parts[0].Tracks[0].BaseTime < end {
-			l.t.Fatalf("%s is missing or goes back in time: %v\n%s", s.URI, err, text)
+		if err := errors.Join(initErr, err, parts.Unmarshal(data)); err != nil {
+			l.t.Fatalf("%s is missing: %v\n%+v", s.URI, err, p)
 		}
-		end = parts[0].Tracks[0].BaseTime + uint64(1024*(len(parts[0].Tracks[0].Samples)-1)) + 1 // a filler's last unit may overhang
+
+		audio := parts[0].Tracks[0]
+		if audio.BaseTime < end {
+			if end-audio.BaseTime >= unit || s.Map == p.Segments[i-1].Map {
+				l.t.Fatalf("%s goes back in time by %d samples\n%+v", s.URI, end-audio.BaseTime, p)
+			}
+			if end-audio.BaseTime > rounding {
+				dates = append(dates, p.Segments[i-1].Date)
+			}
+		}
+		end = audio.BaseTime + uint64(unit*len(audio.Samples))
 	}
-	return p
+	return dates
+}
+
+var filledGap = regexp.MustCompile(`a gap of ([0-9.]+) s from (\S+), filled with silence`)
+
+// isFiller reports whether an egress's result has the start of a segment in a gap that it has filled.
+func isFiller(result string, date time.Time) bool {
+	return slices.ContainsFunc(filledGap.FindAllStringSubmatch(result, -1), func(gap []string) bool {
+		length, _ := time.ParseDuration(gap[1] + "s")
+		from, _ := time.Parse(time.RFC3339, gap[2])
+		return !date.Before(from) && date.Sub(from) <= length+50*time.Millisecond // the length is rounded
+	})
 }
 
 func runFolders(n *spanlab.Node) []string {
@@ -89,8 +125,14 @@ func (l *serviceLab) endSegments(n *spanlab.Node, egress string, parts ...string
 	l.twirp(n, "Egress/StopEgress", egress, http.StatusOK, "EGRESS_ENDING")
 	l.awaitEgress(n, egress, "COMPLETE")
 	p = l.storedSegments(n, "all.m3u8")
-	l.twirp(n, "Egress/ListEgress", egress, http.StatusOK, append(parts, fmt.Sprintf(`"segment_count":"%d"`, len(p.Segments)),
+	result := l.twirp(n, "Egress/ListEgress", egress, http.StatusOK, append(parts, fmt.Sprintf(`"segment_count":"%d"`, len(p.Segments)),
 		`"playlist_location":"`+filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "meeting_files/show/all.m3u8"))...)
+
+	for _, date := range l.overhangs(n, p) {
+		if !isFiller(result, date) {
+			l.t.Errorf("the recorded segment of %s overlaps the next: %s", date, result)
+		}
+	}
 
 	first := "all_00000.m4s"
 	if p.Segments[0].Map == "" {
