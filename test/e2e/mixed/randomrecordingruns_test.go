@@ -185,9 +185,19 @@ func received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
 	})
 	return !lost && slices.ContainsFunc(runs, func(r componentRun) bool {
 		hasBegun := m.At.After(r.from.Add(starting))
-		lasts := r.until.IsZero() || m.At.Before(r.until.Add(-ending)) || (r.moved && m.At.Before(r.until))
+		lasts := r.until.IsZero() || m.At.Before(r.until.Add(-ending)) || r.handsOver(m, runs)
 		return hasBegun && lasts && slices.Contains(m.first, r.life.node) && slices.Contains(m.last, r.life.node)
 	})
+}
+
+// handsOver reports whether a mark lies before the end of a run that was suspended. Only a later run that has
+// begun by then can have the rest of a beep.
+func (r componentRun) handsOver(m sentMark, runs []componentRun) bool {
+	overlaps := func(next componentRun) bool { return next.from.After(r.from) && !next.from.After(r.until) }
+	if !m.Video && !slices.ContainsFunc(runs, overlaps) {
+		m.At = m.At.Add(2 * marks.PacketTime)
+	}
+	return r.moved && m.At.Before(r.until)
 }
 
 // unwanted reports whether a speaker's own node may have dropped a mark, because the speaker's session had ended

@@ -49,6 +49,7 @@ func TestRandomRecordings(t *testing.T) {
 		10410, // A node exits with segments that neither the store nor its successor has taken.
 		20013, // A file moves while two speakers' tracks have the same id and similar timestamps.
 		20249, // The video that a failed move has held up arrives in two bursts.
+		20419, // A run is suspended during a beep, before its successor has begun.
 	}
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
 		kind := kinds[number%uint64(len(kinds))]
