@@ -4,26 +4,33 @@ import Hls from "hls.js";
 const state = { faults: [], beeps: [], playing: 0 };
 const loud = 0.1;
 
-// beepIn finds the last beep in some audio that has begun after silence, and has lasted long enough to tell its pitch.
-function beepIn(samples, rate) {
+// beepsIn finds the beeps in some audio that have begun after silence, and have lasted long enough to tell their pitch.
+function beepsIn(samples, rate) {
   const [silence, skipped, measured] = [0.05, 0.02, 0.05].map((seconds) => Math.round(seconds * rate));
-  let [onset, lastLoud] = [-1, 0];
-  for (let i = 0; i < samples.length - skipped - measured; i++) {
+  const onsets = [];
+  for (let i = 0, lastLoud = 0; i < samples.length - skipped - measured; i++) {
     if (Math.abs(samples[i]) < loud) continue;
-    if (i - lastLoud > silence) onset = i;
+    if (i - lastLoud > silence) onsets.push(i);
     lastLoud = i;
   }
-  if (onset < 0) return null;
 
-  // A beep that a fault has cut, or that another one overlaps, has no steady pitch.
-  const tone = samples.subarray(onset + skipped, onset + skipped + measured);
-  const rises = [...tone.keys()].filter((i) => i > 0 && tone[i - 1] < 0 && tone[i] >= 0);
-  const period = (rises.at(-1) - rises[0]) / (rises.length - 1);
-  const isSteady = rises.length > 10 && rises.slice(1).every((at, i) => Math.abs(at - rises[i] - period) <= Math.max(2, period / 10));
-  return isSteady ? { age: (samples.length - onset) / rate, hertz: rate / period } : null;
+  return onsets.flatMap((onset) => {
+    // A beep that a fault has cut, or that another one overlaps, has no steady pitch.
+    const tone = samples.subarray(onset + skipped, onset + skipped + measured);
+    const rises = [...tone.keys()].filter((i) => i > 0 && tone[i - 1] < 0 && tone[i] >= 0);
+    const period = (rises.at(-1) - rises[0]) / (rises.length - 1);
+    const isSteady = rises.length > 10 && rises.slice(1).every((at, i) => Math.abs(at - rises[i] - period) <= Math.max(2, period / 10));
+    return isSteady ? [{ age: (samples.length - onset) / rate, hertz: rate / period }] : [];
+  });
 }
 
-// listen plays from one position to another, in seconds. The analyser keeps 0.68 s, so a late timer misses no beep.
+// positionAt is the player's position at a time of the audio clock. It uses the nearest reading, because playback may have stalled since.
+function positionAt(readings, time) {
+  const nearest = readings.reduce((a, b) => (Math.abs(b.time - time) < Math.abs(a.time - time) ? b : a));
+  return nearest.position + time - nearest.time;
+}
+
+// listen plays from one position to another, in seconds. The analyser keeps 1.4 s, so a late timer misses no beep.
 function listen(audio, url, from, until) {
   const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 80 }));
   const analyser = new AnalyserNode(audio, { fftSize: 32768 });
@@ -38,11 +45,14 @@ function listen(audio, url, from, until) {
   hls.loadSource(url);
   hls.attachMedia(video);
 
-  const samples = new Float32Array(analyser.fftSize);
+  const [samples, readings] = [new Float32Array(analyser.fftSize), []];
   const timer = setInterval(() => {
     analyser.getFloatTimeDomainData(samples);
-    const [position, beep] = [video.currentTime, beepIn(samples, audio.sampleRate)];
-    if (beep && !video.ended) state.beeps.push({ url, position: position - beep.age, hertz: beep.hertz });
+    const [time, position] = [audio.currentTime, video.currentTime];
+    if (!video.ended) readings.push({ time, position });
+    for (const { age, hertz } of beepsIn(samples, audio.sampleRate)) {
+      state.beeps.push({ url, position: positionAt(readings, time - age), hertz });
+    }
     if (position < until && !video.ended) return;
 
     clearInterval(timer);
@@ -55,7 +65,7 @@ function listen(audio, url, from, until) {
 globalThis.peer = {
   // play listens to the pieces of some playlists at the same time, which takes only as long as one piece.
   play({ pieces }) {
-    const audio = new AudioContext({ sampleRate: 48000 });
+    const audio = new AudioContext({ sampleRate: 24000 });
     for (const { url, from, until } of pieces) listen(audio, url, from, until);
   },
   look: () => state,
