@@ -47,6 +47,8 @@ type Input struct {
 	stream    Stream
 	timestamp uint32 // of the newest packet
 	settled   bool   // its time is known
+	waits     bool   // for that
+	heldSince int64  // the arrival of the first of unsettled
 	ready     []Frame
 	unsettled []Frame // without At
 
@@ -110,6 +112,7 @@ func (s *Seat) Open(t *sfu.Track, mode timeline.Mode) *Input {
 // OpenWaiting is Open for an output that chooses how long it waits for a missing packet.
 func (s *Seat) OpenWaiting(t *sfu.Track, mode timeline.Mode, repair time.Duration) *Input {
 	in := &Input{seat: s, key: clockKey{t.Owner(), mode}, tap: s.tap(t, mode, repair), frames: newDepacketizer(t.Config().Codec)}
+	in.waits = mode == timeline.Recorded
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	shared := s.clocks[in.key]
@@ -155,7 +158,13 @@ func (in *Input) UseCache() {
 func (in *Input) Prefer(rid string) { in.tap.Prefer(rid) }
 
 // Absorb is timeline.Track.Absorb.
-func (in *Input) Absorb(jitter time.Duration) { in.clock.Absorb(jitter) }
+func (in *Input) Absorb(jitter time.Duration) {
+	in.clock.Absorb(jitter)
+	in.waits = true
+}
+
+// Holds reports whether frames have arrived whose time is not known yet.
+func (in *Input) Holds() bool { return len(in.unsettled) > 0 }
 
 // Stop makes Read return what has arrived, without waiting for retransmissions, and then io.EOF.
 // Any goroutine may call it.
@@ -196,14 +205,23 @@ func (in *Input) Poll() ([]Frame, error) {
 	for _, m := range media {
 		in.add(m)
 	}
+	if err != nil {
+		in.settle()
+	}
+
 	frames := in.ready
 	in.ready = nil
 	return frames, err
 }
 
-// SkipMissing stops waiting for a missing audio packet whose place is before a time. It reports
-// whether there was one. Poll then returns the frames that follow it.
-func (in *Input) SkipMissing(before int64) bool {
+// StopWaiting gives up on what keeps audio from before a time from its reader: a missing packet, or
+// one that would settle its time. It reports whether Poll has more frames now.
+func (in *Input) StopWaiting(before int64) bool {
+	if in.Holds() && in.heldSince < before {
+		in.settle()
+		return true
+	}
+
 	next, blocked := in.tap.Blocked()
 	if !blocked || in.clock.Time(next)-int64(timeline.Step) >= before {
 		return false
@@ -242,6 +260,9 @@ func (in *Input) add(m sfu.Media) {
 	}
 	emit := func(f Frame) {
 		f.RID = m.RID
+		if !in.Holds() {
+			in.heldSince = m.Arrival
+		}
 		in.unsettled = append(in.unsettled, f)
 	}
 	if err := in.frames.push(p, emit); err != nil {
@@ -249,7 +270,7 @@ func (in *Input) add(m sfu.Media) {
 		in.tap.CountDropped(1)
 		in.tap.RequestKeyFrame()
 	}
-	if in.settled || in.key.mode != timeline.Recorded || len(in.unsettled) >= maxQueued {
+	if in.settled || !in.waits || len(in.unsettled) >= maxQueued {
 		in.settle()
 	}
 }

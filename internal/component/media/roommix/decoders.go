@@ -56,7 +56,7 @@ func (d *Decoders) open(s *component.Seat, t *sfu.Track, o Output, mixer *sound.
 		if err != nil {
 			return nil, err
 		}
-		v := voice{decoder: decoder, mixer: sound.NewMonoMixer(mixer.Position(), PhoneRate), conversation: true, since: position(mixer)}
+		v := voice{decoder: decoder, mixer: sound.NewMonoMixer(mixer.Position(), PhoneRate), conversation: true}
 		at, d.tracks = len(d.tracks), append(d.tracks, &decoded{reader: newReader(s, t, o, v)})
 	}
 	from := d.tracks[at]

@@ -69,7 +69,10 @@ func TestOutputsWaitOnlyForLateTracks(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		for r, limit := range limits {
 			notes := r.notes()
-			if before, after := r.delay(s, notes, 0, 900*ms), r.delay(s, notes, time.Second, time.Hour); before > Delay+2*Paced || after < limit || after > limit+2*Paced {
+			if start := r.delay(s, notes, 0, 100*ms); start > 300*ms { // the time of a new track settles
+				l.Errorf("an output with a limit of %v waits %v for a new track", limit, start)
+			}
+			if before, after := r.delay(s, notes, 100*ms, 900*ms), r.delay(s, notes, time.Second, time.Hour); before > Delay+2*Paced || after < limit || after > limit+2*Paced {
 				l.Errorf("an output with a limit of %v waits %v, and %v for a late track", limit, before, after)
 			}
 		}
@@ -125,6 +128,26 @@ func TestStaleSpeechIsNotMixed(t *testing.T) {
 			})
 			time.Sleep(9 * time.Second)
 			l.checkComplete(name, r, 50)
+		})
+	}
+}
+
+// A publisher's first packets wait for its connection, and then arrive at once.
+func TestFirstBurstKeepsItsPlace(t *testing.T) {
+	const held = 700 * ms
+	packets := scale(t, 3*time.Second)
+	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Paced)} {
+		simulate(t, func(l *lab) {
+			began, r := time.Now(), l.listen("output", output)
+			time.Sleep(time.Second)
+			s := l.speak("ana", packets, func(n int) time.Duration { return max(0, held-time.Duration(n)*Paced) })
+			time.Sleep(6 * time.Second)
+
+			l.checkComplete(name, r, len(packets))
+			heard := began.Add(time.Duration(r.notes()[0].Sample) * time.Second / time.Duration(r.rate))
+			if late := heard.Sub(s.began); late.Abs() > 2*Paced {
+				l.Errorf("%s: speech is %v late", name, late)
+			}
 		})
 	}
 }

@@ -17,6 +17,8 @@ const (
 	lookahead = int64(300 * time.Millisecond)
 	// staleAge is the delay from which the timeline follows a longer path within a quarter of a second.
 	staleAge = int64(time.Second)
+	// startWait is how long the first packet of a track is expected.
+	startWait = int64(3 * time.Second)
 	// maxWaiting bounds the packets of a publisher that sends faster than real time.
 	maxWaiting = 4096
 	// dtxSize is the largest Opus packet that stands for discontinuous transmission.
@@ -35,6 +37,7 @@ type reader struct {
 	damaged  int    // packets in a row that could not be decoded
 	late     int    // packets that were dropped
 	waiting  []component.Frame
+	opened   int64
 	newest   int64 // the time of the newest packet; 0: none has arrived
 	live     bool  // see Output
 	inDTX    bool  // by the newest packet
@@ -47,7 +50,12 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	if o.grace > 0 {
 		input.Absorb(o.wait + o.grace - Paced)
 	}
-	return &reader{voice: v, input: input, seat: s, part: "audio " + t.Owner() + " " + t.ID(), problems: component.NewProblems(s), live: o.live, onPlaced: o.OnPlaced}
+
+	v.since = position(v.mixer)
+	return &reader{
+		voice: v, input: input, seat: s, opened: s.Now(), live: o.live, onPlaced: o.OnPlaced,
+		part: "audio " + t.Owner() + " " + t.ID(), problems: component.NewProblems(s),
+	}
 }
 
 func (r *reader) track() *sfu.Track { return r.input.Track() }
@@ -68,12 +76,16 @@ func (r *reader) receive() {
 }
 
 // lacks cannot tell a stalled connection from a publisher that pauses without muting its track.
+// The first packets of a track may have waited for its connection.
 func (r *reader) lacks(until int64) bool {
-	return r.newest != 0 && r.newest < until && (!r.live || !r.inDTX) && r.err == nil && r.track().MutedBy() == ""
+	isStarting := r.newest == 0 && r.seat.Now() < r.opened+startWait
+	isBehind := r.newest != 0 && r.newest < until && (!r.live || !r.inDTX)
+	mayArrive := r.err == nil && r.track().MutedBy() == ""
+	return r.input.Holds() || (mayArrive && (isStarting || isBehind))
 }
 
 func (r *reader) mix(until int64) error {
-	for r.input.SkipMissing(until) {
+	for r.input.StopWaiting(until) {
 		r.receive()
 	}
 	done := 0

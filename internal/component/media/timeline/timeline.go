@@ -91,7 +91,7 @@ type Track struct {
 
 	// guarded by source.mu
 	jitter    time.Duration // see Mode
-	windows   int           // in which jitter must recur
+	waits     bool          // see Absorb
 	opened    int64         // the first arrival, which a restart keeps
 	begun     bool
 	timestamp uint32 // of the newest packet
@@ -111,7 +111,7 @@ type Track struct {
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
 func (s *Source) NewTrack(audio bool, rate int) *Track {
-	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1)), jitter: s.mode.jitter, windows: jitterWindows}
+	t := &Track{source: s, audio: audio, rate: int64(max(rate, 1)), jitter: s.mode.jitter}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if audio {
@@ -129,11 +129,12 @@ func (t *Track) Close() {
 }
 
 // Absorb raises the jitter of a Live audio track, for an output that waits longer. The track and its
-// video then keep their place through stalls and retransmissions of that length.
+// video then keep their place through stalls and retransmissions of that length. The output must wait until Observe
+// reports that packets have settled.
 func (t *Track) Absorb(jitter time.Duration) {
 	t.source.mu.Lock()
 	defer t.source.mu.Unlock()
-	t.jitter, t.windows = max(t.jitter, jitter), keptWindows
+	t.jitter, t.waits = max(t.jitter, jitter), true
 }
 
 // Restart says that the next packet has unrelated timestamps, as after a simulcast layer switch.
@@ -231,9 +232,10 @@ func (t *Track) shortenPause(advance int64) {
 
 // mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
 // node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
-// Live audio is played from its first packet on, so only takeBack and shortenPause move it.
+// Audio that is played from its first packet on is moved only by takeBack and shortenPause.
 func (t *Track) mayCatchUp() bool {
-	return t.arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && (!t.audio || t.source.mode.jitter == 0)
+	playsAtOnce := t.audio && t.source.mode.jitter > 0 && !t.waits
+	return t.arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && !playsAtOnce
 }
 
 // ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
@@ -291,7 +293,12 @@ func (t *Track) steer(first bool, elapsed int64) {
 // goal is the right offset. follows says that it comes from the source's audio.
 func (t *Track) goal() (offset int64, follows bool) {
 	if jitter := int64(t.jitter); t.audio && jitter > 0 {
-		variation := max(t.delay.peak(t.windows)-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
+		windows := jitterWindows
+		if t.waits {
+			windows = keptWindows
+		}
+
+		variation := max(t.delay.peak(windows)-t.delay.floor, min(t.slowest.value()-t.delay.floor, int64(t.source.mode.spike)))
 		return t.delay.floor + min(max(0, variation-jitter), int64(jump)), false
 	}
 	if audio := t.leader(); audio != nil {

@@ -360,7 +360,6 @@ func TestLiveAudioThatBeginsWithTheEndOfAStallIsNotLate(t *testing.T) {
 func TestLiveAudioMakesUpForALateFirstPacketInItsPauses(t *testing.T) {
 	const zero, held = int64(time.Hour), 420 * ms
 	track := NewSource(Live).NewTrack(true, 1000)
-	track.Absorb(second) // as the mix of a stream does
 	placed := Audio{End: zero}
 	for _, sent := range []time.Duration{0, held, 840 * ms, 900 * ms, 960 * ms} {
 		timestamp := uint32(sent.Milliseconds())
