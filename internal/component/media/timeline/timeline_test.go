@@ -358,10 +358,10 @@ func TestLiveAudioThatBeginsWithTheEndOfAStallIsNotLate(t *testing.T) {
 
 // The first packet of a speaker who has moved waits for the connection, and has no sender report yet.
 func TestLiveAudioMakesUpForALateFirstPacketInItsPauses(t *testing.T) {
-	const zero, held = int64(time.Hour), 420 * ms
+	const zero, held = int64(time.Hour), 140 * ms
 	track := NewSource(Live).NewTrack(true, 1000)
 	placed := Audio{End: zero}
-	for _, sent := range []time.Duration{0, held, 840 * ms, 900 * ms, 960 * ms} {
+	for _, sent := range []time.Duration{0, 420 * ms, 840 * ms, 900 * ms, 960 * ms} {
 		timestamp := uint32(sent.Milliseconds())
 		track.Observe(Packet{Timestamp: timestamp, Arrival: zero + int64(max(sent, held))})
 		if _, keep := placed.Place(track.Time(timestamp), 60*ms, false); !keep {
