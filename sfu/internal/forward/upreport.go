@@ -111,14 +111,20 @@ func (u *uplink) senderReport(r *rtcp.SenderReport, arrival int64) {
 		return
 	}
 	s.reception.SenderReport(r.NTPTime, arrival)
-	if t := s.line.track.track.Load(); t != nil && !u.clock.mayBeStale(r.NTPTime, arrival) {
-		before := u.clock
-		at := u.clock.local(r.NTPTime, arrival)
-		if fall := before.offset - u.clock.offset; before.known && fall > 0 && fall < maxClockStep {
-			u.shiftClocks(-fall)
-		}
-		t.Variants()[s.variant].SetClock(Clock{Timestamp: r.RTPTime, At: at, Epoch: s.epoch})
+	t := s.line.track.track.Load()
+	if t == nil {
+		return
 	}
+
+	before, sent := u.clock, nanosOf(r.NTPTime)
+	offset, certain := u.clock.Observe(sent, arrival)
+	if !certain {
+		return
+	}
+	if fall := before.offset - offset; before.known && fall > 0 && fall < maxClockStep {
+		u.shiftClocks(-fall)
+	}
+	t.Variants()[s.variant].SetClock(Clock{Timestamp: r.RTPTime, At: sent + offset, Epoch: s.epoch})
 }
 
 // shiftClocks applies a new offset to all tracks at once. Their own next reports may be 5 s away,
@@ -146,35 +152,32 @@ const maxClockStep = int64(10 * time.Second)
 type ClockOffset struct {
 	known  bool
 	offset int64
-	lateAt int64 // see mayBeStale; 0: the last report was in time
+	lateAt int64 // see Observe; 0: the last report was in time
 }
 
 func nanosOf(ntp uint64) int64 {
 	return int64(ntp>>32)*int64(time.Second) + int64((ntp&0xffffffff)*uint64(time.Second)>>32)
 }
 
-func (c *ClockOffset) local(ntp uint64, arrival int64) int64 {
-	return nanosOf(ntp) + c.Observe(nanosOf(ntp), arrival)
-}
-
-// mayBeStale reports whether a report looks like a reset of the clock, but may have waited for a node that has paused.
-// Such reports arrive at once, so a later one tells the two apart.
-func (c *ClockOffset) mayBeStale(ntp uint64, arrival int64) bool {
-	if !c.known || arrival-nanosOf(ntp) <= c.offset+maxClockStep {
-		c.lateAt = 0
-		return false
+// Observe takes when something was sent, by the other clock, and returns the offset.
+//
+// What looks like a reset of that clock may have waited for a node that has paused. Such messages arrive at once, so
+// a later one tells the two apart. Until then the offset stays, and is not certain.
+func (c *ClockOffset) Observe(sent, arrival int64) (offset int64, certain bool) {
+	d := arrival - sent
+	looksReset := c.known && d > c.offset+maxClockStep
+	if looksReset {
+		c.lateAt = cmp.Or(c.lateAt, arrival)
+		if arrival-c.lateAt < int64(time.Second) {
+			return c.offset, false
+		}
 	}
 
-	c.lateAt = cmp.Or(c.lateAt, arrival)
-	return arrival-c.lateAt < int64(time.Second)
-}
-
-// Observe takes when something was sent, by the other clock, and returns the offset.
-func (c *ClockOffset) Observe(sent, arrival int64) int64 {
-	if d := arrival - sent; !c.known || d < c.offset || d > c.offset+maxClockStep {
+	if !c.known || d < c.offset || looksReset {
 		c.known, c.offset = true, d
 	}
-	return c.offset
+	c.lateAt = 0
+	return c.offset, true
 }
 
 // heartbeatPeriod is the least time between two heartbeats. With the slowest pace of ticks, one

@@ -131,7 +131,7 @@ func (n *relayNode) updateDemand(t *forward.Import, now int64, r forward.Request
 
 // takeFacts translates times by one offset for the whole trunk, which keeps audio and video in sync.
 func (n *relayNode) takeFacts(sent int64, list []forward.Facts) {
-	offset := n.clock.Observe(sent, n.trunk.Now())
+	offset, _ := n.clock.Observe(sent, n.trunk.Now()) // a node keeps its clock, so the offset holds for late facts too
 	for _, facts := range list {
 		if t := n.imports.tracks[facts.Label]; t != nil {
 			t.TakeFacts(facts, offset, n.trunk.Now())
