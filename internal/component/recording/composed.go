@@ -105,6 +105,7 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	output := roommix.File()
 	output.OnPlaced = r.boundary.notePlacement
 	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, output, c.addAudio) })
+	r.start(ctx, "composed beginning", func() error { return c.awaitTrack(ctx) })
 	r.start(ctx, "composed flush", func() error {
 		tick := time.NewTicker(mediafile.FlushPeriod)
 		defer tick.Stop()
@@ -120,6 +121,32 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 		}
 	})
 	return c, nil
+}
+
+// awaitTrack begins the file with the room's first track. The mix gives its audio only after waiting for that track.
+func (c *composed) awaitTrack(ctx context.Context) error {
+	for {
+		tracks, changed := c.recording.seat.Tracks()
+		if len(tracks) > 0 {
+			break
+		}
+
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.noteBegin()
+	return nil
+}
+
+// noteBegin is called with c.mu held.
+func (c *composed) noteBegin() {
+	c.begin = cmp.Or(c.begin, c.recording.seat.Now()-int64(2*roommix.Delay))
 }
 
 func (c *composed) addVideo(unit [][]byte, at int64) (keyFrameDue bool, err error) {
@@ -138,8 +165,8 @@ func (c *composed) add(s composedSample) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasVideo = c.hasVideo || s.NALs != nil
-	if c.begin == 0 && (s.NALs != nil || len(tracks) > 0) {
-		c.begin = seat.Now() - int64(2*roommix.Delay)
+	if s.NALs != nil || len(tracks) > 0 {
+		c.noteBegin()
 	}
 	switch {
 	case c.closed, c.begin == 0, s.NALs == nil && s.At < c.begin: // after a stall, the mix is further behind
