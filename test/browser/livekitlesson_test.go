@@ -253,7 +253,13 @@ func (l *lesson) play(playlists map[string][]*lkpb.SegmentsInfo) map[string][]ma
 func (l *lesson) expectBeeps(name string, found []marks.Mark) {
 	l.t.Helper()
 	sent := l.script.Since(time.Time{})
-	l.t.Logf("%s has %d of %d beeps", name, len(sent)-len(marks.Lacking(found, sent)), len(sent))
+	var offsets []time.Duration
+	for _, m := range sent {
+		if i := slices.IndexFunc(found, m.Matches); i >= 0 {
+			offsets = append(offsets, found[i].At.Sub(m.At).Round(time.Millisecond))
+		}
+	}
+	l.t.Logf("%s has %d of %d beeps, off by %v", name, len(offsets), len(sent), offsets)
 
 	if lacking := marks.Lacking(found, l.calm); len(lacking) > 0 {
 		l.t.Errorf("%s lacks %q", name, marks.Describe(lacking, found))
