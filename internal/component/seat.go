@@ -97,9 +97,7 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	defer s.continuity.end()
 	defer s.TakeOver() // the previous node waits for it
 	if _, overlaps := unwrap(k).(Overlapper); !overlaps && s.Overlapping() {
-		if s.TakeOver(); ctx.Err() != nil {
-			return nil
-		}
+		s.TakeOver()
 	}
 	if err := room.AddEndpoint(s); err != nil {
 		return err
@@ -107,13 +105,18 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	if c := s.Selector; c != nil && (c.Participant != "" || c.EndsWithTracks) {
 		s.Go("source", func(ctx context.Context) error { return c.endWithSource(ctx, s) })
 	}
-	s.Go("run", func(ctx context.Context) error {
+
+	runKind := func(ctx context.Context) error {
 		err := k.Run(ctx, s, o)
 		if err == nil {
 			cancel(nil) // the rest ends with it
 		}
 		return err
-	})
+	}
+	if !s.Go("run", runKind) { // it was stopped before it began, and must still report its end
+		s.Guard("run", func() { _ = runKind(ctx) })
+	}
+
 	_ = s.group.Wait(context.WithoutCancel(ctx)) // who waits for this decides how long
 	s.group.Stop()
 	s.Leave()

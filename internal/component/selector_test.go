@@ -134,3 +134,28 @@ func TestComponentEndsWithItsSource(t *testing.T) {
 		})
 	}
 }
+
+type endingKind struct {
+	component.Kind
+	ran *bool
+}
+
+func (k endingKind) Run(ctx context.Context, _ *component.Seat, _ component.Options) error {
+	<-ctx.Done()
+	*k.ran = true
+	return nil
+}
+
+// Only its kind reports the end of an egress.
+func TestComponentThatIsStoppedAtOnceRuns(t *testing.T) {
+	testkit.Simulate(t, nil, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+
+		var ran bool
+		seat := component.NewSeat(component.SeatOptions{ID: "file", Type: sfu.TypeRecording})
+		if err := seat.Run(ctx, sfupeer.NewLab(t).Room(sfu.RoomOptions{}), endingKind{ran: &ran}, nil); err != nil || !ran {
+			t.Errorf("ran: %t, %v", ran, err)
+		}
+	})
+}

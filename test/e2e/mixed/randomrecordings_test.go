@@ -51,6 +51,7 @@ func TestRandomRecordings(t *testing.T) {
 		20249, // The video that a failed move has held up arrives in two bursts.
 		20419, // A run is suspended during a beep, before its successor has begun.
 		20429, // After a pause, old reports of another node look like a reset of its clock.
+		30140, // A component is deleted before it has begun to run.
 		31025, // The mix waits for the first packets of the first track.
 	}
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
