@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
@@ -24,6 +25,7 @@ type seated struct {
 	seat    *component.Seat
 	pid     actor.PID     // set by the room before anybody else sees it
 	stopped chan struct{} // closed when it has ended, or was left behind
+	added   atomic.Bool   // its room has accepted it, so it must run
 
 	// Of the room's actor. Neither is changed in place.
 	properties map[string]any
@@ -80,11 +82,15 @@ func (a *componentActor) Handle(self *actor.Self, msg any) error {
 }
 
 // Terminate gives the component time to write what it has.
-func (a *componentActor) Terminate(*actor.Self, error) {
+func (a *componentActor) Terminate(self *actor.Self, _ error) {
 	defer close(a.member.stopped)
-	if a.tasks == nil {
+	if !a.member.added.Load() {
 		return
 	}
+	if a.tasks == nil { // the exit has overtaken begin, and only the kind reports the end of an egress
+		a.run(self)
+	}
+
 	a.tasks.Stop()
 	select {
 	case <-a.over:
@@ -134,5 +140,7 @@ func (r *roomActor) startComponent(self *actor.Self, m *seated, restored bool) e
 	}); err != nil {
 		return err
 	}
+
+	m.added.Store(true)
 	return sys.Send(pid, begin{})
 }
