@@ -96,9 +96,10 @@ func (c *catalog) arrange() (line entries, further []entries) {
 	isFiller := func(e entry) bool { return e.filler && (e.stored || c.hasSource(e)) }
 	hasOwnClock := func(e entry) bool { return e.begun < c.state.Zero } // its run knew nothing of the others
 
-	late := c.aside.only(isRecorded)
-	line, rest := c.list.only(isRecorded).withFitting(slices.DeleteFunc(slices.Clone(late), hasOwnClock))
-	line, _ = line.withFitting(slices.Concat(c.list, c.aside).only(isFiller))
+	// Not even a filler may precede the run's clock, because the time between them cannot be filled.
+	late := slices.DeleteFunc(slices.Clone(c.aside), hasOwnClock)
+	line, rest := c.list.only(isRecorded).withFitting(late.only(isRecorded))
+	line, _ = line.withFitting(slices.Concat(c.list, late).only(isFiller))
 
 	var added entries
 	for i := 1; i < len(line) && c.filler != nil; i++ {
@@ -106,7 +107,7 @@ func (c *catalog) arrange() (line entries, further []entries) {
 	}
 	c.aside = append(c.aside, added...)
 	line, _ = line.withFitting(added)
-	return line, append(rest, late.only(hasOwnClock)...).stretches()
+	return line, append(rest, c.aside.only(hasOwnClock).only(isRecorded)...).stretches()
 }
 
 // closed has no small gaps and overlaps, which would add up.

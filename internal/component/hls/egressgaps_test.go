@@ -128,3 +128,16 @@ func TestTimestampsOfTwoRunsDoNotOverlap(t *testing.T) {
 		}
 	}
 }
+
+func TestFillerOfAnUnknownRunDoesNotShiftThePlaylist(t *testing.T) {
+	c := catalog{
+		list:  entries{{number: 1000, begun: 20_000, duration: 2000, stored: true}},
+		aside: entries{{begun: 6000, duration: 2000, stored: true}, {number: 1, begun: 8000, duration: 2000, stored: true, filler: true}},
+	}
+	c.state.Zero, c.state.Timed = 20_000, 20_000
+
+	line, further := c.arrange()
+	if len(line) != 1 || line[0].number != 1000 || len(further) != 1 || further[0][0].begun != 6000 {
+		t.Errorf("%+v, and %+v", line, further)
+	}
+}
