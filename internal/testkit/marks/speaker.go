@@ -156,6 +156,7 @@ func encodeTone(pitch float64) (frames []byte, _ error) {
 		return nil, err
 	}
 	e.SetVBR(false)
+	e.SetPredictionDisabled(true) // or the first packet, decoded after silence, is too quiet to be heard alone
 	if err := e.SetBitrate(28_000); err != nil {
 		return nil, err
 	}
