@@ -192,7 +192,7 @@ func (t *Track) Observe(p Packet) (settled bool) {
 		t.shortenPause(t.nanos(advance))
 	}
 	t.steer(first, elapsed)
-	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp()
+	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp(t.arrival)
 }
 
 // doubt precedes a large rise of the offset. Its cause may have been a stall, which also holds back sender reports.
@@ -233,9 +233,9 @@ func (t *Track) shortenPause(advance int64) {
 // mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
 // node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
 // Audio that is played from its first packet on is moved only by takeBack and shortenPause.
-func (t *Track) mayCatchUp() bool {
+func (t *Track) mayCatchUp(arrival int64) bool {
 	playsAtOnce := t.audio && t.source.mode.jitter > 0 && !t.waits
-	return t.arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && !playsAtOnce
+	return arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && !playsAtOnce
 }
 
 // ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
@@ -271,6 +271,10 @@ func (t *Track) steer(first bool, elapsed int64) {
 		mode.slack = mode.reportedSlack
 	}
 	goal, follows := t.goal()
+
+	// If the newest packets of a stall are lost, only the next one shows the true delay, however late it follows.
+	endsStall := t.heldUpAt != 0 && t.mayCatchUp(t.arrival-elapsed)
+
 	switch {
 	case first && follows:
 		t.offset = goal
@@ -278,7 +282,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 		t.offset = goal + t.lead
 	case follows && time.Duration(goal-t.offset).Abs() > videoStep, !follows && goal-t.offset > int64(mode.slack):
 		t.offset = goal
-	case t.mayCatchUp() && t.offset-goal > int64(deadBand):
+	case (t.mayCatchUp(t.arrival) || endsStall) && t.offset-goal > int64(deadBand):
 		t.offset = goal
 	case mode.spike > 0: // without a dead band, which would remain as delay
 		t.offset = min(max(goal, t.offset-elapsed/1000*mode.slew/1000), goal+int64(mode.maxLead))
