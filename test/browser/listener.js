@@ -24,10 +24,12 @@ function beepsIn(samples, rate) {
   });
 }
 
-// positionAt is the player's position at a time of the audio clock. It uses the nearest reading, because playback may have stalled since.
+// positionAt is the player's position at a time of the audio clock. Playback may stall, and on a busy machine
+// either clock may be read late, so the median of the nearest readings counts.
 function positionAt(readings, time) {
-  const nearest = readings.reduce((a, b) => (Math.abs(b.time - time) < Math.abs(a.time - time) ? b : a));
-  return nearest.position + time - nearest.time;
+  const nearest = readings.toSorted((a, b) => Math.abs(a.time - time) - Math.abs(b.time - time)).slice(0, 9);
+  const leads = nearest.map((reading) => reading.position - reading.time).sort((a, b) => a - b);
+  return time + leads[Math.floor(leads.length / 2)];
 }
 
 // listen plays from one position to another, in seconds. The analyser keeps 1.4 s, so a late timer misses no beep.
@@ -45,18 +47,20 @@ function listen(audio, url, from, until) {
   hls.loadSource(url);
   hls.attachMedia(video);
 
-  const [samples, readings] = [new Float32Array(analyser.fftSize), []];
+  const [samples, readings, heard] = [new Float32Array(analyser.fftSize), [], []];
   const timer = setInterval(() => {
     analyser.getFloatTimeDomainData(samples);
     const [time, position] = [audio.currentTime, video.currentTime];
-    if (!video.ended) readings.push({ time, position });
+    if (!video.ended && position > from) readings.push({ time, position });
     for (const { age, hertz } of beepsIn(samples, audio.sampleRate)) {
-      state.beeps.push({ url, position: positionAt(readings, time - age), hertz });
+      const isKnown = heard.some((beep) => Math.abs(beep.hertz - hertz) < 50 && time - age - beep.time < 2);
+      if (!isKnown) heard.push({ time: time - age, hertz });
     }
     if (position < until && !video.ended) return;
 
     clearInterval(timer);
     hls.destroy();
+    state.beeps.push(...heard.map((beep) => ({ url, position: positionAt(readings, beep.time), hertz: beep.hertz })));
     state.playing--;
   }, 100);
   state.playing++;
