@@ -217,16 +217,18 @@ func (in *Input) Poll() ([]Frame, error) {
 // StopWaiting gives up on what keeps audio from before a time from its reader: a missing packet, or
 // one that would settle its time. It reports whether Poll has more frames now.
 func (in *Input) StopWaiting(before int64) bool {
-	if in.Holds() && in.heldSince < before {
-		in.settle()
-		return true
-	}
-
 	next, blocked := in.tap.Blocked()
-	if !blocked || in.clock.Time(next)-int64(timeline.Step) >= before {
+	isOverdue := in.Holds() && in.heldSince < before
+
+	// An unsettled clock may be seconds late, and the packets behind the gap correct it.
+	switch {
+	case blocked && (isOverdue || in.clock.Time(next)-int64(timeline.Step) < before):
+		in.tap.Skip()
+	case isOverdue:
+		in.settle()
+	default:
 		return false
 	}
-	in.tap.Skip()
 	return true
 }
 

@@ -151,3 +151,26 @@ func TestFirstBurstKeepsItsPlace(t *testing.T) {
 		})
 	}
 }
+
+// A track begins with a few packets that a stall has kept. The rest of the stall is lost, and the output ends
+// while the speech after it waits for that.
+func TestSpeechBehindTheGapOfAStallIsMixed(t *testing.T) {
+	const kept, resumed, stall = 4, 252, 5 * time.Second // the scale begins anew at resumed
+	packets := scale(t, stall+500*ms)
+	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Deferred)} {
+		simulate(t, func(l *lab) {
+			r := l.listen("output", output)
+			l.speak("ana", packets, func(n int) time.Duration {
+				switch {
+				case n < kept:
+					return stall - time.Duration(n)*Paced
+				case n < resumed:
+					return lost
+				}
+				return 0
+			})
+			time.Sleep(stall + 600*ms)
+			l.checkComplete(name, r, len(packets)-resumed)
+		})
+	}
+}
