@@ -33,6 +33,8 @@ type Overlapper interface{ Overlaps() }
 
 // continuity connects the runs of one component, which all have its id.
 type continuity struct {
+	cutOff bool // set within takeOver
+
 	takeOver sync.Once
 
 	mu        sync.Mutex
@@ -84,6 +86,9 @@ func (s *Seat) Restore(state any) bool {
 // Overlapping reports whether the previous run continues until TakeOver.
 func (s *Seat) Overlapping() bool { return s.options.Predecessor != nil }
 
+// CutOff reports, after TakeOver, whether the previous run has not answered. What that has recorded is then unknown.
+func (s *Seat) CutOff() bool { return s.continuity.cutOff }
+
 // TakeOver suspends the previous run if it continues, and waits for its last state, for a few
 // seconds at most. It reports whether that run was suspended in order. If not, it has crashed or is
 // cut off by a network partition, and may have done more than it saved.
@@ -100,6 +105,7 @@ func (s *Seat) TakeOver() (orderly bool) {
 			return
 		}
 		if err != nil {
+			c.cutOff = true
 			s.log.Warn("the component continues from an earlier state, because its previous node did not hand it over", "error", err)
 			return
 		}

@@ -47,6 +47,7 @@ type ending struct {
 
 	at      int64 // the same on the next part's clock
 	distant bool  // it seems to lie before the next part's beginning, so at is a guess
+	cutOff  bool  // the part has not answered, so it may lack all that the next one holds
 }
 
 // boundary decides which media belongs to a part.
@@ -214,7 +215,7 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 	}
 	asked := b.seat.Now()
 	previous := endPrevious()
-	if previous.Wallclock == 0 && ctx.Err() != nil { // the component has ended with the previous part
+	if previous.Wallclock == 0 && !previous.cutOff && ctx.Err() != nil { // the component has ended with the previous part
 		return nil
 	}
 	begin := keepAll // the previous part has not said where it ends

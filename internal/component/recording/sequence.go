@@ -95,7 +95,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 func (q *sequence) takeOver() ending {
 	var last state
 	if !q.seat.TakeOver() || !q.seat.Restore(&last) {
-		return ending{}
+		return ending{cutOff: q.seat.CutOff()}
 	}
 	q.update(func(s *state) { s.Parts, s.Stills = slices.Concat(last.Parts, s.Parts), last.Stills })
 	return last.Ending
