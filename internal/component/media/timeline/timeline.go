@@ -48,6 +48,8 @@ const (
 	doubtTime, disproof = 3 * time.Second, 50 * time.Millisecond
 	// longestPacket is that of Opus. Timestamps that advance by more enclose silence.
 	longestPacket = 120 * time.Millisecond
+	// longestFrame is the same for video.
+	longestFrame = time.Second
 	// deadBand is the error that is left uncorrected, so that exact timestamps stay exact.
 	deadBand = 10 * time.Millisecond
 	// videoSlew is the rate at which video converges on its audio, in parts per million.
@@ -217,12 +219,14 @@ func (t *Track) takeBack(sample int64) {
 	}
 }
 
-// shortenPause moves new Live audio towards its goal by the silence that precedes a packet. A track whose first packet
-// was held up is late by as much, and no audio is lost in a pause.
+// shortenPause moves a track towards its goal by the pause that precedes a packet. A track whose first packet
+// was held up is late by as much, and nothing is lost in a pause.
 func (t *Track) shortenPause(advance int64) {
-	mode, pause := t.source.mode, advance-int64(longestPacket)
-	isLiveAudio := t.audio && mode.jitter > 0 && mode.spike == 0
-	if !isLiveAudio || pause <= 0 || t.arrival-t.opened >= int64(doubtTime) {
+	pause := advance - int64(longestFrame)
+	if t.audio {
+		pause = advance - int64(longestPacket)
+	}
+	if pause <= 0 || t.source.mode.spike > 0 {
 		return
 	}
 

@@ -422,3 +422,15 @@ func TestLiveAudioFollowsAnUnevenRise(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// After a move, a muted camera begins with a frame from the cache.
+func TestMuteMakesUpForALateFirstFrame(t *testing.T) {
+	const zero = int64(time.Hour)
+	track := NewSource(Recorded).NewTrack(false, 1000)
+	track.Observe(Packet{Arrival: zero + int64(1200*ms)})
+	track.Observe(Packet{Timestamp: 10_000, Arrival: zero + int64(10*second)})
+
+	if late := time.Duration(track.Time(10_000)-zero) - 10*second; late.Abs() > deadBand {
+		t.Errorf("video is %v late", late)
+	}
+}
