@@ -3,6 +3,7 @@ package recording
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/media/mediafile"
@@ -18,6 +19,7 @@ const (
 type clock struct {
 	opened   time.Time
 	wall, at int64 // the same moment in Unix nanoseconds, and on the room's clock
+	since    int64 // wall with random nanoseconds, because it also tells two runs apart
 	jumped   bool  // the node's clock has jumped since the previous part
 }
 
@@ -31,7 +33,8 @@ func (k Kind) wallclock(now time.Time) int64 {
 
 func (q *sequence) newClock(jumped bool) clock {
 	now := time.Now()
-	return clock{opened: now, wall: q.kind.wallclock(now), at: q.seat.Now(), jumped: jumped}
+	wall := q.kind.wallclock(now)
+	return clock{opened: now, wall: wall, since: wall - rand.Int64N(int64(time.Microsecond)), at: q.seat.Now(), jumped: jumped}
 }
 
 // clockAt places a sample of the room's clock in the recording.
@@ -39,7 +42,7 @@ func (q *sequence) newClock(jumped bool) clock {
 // A part that has taken over in order continues the clock of the previous one, because the boundary says
 // which of their samples are the same. So a move does not depend on the agreement of two nodes' clocks.
 func (r *recording) clockAt(sample int64) mediafile.Clock {
-	c := mediafile.Clock{Since: r.clock.wall, Jumped: r.clock.jumped}
+	c := mediafile.Clock{Since: r.clock.since, Jumped: r.clock.jumped}
 	epoch := r.clock.wall - r.clock.at
 
 	if previous, begin, known := r.boundary.junction(); known && !r.clock.jumped {

@@ -3,6 +3,7 @@ package recording
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"sync"
@@ -111,14 +112,21 @@ func (q *sequence) update(change func(*state)) {
 	q.seat.Save(q.state)
 }
 
-// nextName sorts after the earlier parts, also if this node's clock is behind.
+// nextName sorts after the earlier parts, also if this node's clock is behind. In a partition, two nodes may
+// continue a recording at the same tick, and each needs a name of its own. Chance provides that.
 func nextName(earlier []ledger.Part, now time.Time) string {
+	const spread = 50 * time.Millisecond
+	if len(earlier) == 0 {
+		return now.UTC().Format(partLayout)
+	}
+
+	now = now.Add(-spread)
 	for _, p := range earlier {
 		if began := Started(p.Name); now.Sub(began) < time.Millisecond {
 			now = began.Add(time.Millisecond)
 		}
 	}
-	return now.UTC().Format(partLayout)
+	return now.Add(rand.N(spread)).UTC().Format(partLayout)
 }
 
 // begin creates the directory and the journal of a part.

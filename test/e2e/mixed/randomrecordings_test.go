@@ -53,6 +53,7 @@ func TestRandomRecordings(t *testing.T) {
 		20429, // After a pause, old reports of another node look like a reset of its clock.
 		30140, // A component is deleted before it has begun to run.
 		30194, // A split and a move leave each run only the first packet of a beep.
+		30501, // Two nodes take a room over at the same instant.
 		30586, // A track ends while its new node waits for an answer of the previous one.
 		31025, // The mix waits for the first packets of the first track.
 		31259, // The exit of a component's actor overtakes its start.
