@@ -58,7 +58,6 @@ type boundary struct {
 	overdue  atomic.Bool            // markWait has passed since
 	// begin and end limit the composed file; 0: not known.
 	begin, end atomic.Int64
-	final      atomic.Bool // no part follows; set before end
 
 	mu    sync.Mutex
 	gates []*gate
@@ -128,11 +127,8 @@ func (g *gate) pass(u unit) (keyFrameDue bool, err error) {
 		return false, g.release()
 	}
 	ends := g.boundary.end.Load() != 0 && !g.closed.Load()
-	// A unit that has waited behind a lost packet may be older than all that the next part has.
-	shared := u.at >= g.boundary.end.Load()-int64(minOverlap/2)
-	if g.boundary.final.Load() { // no other part has what precedes the end
-		shared = u.at >= g.boundary.end.Load()
-	}
+	// What precedes the end may be in no other part: the next one stops waiting for a track after maxOverlap.
+	shared := u.at >= g.boundary.end.Load()
 	// Audio ends with its video, so that neither part's file is padded with silence.
 	if ends && shared && u.key && (g.video || !slices.ContainsFunc(g.boundary.all(), func(o *gate) bool { return o.origin == g.origin && o.lingers() })) {
 		g.closed.Store(true)

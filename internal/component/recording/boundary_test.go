@@ -133,15 +133,15 @@ func TestMarkOfAnotherPeerDecidesNothing(t *testing.T) {
 	}
 }
 
-// A second of audio waits behind a lost packet when the part ends. The next part has only its second half.
-func TestPartWritesWhatPrecedesTheOverlap(t *testing.T) {
+// A second of audio waits behind a lost packet when the part ends. The next part may have none of it.
+func TestPartWritesWhatPrecedesItsEnd(t *testing.T) {
 	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
 	g, newest := &gate{boundary: &boundary{}}, int64(0)
 	g.boundary.end.Store(end)
 	for at := end - 50*frame; at < end+frame; at += frame {
 		_, _ = g.pass(unit{at: at, write: func(at int64) error { newest = at; return nil }})
 	}
-	if before := time.Duration(end - newest); before > minOverlap || before <= 0 {
+	if before := time.Duration(end - newest); before != time.Duration(frame) {
 		t.Errorf("the part's audio stops %v before its end", before)
 	}
 }
