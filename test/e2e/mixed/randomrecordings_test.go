@@ -55,6 +55,7 @@ func TestRandomRecordings(t *testing.T) {
 		30194, // A split and a move leave each run only the first packet of a beep.
 		30501, // Two nodes take a room over at the same instant.
 		30586, // A track ends while its new node waits for an answer of the previous one.
+		30816, // A node resumes a run that it has released, and the successor does not receive the tracks yet.
 		31025, // The mix waits for the first packets of the first track.
 		31259, // The exit of a component's actor overtakes its start.
 	}
