@@ -155,7 +155,7 @@ func TestFirstBurstKeepsItsPlace(t *testing.T) {
 // A track begins with a few packets that a stall has kept. The rest of the stall is lost, and the output ends
 // while the speech after it waits for that.
 func TestSpeechBehindTheGapOfAStallIsMixed(t *testing.T) {
-	const kept, resumed, stall = 4, 252, 5 * time.Second // the scale begins anew at resumed
+	const kept, resumed, stall = 4, 252, 5 * time.Second // the scale restarts at resumed
 	packets := scale(t, stall+500*ms)
 	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Deferred)} {
 		simulate(t, func(l *lab) {
