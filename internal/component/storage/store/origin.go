@@ -35,7 +35,7 @@ const (
 // Origin is the recording of a file. Its times are in Unix milliseconds.
 type Origin struct {
 	Writer string `json:"writer"` // the component's id
-	Ended  int64  `json:"ended"` // 0: Upload.Finish sets it
+	Ended  int64  `json:"ended"`  // 0: Upload.Finish sets it
 	// ReplacesUntil lets a file that has an alternative key replace its writer's object, one without
 	// an origin, and one whose recording had ended by then; 0: it replaces none.
 	ReplacesUntil int64 `json:"replacesUntil,omitempty"`

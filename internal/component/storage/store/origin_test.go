@@ -30,8 +30,8 @@ func TestFileReplacesOnlyARecordingThatHadEnded(t *testing.T) {
 		"the same recording": {Origin{"first", ended + 9, began, ""}, false, "talk.ogg"},
 		"write-only":         {Origin{"second", now, ended, ""}, true, "talk.ogg"},
 		"write-only, spares": {Origin{"second", now, ended, Spare}, true, "talk_2.ogg"},
-		"readable, spares": {Origin{"second", now, ended, Spare}, false, "talk.ogg"},
-		"readable, avoids": {Origin{"second", now, 0, Avoid}, false, "talk_2.ogg"},
+		"readable, spares":   {Origin{"second", now, ended, Spare}, false, "talk.ogg"},
+		"readable, avoids":   {Origin{"second", now, 0, Avoid}, false, "talk_2.ogg"},
 		"write-only, late":   {Origin{"second", now - 2*lateAfter.Milliseconds(), began - 9, ""}, true, "talk_2.ogg"},
 	} {
 		t.Run(kind, func(t *testing.T) {
