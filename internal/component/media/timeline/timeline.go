@@ -278,6 +278,8 @@ func (t *Track) steer(first bool, elapsed int64) {
 
 	// If the newest packets of a stall are lost, only the next one shows the true delay, however late it follows.
 	endsStall := t.heldUpAt != 0 && t.mayCatchUp(t.arrival-elapsed)
+	// Without sender reports, only a later frame shows that the first ones were old, and a slow camera takes its time.
+	beganLate := !t.audio && t.arrival-t.opened < int64(doubtTime) && t.offset-goal > int64(videoStep)
 
 	switch {
 	case first && follows:
@@ -286,7 +288,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 		t.offset = goal + t.lead
 	case follows && time.Duration(goal-t.offset).Abs() > videoStep, !follows && goal-t.offset > int64(mode.slack):
 		t.offset = goal
-	case (t.mayCatchUp(t.arrival) || endsStall) && t.offset-goal > int64(deadBand):
+	case (t.mayCatchUp(t.arrival) || endsStall || beganLate) && t.offset-goal > int64(deadBand):
 		t.offset = goal
 	case mode.spike > 0: // without a dead band, which would remain as delay
 		t.offset = min(max(goal, t.offset-elapsed/1000*mode.slew/1000), goal+int64(mode.maxLead))

@@ -434,3 +434,14 @@ func TestMuteMakesUpForALateFirstFrame(t *testing.T) {
 		t.Errorf("video is %v late", late)
 	}
 }
+
+func TestSlowVideoMakesUpForALateFirstFrame(t *testing.T) {
+	const zero = int64(time.Hour)
+	track := NewSource(Recorded).NewTrack(false, 1000)
+	track.Observe(Packet{Arrival: zero + int64(700*ms)})
+	track.Observe(Packet{Timestamp: 1000, Arrival: zero + int64(second)})
+
+	if late := time.Duration(track.Time(1000)-zero) - second; late.Abs() > deadBand {
+		t.Errorf("video is %v late", late)
+	}
+}
