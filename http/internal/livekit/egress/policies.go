@@ -234,13 +234,13 @@ func (e enforcer) retry(ctx context.Context, p policy, first record, configs []r
 			return
 		}
 
-		e.renew(ctx, known[0])
+		e.renew(known[0])
 		err = e.addAgain(ctx, p, first, configs)
 	}
 }
 
 // renew keeps the sweep from taking the outputs of a waiting egress for lost.
-func (e enforcer) renew(ctx context.Context, r record) {
+func (e enforcer) renew(r record) {
 	now := time.Now()
 	if now.Sub(time.Unix(0, r.updated(now))) < policyPeriod {
 		return
