@@ -152,7 +152,8 @@ func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}
 	r, err := a.invitedRoom(c, invited, peer.Peer)
 	present, now := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer }), time.Now().UnixMicro()
-	if err == nil && !present && (!r.Meeting.HasSession(peer.Peer, now) || r.Meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
+	meeting := r.Meeting.For(peer.Guest.Host)
+	if err == nil && !present && (!meeting.HasSession(peer.Peer, now) || meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
 		err = refusal
 	}
 	return invited, r, err

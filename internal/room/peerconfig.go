@@ -22,7 +22,7 @@ type PeerConfig struct {
 	EnableSimulcast bool
 	Metadata        any // unless the peer connects with its own
 	// Invited marks a peer that whoever holds an invitation has added: it goes
-	// InvitedTimeout after it was last connected, and while it is not connected
+	// after its AwayLimit, and while it is not connected
 	// it makes room for others.
 	Invited     bool
 	Permissions Permissions
@@ -53,7 +53,7 @@ type PeerConfig struct {
 // Limits of invited peers, so that invitations cannot fill a room with peers that
 // never connect.
 const (
-	// InvitedTimeout is how many seconds an invited peer may be disconnected; a
+	// InvitedTimeout is how many seconds an invited peer stays that has left or not yet connected; a
 	// shorter PeerDisconnectedTimeout of the room wins.
 	InvitedTimeout = 30
 	// MaxInvitedAway is how many invited peers of a room may wait for their clients. A further one
@@ -85,10 +85,15 @@ func (c *PeerConfig) ReadExempt(given any) error {
 }
 
 // AwayLimit is how many seconds a peer may be disconnected; nil: any time.
-func AwayLimit(cfg Config, invited bool) *int {
-	seconds := cfg.PeerDisconnectedTimeout
-	if invited && (seconds == nil || *seconds > InvitedTimeout) {
-		return new(InvitedTimeout)
+// A guest that has lost its connection has as long as its client retries.
+func AwayLimit(cfg Config, invited, lost bool) *int {
+	seconds, limit := cfg.PeerDisconnectedTimeout, InvitedTimeout
+	if lost {
+		limit = int(admit.Grace.Seconds())
+	}
+
+	if invited && (seconds == nil || *seconds > limit) {
+		return &limit
 	}
 	return seconds
 }

@@ -203,6 +203,7 @@ func TestGuestOfALockedRoomStaysMuted(t *testing.T) {
 	_, err := l.AddPeer("g", guest)
 	l.must(errors.Join(err, l.Do(room.HostAction{Command: admit.Command{Tool: admit.MuteAll}}),
 		l.Do(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}})))
+	l.TakeReport("g", l.Entry("g").Presence.Next(l.Stamp(), Local, "", l.Now).Lost())
 	l.expire(l.Entry("g").Peer)
 	l.age()
 	guest.Step, guest.Entry.Returning = admit.Find, true

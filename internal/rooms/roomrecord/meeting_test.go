@@ -40,7 +40,7 @@ func TestHostsSessionOutlastsItsPeer(t *testing.T) {
 	}
 	_, _ = d.edit().AddPeer("unused", invited("unused", true))
 	for _, id := range []string{"guest", "host", "removed", "late"} {
-		d.report(id, room.PeerDisconnected{})
+		d.report(id, room.PeerDisconnected{Reason: room.Left})
 	}
 	d.pass(room.InvitedTimeout * time.Second)
 	d.pass(59 * time.Minute)
@@ -88,7 +88,7 @@ func TestEndRevokesNoLink(t *testing.T) {
 	for _, p := range d.Snapshot().Peers {
 		left = append(left, p.ID)
 	}
-	if slices.Sort(left); !slices.Equal(left, []string{"encoder", "next week"}) || !d.hasSession("host") || d.hasSession("guest") {
+	if slices.Sort(left); !slices.Equal(left, []string{"encoder", "next week"}) || !d.meeting.State.For(true).HasSession("host", d.now.UnixMicro()) || d.hasSession("guest") {
 		t.Errorf("peers %q and visitors %+v are left", left, d.meeting.State.Visitors)
 	}
 	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrDenied) {

@@ -192,7 +192,7 @@ func TestGuestWhosePeerHasCrashedJoinsAgain(t *testing.T) {
 	e := d.edit()
 	e.TakeReport("g", d.Entry("g").Presence.After(room.PeerCrashed{}, ""))
 	_, err := e.AddPeer("g", guest)
-	e.Now = e.Now.Add(room.InvitedTimeout * time.Second)
+	e.Now = e.Now.Add(admit.Grace)
 	e.Tick()
 	if note(e); err != nil || fmt.Sprint(events) != "[room.PeerCrashed room.PeerAdded room.PeerDeleted]" {
 		t.Error(events, err)

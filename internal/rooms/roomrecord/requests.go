@@ -48,22 +48,22 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	if !e.Continues(cfg.Life) {
 		return room.Peer{}, room.ErrNotFound
 	}
-	now := e.Now.UnixMicro()
-	if cfg.Entry.Returning && e.meeting.State.Knows(peer, now) {
+	now, meeting := e.Now.UnixMicro(), e.meeting.State.For(cfg.Invited && cfg.Entry.Exempt)
+	if cfg.Entry.Returning && meeting.Knows(peer, now) {
 		cfg.Step = admit.Connect
 	}
 	decided := e.decided(cfg)
 	if p, known, err := e.readmit(cfg, decided); known {
 		return p, err
 	}
-	if cfg.Invited && e.meeting.State.RefusesGuest(peer, cfg.Entry.Edition, now) {
+	if cfg.Invited && meeting.RefusesGuest(peer, cfg.Entry.Edition, now) {
 		return room.Peer{}, room.ErrTokenRevoked
 	}
 	if revealed(cfg, decided) {
 		cfg.Identity.Hidden = false
 		cfg.Permissions.Update(room.Publishing(true)) // a hidden token says nothing of these, so the withdrawals decide
 	}
-	decision := e.meeting.State.Enter(cfg.Arrival(peer), e.participants, now)
+	decision := meeting.Enter(cfg.Arrival(peer), e.participants, now)
 	if decision.Err != nil {
 		e.commitMeeting(decision.Change)
 		return room.Peer{}, decision.Err
@@ -128,14 +128,34 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 
 func (e *Edit) expire(p Peer) {
 	p.Expired = write(e, true)
-	var change admit.Meeting
-	if p.Marked(admit.MarkHost) && p.Presence.Generation != (Stamp{}) || p.Marked(admit.MarkRevoked) {
-		change = e.meeting.State.KeepSession(p.ID, e.Now.UnixMicro())
-	} else if !p.Marked(admit.MarkWaiting) {
-		change = e.meeting.State.Remember(admit.VisitorID(p.ID, p.Identity.Value.Subject), e.Now.UnixMicro())
-	}
-	e.commitMeeting(change, p)
+	e.commitMeeting(e.sessionAfter(&p), p)
 }
+
+// sessionAfter is the change that decides whether the client of an expired peer may return.
+func (e *Edit) sessionAfter(p *Peer) admit.Meeting {
+	meeting, now := e.meeting.State, e.Now.UnixMicro()
+	visitor := admit.VisitorID(p.ID, p.Identity.Value.Subject)
+
+	switch {
+	case p.Marked(admit.MarkHost) && p.hasConnected(): // closing its tab counts as leaving, and it returns for the recording
+		return meeting.KeepSession(p.ID, now)
+	case p.Invited && !p.wasInCall():
+		return meeting.EndSession(visitor, now)
+	case p.Marked(admit.MarkRevoked):
+		return meeting.KeepSession(p.ID, now)
+	case p.Marked(admit.MarkWaiting):
+		return admit.Meeting{}
+	}
+	return meeting.Remember(visitor, now)
+}
+
+// hasConnected is also true after a restart, which keeps only the time at which the connection ended.
+func (p *Peer) hasConnected() bool {
+	return p.Presence.Generation != (Stamp{}) || p.DisconnectedAt != 0
+}
+
+// wasInCall reports whether the peer has connected, and has not left by itself.
+func (p *Peer) wasInCall() bool { return p.hasConnected() && p.Presence.Reason != room.Left }
 
 // RemovePeer removes a peer for good, with any other peer of its identity. room.ErrPeerNotFound.
 func (e *Edit) RemovePeer(peer, reason string) error {

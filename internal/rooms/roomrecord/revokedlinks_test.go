@@ -22,7 +22,7 @@ func (d *desk) revoke(t *testing.T, edition int64) {
 func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	d := newDesk(room.Config{})
 	d.connect(t, "earlier host", invited("earlier host", true))
-	d.report("earlier host", room.PeerDisconnected{})
+	d.report("earlier host", room.PeerDisconnected{Reason: room.Left})
 	d.pass(time.Minute)
 	d.connect(t, "guest", invited("guest", false))
 	d.connect(t, "removed", invited("removed", true))

@@ -56,7 +56,7 @@ func (e *Edit) Abandon() {
 
 // withAwayLimit lists the peers for which a timeout runs.
 func (s *Record) withAwayLimit() []*PeerState {
-	if room.AwayLimit(s.Config(), false) == nil {
+	if s.Config().PeerDisconnectedTimeout == nil {
 		return s.index.invited
 	}
 	return s.index.away
@@ -67,7 +67,7 @@ func (e *Edit) awayLimit(p *PeerState) *int {
 	if !p.class.away {
 		return nil
 	}
-	return room.AwayLimit(e.Config(), p.Invited)
+	return room.AwayLimit(e.Config(), p.Invited, p.wasInCall())
 }
 
 // peerlessLimit is the timeout that runs for the room, in seconds, or nil.
@@ -159,7 +159,7 @@ type Timers struct {
 func (s *Record) Copy(now time.Time) Update {
 	u, timers := s.Whole(), Timers{Peerless: now.Sub(s.touched).Milliseconds(), Away: map[string]int64{}}
 	for _, p := range s.index.away {
-		if room.AwayLimit(s.Config(), p.Invited) != nil {
+		if room.AwayLimit(s.Config(), p.Invited, p.wasInCall()) != nil {
 			timers.Away[p.ID] = now.Sub(p.Since).Milliseconds()
 		}
 	}

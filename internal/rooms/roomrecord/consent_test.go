@@ -1,0 +1,186 @@
+package roomrecord
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// modelGuest is what a host knows of a guest, without the room's record.
+type modelGuest struct {
+	id        string
+	issued    time.Time // its token
+	connected bool
+	// It may enter a restricted meeting until mayUntil, and must be let in until mustUntil.
+	mayUntil, mustUntil time.Time
+}
+
+// appointments is one room with a host who holds one meeting after another.
+type appointments struct {
+	*desk
+	t        *testing.T
+	random   *rand.Rand
+	guests   [4]modelGuest
+	tokens   int
+	settings map[string]int
+	history  []string
+}
+
+func TestNobodyEntersWithoutTheHostsConsent(t *testing.T) {
+	for seed := range uint64(200) {
+		a := &appointments{desk: newDesk(room.Config{}), t: t, random: rand.New(rand.NewPCG(seed, 0)), settings: map[string]int{}}
+		a.note("seed %d", seed)
+		for range 200 {
+			a.step(&a.guests[a.random.IntN(len(a.guests))])
+		}
+	}
+}
+
+func (a *appointments) note(format string, args ...any) {
+	a.history = append(a.history, a.now.Format(time.TimeOnly)+" "+fmt.Sprintf(format, args...))
+}
+
+func (a *appointments) fail(text string) {
+	a.t.Fatalf("%s after\n%s", text, strings.Join(a.history, "\n"))
+}
+
+func (a *appointments) command(c admit.Command) bool {
+	a.note("host: %+v", c)
+	return a.edit().Do(room.HostAction{Command: c}) == nil
+}
+
+func (a *appointments) step(g *modelGuest) {
+	switch a.random.IntN(14) {
+	case 0, 1, 2, 3:
+		a.openLink(g)
+	case 4:
+		a.disconnect(g, room.Left, room.InvitedTimeout*time.Second, room.InvitedTimeout*time.Second)
+	case 5:
+		a.disconnect(g, room.NodeLost, admit.Grace, admit.Grace+admit.VisitorMemory)
+	case 6, 7:
+		if g.id != "" && a.meeting.State.Knows(g.id, a.now.UnixMicro()) && a.command(admit.Command{Tool: admit.Admit, Target: g.id}) {
+			g.mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
+		}
+	case 8:
+		a.configure()
+	case 9:
+		a.command(admit.Command{Tool: admit.End})
+		for i, g := range a.guests {
+			a.guests[i] = modelGuest{id: g.id, issued: g.issued}
+		}
+	case 10:
+		a.command(admit.Command{Tool: admit.Revoke, Edition: a.meeting.State.NextEdition(a.now.UnixMicro())})
+	default:
+		for range []int{1, 4, 7, 25, 800}[a.random.IntN(5)] {
+			a.pass(5 * time.Second)
+		}
+	}
+}
+
+func (a *appointments) configure() {
+	name, value := []string{admit.Locked, admit.WaitingRoom}[a.random.IntN(2)], a.random.IntN(2)
+	for i, g := range a.guests {
+		waits := a.meeting.State.Knows(g.id, a.now.UnixMicro()) && !a.hasSession(g.id)
+		if name == admit.WaitingRoom && value == 0 && waits { // that admits all who wait
+			a.guests[i].mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
+		}
+	}
+
+	a.settings[name] = value
+	a.command(admit.Command{Tool: admit.Configure, Settings: map[string]int{name: value}})
+}
+
+func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect, must, may time.Duration) {
+	if !g.connected {
+		return
+	}
+
+	a.note("%s: %s", g.id, reason)
+	presence := a.Entry(g.id).Presence.Lost()
+	presence.Reason = reason
+	a.edit().TakeReport(g.id, presence)
+	g.connected, g.mustUntil, g.mayUntil = false, a.now.Add(must), a.now.Add(may+time.Second)
+}
+
+// openLink tries the guest's earlier token first, as the call page does.
+func (a *appointments) openLink(g *modelGuest) {
+	if g.connected {
+		return
+	}
+
+	err := a.enter(g)
+	if err != nil && a.now.Before(g.mustUntil) {
+		a.fail(fmt.Sprintf("%s cannot return: %v", g.id, err))
+	}
+	if err != nil && !errors.Is(err, admit.ErrWaiting) {
+		a.tokens++
+		*g = modelGuest{id: fmt.Sprint("guest-", a.tokens), issued: a.now}
+		err = a.enter(g)
+	}
+	if err != nil {
+		return
+	}
+
+	if isRestricted := a.settings[admit.Locked]+a.settings[admit.WaitingRoom] > 0; isRestricted && !a.now.Before(g.mayUntil) {
+		a.fail(g.id + " has entered without consent")
+	}
+	a.report(g.id, nil)
+	g.connected = true
+}
+
+// enter asks as the peer websocket does: only a new token adds its peer.
+func (a *appointments) enter(g *modelGuest) error {
+	if g.id == "" {
+		return room.ErrPeerNotFound
+	}
+
+	cfg := invited(g.id, false)
+	cfg.Entry.Edition = min(a.meeting.State.Edition(), g.issued.UnixMicro()+1000)
+	if a.now.Sub(g.issued) > room.InvitedTimeout*time.Second {
+		cfg.Step, cfg.Entry.Returning = admit.Find, true
+	}
+	_, err := a.edit().AddPeer(g.id, cfg)
+	a.note("%s enters: %v", g.id, err)
+	return err
+}
+
+func TestHostKeepsItsSessionAndItsRoomThroughLaterMeetings(t *testing.T) {
+	d := newDesk(room.Config{})
+	d.connect(t, "host", invited("host", true))
+	d.report("host", room.PeerDisconnected{Reason: room.Left})
+	d.pass(time.Minute)
+	if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: admit.End}}); err != nil {
+		t.Fatal(err)
+	}
+
+	cfg := invited("host", true)
+	cfg.Step, cfg.Entry.Returning = admit.Find, true
+	if _, err := d.edit().AddPeer("host", cfg); err != nil {
+		t.Errorf("the host returns: %v", err)
+	}
+	if !d.Persistent(d.now.Add(29*24*time.Hour)) || d.Persistent(d.now.Add(31*24*time.Hour)) {
+		t.Error("the room does not stay for 30 days")
+	}
+}
+
+// See docs/develop/formats.md.
+func TestSampleOfTheLastEnd(t *testing.T) {
+	var m Meeting
+	text, err := os.ReadFile("../../../testdata/formats/last-end-1/meeting.json")
+	if err == nil {
+		err = json.Unmarshal(text, &m)
+	}
+
+	const now = 1000000100000000
+	if s := m.State; err != nil || s.HasSession("earlier", now) || !s.HasSession("later", now) || !s.For(true).HasSession("earlier", now) {
+		t.Errorf("it reads as %+v: %v", s, err)
+	}
+}
