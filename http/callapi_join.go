@@ -68,6 +68,32 @@ func (a *callAPI) joinCall(c *gin.Context) {
 	writeJSON(c.Writer, http.StatusCreated, data{answer})
 }
 
+// stopWaiting is POST /call/stop_waiting. The guest denies its own token, which takes it off the hosts' list.
+// A guest that is not waiting stays as it is.
+func (a *callAPI) stopWaiting(c *gin.Context) {
+	invited, r, err := a.caller(c)
+	if err != nil {
+		a.refuseLink(c, err)
+		return
+	}
+
+	text, _ := paramsOf(c.Request).body["token"].(string)
+	peer, err := a.Tokens.Read(text, time.Now())
+	if err != nil || peer.Guest == nil || peer.Room != invited.Room {
+		writeError(c.Writer, http.StatusBadRequest, "Send the field 'token' from the response to /call/join.")
+		return
+	}
+
+	if !peer.Guest.Host && r.Meeting.Knows(peer.Peer, time.Now().UnixMicro()) {
+		err = a.Rooms.Moderate(c.Request.Context(), r.ID, room.HostAction{Command: admit.Command{Tool: admit.Deny, Target: peer.Peer}})
+	}
+	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+	noContent(c)
+}
+
 func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
 	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
 	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name, Edition: guest.Edition}

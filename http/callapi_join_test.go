@@ -1,10 +1,17 @@
 package httpapi_test
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -38,4 +45,32 @@ func TestUnreadFieldsOfAVisitorAreRefused(t *testing.T) {
 	}
 
 	expectAnswer(t, api, http.MethodGet, "/room/"+string(id)+"/meeting", "", http.StatusOK, `"locked":false`)
+}
+
+func TestGuestWhoStopsWaitingIsUnlisted(t *testing.T) {
+	s := startSurface(t, nil)
+	api, id := surfaceAPI(s, nil), newRoom(t, s, room.Config{RoomID: "r"})
+	invitation := invitationTo(t, api, id, "")
+	expectAnswer(t, api, http.MethodPatch, "/room/r/meeting", `{"waitingRoom":true}`, http.StatusNoContent, "")
+	for _, guest := range []string{"ana", "ben"} {
+		cfg := room.PeerConfig{Type: room.PeerWebRTC, Invited: true, GuestID: guest, Step: admit.Connect}
+		if _, err := s.rooms.AddPeer(t.Context(), id, cfg); !errors.Is(err, admit.ErrWaiting) {
+			t.Fatal(err)
+		}
+	}
+
+	stop := func(roomID, guest string, status int) {
+		t.Helper()
+		peerToken := s.tokens.SignGuest(token.Claims{Room: roomID, Peer: guest}, token.Guest{Issued: time.Now()})
+		expectAnswer(t, api, http.MethodPost, "/call/stop_waiting", fmt.Sprintf(`{"invitation":%q,"token":%q}`, invitation, peerToken), status, "")
+	}
+	stop("other", "ben", http.StatusBadRequest)
+	stop("r", "unknown", http.StatusNoContent)
+	stop("r", "ana", http.StatusNoContent)
+	stop("r", "ana", http.StatusNoContent)
+
+	r, err := s.rooms.Get(t.Context(), id)
+	if waiting := r.Meeting.Waiting(time.Now().UnixMicro()); err != nil || !slices.Equal(waiting, []string{"ben"}) {
+		t.Errorf("%q wait: %v", waiting, err)
+	}
 }

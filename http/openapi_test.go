@@ -119,6 +119,7 @@ var described = []struct {
 	{"stop_call_recording", "POST", "/call/recording/stop", `{"invitation":"{invitation}"}`, 403},
 	{"get_call_recordings", "POST", "/call/recordings", `{"invitation":"{invitation}"}`, 403},
 	{"get_call_recording", "POST", "/call/recordings/x", `{"invitation":"{invitation}"}`, 403},
+	{"stop_waiting", "POST", "/call/stop_waiting", `{"invitation":"{invitation}"}`, 400},
 	{"end_meeting_as_host", "POST", "/call/end", `{"invitation":"{invitation}"}`, 403},
 	{"create_invitation", "POST", "/room/r/invitation", `{"permanent":true}`, 201},
 	{"revoke_invitations_as_host", "POST", "/call/revoke_invitations", `{"invitation":"{invitation}"}`, 403},
