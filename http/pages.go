@@ -40,7 +40,7 @@ func pages() []page {
 	}
 	for _, module := range []string{
 		"app", "attendees", "audio", "chat", "connection", "controls", "devices", "elements", "errors", "host", "invitation", "level", "lobby", "notices", "pages", "panels",
-		"confirm", "links", "node", "outdated", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles", "wakelock",
+		"confirm", "links", "node", "outdated", "participants", "picker", "recordings", "rows", "session", "shortcuts", "stage", "tiles", "visits", "wakelock",
 	} {
 		list = append(list, page{"/call/" + module + ".js", "call/" + module + ".js", script})
 	}

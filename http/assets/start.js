@@ -4,10 +4,17 @@ const follow = () => document.documentElement.classList.toggle("dark-mode", dark
 dark.onchange = follow;
 follow();
 
+// Only the open page has the API token. Releases up to 0.8.0 stored it under this key.
+try {
+  localStorage.removeItem("authorized");
+} catch {
+  // Storage is blocked, so it has no token.
+}
+
 // The description does not say where the server is. It is where this page is, which a
 // proxy may have below a path.
 const url = "openapi.json";
 const servers = [{ url: new URL(".", location).href.replace(/\/$/, "") }];
 fetch(url).then((answer) => answer.json()).then((description) => {
-  SwaggerUIBundle({ url, spec: { ...description, servers }, dom_id: "#ui", persistAuthorization: true });
+  SwaggerUIBundle({ url, spec: { ...description, servers }, dom_id: "#ui" });
 });

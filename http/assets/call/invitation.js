@@ -3,6 +3,7 @@
 import { here } from "./api.js";
 import { post } from "./node.js";
 import { browserStorage, tabStorage } from "./storage.js";
+import { chatKeyOf, dropLastPeer, findVisit, forgetRoom, hostInvitationOf, remember } from "./visits.js";
 
 /**
  * @typedef {object} Info The response to POST /call/info.
@@ -21,22 +22,22 @@ import { browserStorage, tabStorage } from "./storage.js";
  * @property {string} [recordingAdvice]
  */
 
-/** @typedef {{token: string, peer_websocket_url: string, peer: {id: string}, issued?: number}} Peer */
+/** @typedef {import("./visits.js").Peer} Peer */
 
 const TOKEN_MS = 24 * 60 * 60 * 1000; // for which a peer token can start a session
 
 // Mail and chat programs add punctuation and spaces to the end of a link.
 const linked = /^#(?:%20|%3C)*(ey[\w=-]+\.[\w=-]+\.[\w-]+|[\w-]*)/.exec(location.hash)?.[1] ?? "";
-const invitation = tabStorage.get(`call host ${linked}`) ?? browserStorage.get(`call host ${linked}`) ?? linked;
-if (invitation !== linked) tabStorage.set(`call host ${linked}`, invitation);
+const invitation = hostInvitationOf(linked) ?? linked;
 let shown = linked; // in the address bar
 
-const [peerKey, roomKey, renewedKey] = [`call ${invitation}`, `call room ${invitation}`, `call renewed ${invitation}`];
+const ownVisit = () => findVisit(tabStorage, invitation);
+const lastVisit = () => findVisit(browserStorage, invitation);
 
-/** The host's invitation after it has revoked the links. The storage keys stay those of the first one. */
-export const renewed = () => browserStorage.get(renewedKey) ?? tabStorage.get(renewedKey);
+/** The host's invitation after it has revoked the links. The visit stays that of the first one. */
+export const renewed = () => lastVisit()?.renewed ?? ownVisit()?.renewed;
 
-export const chatKey = `call chat ${invitation}`;
+export const chatKey = chatKeyOf(invitation);
 
 export const invited = Boolean(invitation);
 
@@ -46,15 +47,17 @@ export const personal = invitation.includes(".");
 /** @type {Info} */
 export let info = { room: "" };
 
-/** @returns {Peer | null} */
-const ownPeer = () => JSON.parse(tabStorage.get(peerKey) ?? "null");
+/** @param {Partial<import("./visits.js").Visit>} change */
+const keep = (change) => remember(invitation, { room: info.room, ...change });
 
-/** @returns {Peer | null} The peer of the tab that has last joined with this link, which may be closed. */
+const ownPeer = () => ownVisit()?.peer;
+
+/** The peer of the tab that has last joined with this link, which may be closed. */
 function lastPeer() {
-  const peer = JSON.parse(browserStorage.get(peerKey) ?? "null");
-  if (Date.now() - peer?.issued < TOKEN_MS) return peer;
-  browserStorage.set(peerKey, null);
-  return null;
+  const peer = lastVisit()?.peer;
+  if (!peer || Date.now() - (peer.issued ?? 0) < TOKEN_MS) return peer;
+  dropLastPeer(invitation);
+  return undefined;
 }
 
 /**
@@ -89,27 +92,36 @@ export const guestLink = () => new URL(`#${shown}`, location.href).href;
 /** The page has replaced a host's link in the address bar. */
 export const hidesHostLink = () => shown !== invitation;
 
-/** Other tabs that are open stay a host's. */
-export function forgetHostLink() {
-  for (const storage of [tabStorage, browserStorage]) storage.set(`call host ${shown}`, null);
-  browserStorage.set(renewedKey, null);
+/** @param {import("./visits.js").Visit} visit */
+async function roomOf(visit) {
+  const { room } = await post("/call/info", { invitation: visit.renewed ?? visit.invitation, token: visit.peer?.token });
+  return room;
+}
+
+/** Another tab that is open stays a host's until it reloads. */
+export async function forgetHostLink() {
+  await forgetRoom(info.room, roomOf);
+  addEventListener("pagehide", () => tabStorage.set(chatKey, null)); // after the chat has saved itself
   location.reload();
 }
 
 export async function loadInfo() {
   info = await requestInfo();
-  tabStorage.set(roomKey, info.room);
-  if (!info.guestInvitation || shown === info.guestInvitation) return;
+
   // Hosts copy the address bar and share their screens, so it shows the guests' link. They also bookmark it.
-  shown = info.guestInvitation;
-  for (const storage of [tabStorage, browserStorage]) storage.set(`call host ${shown}`, invitation);
-  history.replaceState(null, "", guestLink());
+  if (info.guestInvitation && shown !== info.guestInvitation) {
+    shown = info.guestInvitation;
+    history.replaceState(null, "", guestLink());
+  }
+
+  if (hidesHostLink() && !ownVisit()?.guestLinks.includes(shown)) keep({ guestLinks: [shown] });
+  else if (lastVisit()?.room === "") keep({});
 }
 
 /** Resolves to whether the host has got new links. */
 export async function revokeLinks() {
   const { hostInvitation } = await request("revoke_invitations");
-  if (hostInvitation) for (const storage of [tabStorage, browserStorage]) storage.set(renewedKey, hostInvitation);
+  if (hostInvitation) keep({ renewed: hostInvitation });
   await loadInfo();
   return Boolean(hostInvitation);
 }
@@ -125,8 +137,8 @@ export async function requireValidLink() {
  * @param {{status?: number}} error of loadInfo
  */
 export function resumeExpired(error) {
-  if (error.status !== 410 || !tabStorage.get(peerKey)) throw error;
-  info = { room: tabStorage.get(roomKey) ?? "" };
+  if (error.status !== 410 || !ownPeer()) throw error;
+  info = { room: ownVisit()?.room ?? "" };
 }
 
 /** A room's id is its name, unless the server has generated it. */
@@ -150,7 +162,7 @@ const claim = ({ peer }) =>
 /** @param {Peer} peer */
 function use(peer) {
   void claim(peer);
-  for (const storage of [tabStorage, browserStorage]) storage.set(peerKey, JSON.stringify(peer));
+  keep({ peer });
   return { token: peer.token, url: [peer.peer_websocket_url, here("/")] }; // the node's own address first
 }
 
@@ -165,7 +177,7 @@ export async function credentials(name = "") {
 }
 
 export function forgetPeer() {
-  for (const storage of [tabStorage, browserStorage]) storage.set(peerKey, null);
+  if (ownPeer()) keep({ peer: undefined });
 }
 
 /** @param {string} peerId */

@@ -6,6 +6,13 @@ function storage(name) {
   /** @type {Map<string, string | null>} */
   const unsaved = new Map();
   return {
+    keys() {
+      try {
+        return [...new Set([...Object.keys(window[name]), ...unsaved.keys()])];
+      } catch {
+        return [...unsaved.keys()];
+      }
+    },
     /** @param {string} key */
     get(key) {
       try {
@@ -15,7 +22,7 @@ function storage(name) {
       }
     },
     /**
-     * Null removes the value. Without storage, it lasts until the next reload.
+     * Null removes the value. Without storage, it lasts until the next reload, and the result is false.
      * @param {string} key
      * @param {string | null} value
      */
@@ -27,6 +34,7 @@ function storage(name) {
       } catch {
         unsaved.set(key, value);
       }
+      return !unsaved.has(key);
     },
   };
 }

@@ -1,11 +1,14 @@
 // The API token, which this tab keeps, and requests with it.
 import { ask, listen } from "./api.js";
-import { tabStorage } from "./storage.js";
+import { browserStorage, tabStorage } from "./storage.js";
 import { showWarnings } from "./view.js";
 
 const kept = "token";
 const farewell = "signed out"; // why, for the page that follows
 let token = tabStorage.get(kept) ?? "";
+
+// Up to 0.8.0, /docs stored the API token under this key, and its reader may never open it again.
+browserStorage.set("authorized", null);
 
 export const signedIn = () => Boolean(token);
 
