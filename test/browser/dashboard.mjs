@@ -26,6 +26,28 @@ function smallCamera() {
     return getDisplayMedia.call(this, options?.video === true ? { ...options, video: { width: 640, height: 360, frameRate: 10 } } : options);
   };
 }
+
+// noteDroppedClicks runs in each page. Our pages stop a click at the document while its button is new in its place, or busy.
+function noteDroppedClicks() {
+  addEventListener("click", () => {
+    globalThis.clickDropped = true;
+    document.documentElement.addEventListener("click", () => (globalThis.clickDropped = false), { capture: true, once: true });
+  }, { capture: true });
+}
+
+const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+const buttonOf = ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0);
+
+// untilTaken clicks until the page takes the click. If the page does not respond, the click has reloaded it.
+async function untilTaken(page, click) {
+  for (const end = Date.now() + timeout; Date.now() < end; await pause(200)) {
+    await click();
+    const dropped = await on(page).evaluate("globalThis.clickDropped").catch(() => false);
+    if (!dropped) return;
+  }
+  throw new Error(`the page has dropped every click for ${timeout} ms`);
+}
+
 const fullSize = process.env.FJORD_SOAK === "1" || process.env.FJORD_SHOTS;
 
 async function newTab(context, lines) {
@@ -40,6 +62,7 @@ const operations = {
     const context = await browser.newContext({ viewport: { width, height }, hasTouch: touch, isMobile: touch });
     context.setDefaultTimeout?.(timeout); // our Firefox driver has none
     if (!fullSize) await context.addInitScript(smallCamera);
+    await context.addInitScript(noteDroppedClicks);
     if (script) await context.addInitScript(`(${script})()`);
     const lines = [];
     const page = await newTab(context, lines);
@@ -63,7 +86,14 @@ const operations = {
     await entry.page.goto(url);
   },
   press: ({ page, key }) => on(page).keyboard.press(key),
-  click: ({ page, name, nth }) => on(page).getByRole("button", { name, exact: true }).nth(nth ?? 0).click({ timeout }),
+  click: (target) => untilTaken(target.page, () => buttonOf(target).click({ timeout })),
+  async doubleClick(target) { // with a user's pause, in which a response can arrive and move the buttons
+    await operations.click(target);
+    await pause(150);
+    await on(target.page).mouse.down({ clickCount: 2 });
+    await on(target.page).mouse.up({ clickCount: 2 });
+  },
+  goto: ({ page, url }) => on(page).goto(url).then(() => {}),
   async download({ page, name }) { // clicks a button, and returns the file that the browser saves
     const [file] = await Promise.all([on(page).waitForEvent("download", { timeout }), operations.click({ page, name })]);
     return { name: file.suggestedFilename(), text: await readFile(await file.path(), "utf8") };

@@ -89,6 +89,12 @@ func (d *dashboard) close() { d.do("close", map[string]any{}, nil) }
 
 func (d *dashboard) click(name string) { d.do("click", map[string]any{"name": name}, nil) }
 
+// agree accepts the page's confirmation dialogs from now on, and lists their texts in its variable confirmations.
+func (d *dashboard) agree() {
+	d.t.Helper()
+	d.do("evaluate", map[string]any{"code": `void (globalThis.confirmations = [], globalThis.confirm = (text) => confirmations.push(text) > 0)`}, nil)
+}
+
 // says polls the text of an element until it has all of these.
 func (d *dashboard) says(selector string, parts ...string) string {
 	d.t.Helper()
@@ -214,6 +220,7 @@ func useDashboard(t *testing.T, browser string) {
 	d.part("notifications")
 	d.says("#events", "room created", "peer disconnected")
 	d.part("rooms")
+	d.agree()
 	d.click("End the room")
 	d.says("#rooms", "No rooms yet")
 	if status, rooms, err := a.Do(http.MethodGet, "/room", ""); err != nil || status != http.StatusOK || rooms != `{"data":[]}` {

@@ -66,6 +66,7 @@ func TestDashboardComponents(t *testing.T) {
 	d.says("#player", "/hls/stage/signed/", "valid until")
 	d.shoot("watch", 1280, 900, "dark")
 	d.click("Close")
+	d.agree()
 	d.click("End the room")
 	d.says("#recordings-section", "stage")
 	d.click("Play")

@@ -80,6 +80,7 @@ func TestDashboardKeepsTheToken(t *testing.T) {
 	press("join") // the peer goes where its room is said to be, with a token for that room
 	testkit.Within(t, dashLimit, "the stranger hears of the peer", func() bool { return strings.Contains(stranger.told(), "/socket/peer/websocket") })
 	d.part("rooms")
+	d.agree()
 	press("end")
 	testkit.Within(t, dashLimit, "the room has ended", func() bool { return onlyRoom(t, b) == "" })
 	// Not even a script of the page can ask others.

@@ -4,6 +4,7 @@ import { drawAudio } from "./audio.js";
 import { drawChat, startChat } from "./chat.js";
 import { startConnectionIndicator } from "./connection.js";
 import { drawControls, startControls } from "./controls.js";
+import { guardClicks } from "./dom.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
@@ -88,6 +89,7 @@ async function start() {
   draw();
 }
 
+guardClicks();
 window.onhashchange = () => location.reload();
 if (invited) void start();
 else show("about");

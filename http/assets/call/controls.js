@@ -1,7 +1,7 @@
 // @ts-check
 // The buttons of a call.
 import { drawDeviceButtons, isOn, turn } from "./devices.js";
-import { copy } from "./dom.js";
+import { copy, onPress } from "./dom.js";
 import { byId, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
@@ -83,12 +83,12 @@ export function startControls() {
     "resume-devices": () => Promise.all(interruptedDevices().map((device) => turn(device, true))),
     screen: toggleScreen,
     hand: () => setHand(!self.hand),
-    record: toggleRecording,
     copy: copyLink,
     "show-settings": openPicker,
     leave: call.leave,
   };
   for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
+  onPress(byId("record"), () => attempt(toggleRecording));
   call.on("handLowered", () => showHint("The host has lowered your hand."));
   call.on("promoted", () => showHint("The host has made you a participant. You can unmute and start your video."));
   byId("copy").hidden = personal;

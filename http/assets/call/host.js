@@ -2,7 +2,7 @@
 // The host's panel: settings, muting everyone, the waiting room, raised hands, viewers and the end of the call.
 import { chime } from "./audio.js";
 import { confirmed } from "./confirm.js";
-import { copy } from "./dom.js";
+import { copy, onPress } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
@@ -69,11 +69,11 @@ async function change(path, done = "") {
 function makeRow({ id, name, identity, verified }, actions) {
   const who = name || identity || "Guest";
   const buttons = actions.map(({ text, label, path }) => {
-    const onclick = () => {
+    const press = () => {
       byId("host-title").focus({ preventScroll: true }); // the row is about to go
-      void change(path.replace("%", encodeURIComponent(id)));
+      return change(path.replace("%", encodeURIComponent(id)));
     };
-    return make("button", { type: "button", ariaLabel: label.replace("%", () => who), onclick }, text);
+    return onPress(make("button", { type: "button", ariaLabel: label.replace("%", () => who) }, text), press);
   });
   return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, who), ...buttons);
 }
@@ -166,16 +166,16 @@ export function startHost(redraw) {
     const box = find(`host-${name}`, HTMLInputElement);
     box.onchange = () => change(`settings?${name}=${box.checked}`);
   }
-  byId("mute-all").onclick = () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, "Everyone else is muted.");
-  byId("unmute-all").onclick = () => change("unmute_all", "Participants can unmute now.");
-  byId("admit-all").onclick = () => {
+  onPress(byId("mute-all"), () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, "Everyone else is muted."));
+  onPress(byId("unmute-all"), () => change("unmute_all", "Participants can unmute now."));
+  onPress(byId("admit-all"), () => {
     byId("host-title").focus();
-    void change("admit_all");
-  };
+    return change("admit_all");
+  });
   byId("viewer-link").onclick = () => attempt(copyViewerLink);
-  byId("revoke-links").onclick = () => attempt(confirmRevocation);
+  onPress(byId("revoke-links"), () => attempt(confirmRevocation));
   Object.assign(byId("host-link"), { hidden: !renewed(), onclick: () => attempt(copyHostLink) });
-  byId("end-call").onclick = () => attempt(endForEveryone);
+  onPress(byId("end-call"), () => attempt(endForEveryone));
   search.oninput = drawLists;
   void poll();
 }

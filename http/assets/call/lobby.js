@@ -1,6 +1,7 @@
 // @ts-check
 // The screen before a call: name, preview and the ways to join.
 import { drawDeviceButtons, isOn, mirrorsCamera, restoreDevices, turn } from "./devices.js";
+import { onPress } from "./dom.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName } from "./invitation.js";
@@ -88,7 +89,7 @@ export function startLobby(joined) {
     byId(`lobby-${device.source}`).onclick = () => turn(device, !isOn(device)).catch(() => {}); // the picker shows `error`
   }
   call.attach(call.camera, preview);
-  byId("forget-host").onclick = forgetHostLink;
+  onPress(byId("forget-host"), forgetHostLink);
   byId("stop-waiting").onclick = () => call.disconnect({ keepDevices: true });
   if (usesDevices()) restoreDevices();
   setInterval(refreshLobby, INFO_PERIOD_MS);

@@ -1,7 +1,7 @@
 // @ts-check
 // The list of participants, with a host's buttons.
 import { confirmed } from "./confirm.js";
-import { matcher } from "./dom.js";
+import { matcher, onPress } from "./dom.js";
 import { byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
 import { replaceLinks } from "./host.js";
 import { info, muteTrack, removePeer, request } from "./invitation.js";
@@ -44,7 +44,7 @@ function drawMuteButton(button, { id, own, component }, tracks, { mute, allow })
   const affected = mutes ? live : tracks.filter(({ mutedBy }) => mutedBy === "server");
   button.hidden = !info.host || component || !affected.length;
   setSymbol(button, ...(mutes ? mute : allow), !mutes);
-  button.onclick = () => attempt(() => Promise.all(affected.map(({ trackId }) => muteTrack(id, trackId, mutes))));
+  onPress(button, () => attempt(() => Promise.all(affected.map(({ trackId }) => muteTrack(id, trackId, mutes)))));
 }
 
 function makeRow() {
@@ -67,7 +67,7 @@ function makeRow() {
       drawMuteButton(screen, attendee, shared, { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
       if (attendee.phone) video.hidden = screen.hidden = true;
       setSymbol(remove, "remove", `Remove ${attendee.name}`);
-      remove.onclick = () => confirmRemoval(attendee);
+      onPress(remove, () => confirmRemoval(attendee));
       remove.hidden = !info.host || attendee.own || attendee.component;
       badge.hidden = !attendee.verified;
       you.hidden = !attendee.own;

@@ -1,5 +1,6 @@
 // @ts-check
 // A host's recordings, with their downloads. The list is in the host's panel during the call, and otherwise in the lobby.
+import { onPress } from "./dom.js";
 import { arrange, byId, make, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { info, loadInfo, request } from "./invitation.js";
@@ -42,8 +43,8 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
   const show = ({ files, unavailableParts }) => {
     const buttons = files.map(({ name, path, size: bytes }) => {
       const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
-      const onclick = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path, { isRecording: true }), download: "" }).click());
-      return make("div", { className: "file" }, make("button", { type: "button", onclick }, `Download ${name}`), size(bytes));
+      const download = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path, { isRecording: true }), download: "" }).click());
+      return make("div", { className: "file" }, onPress(make("button", { type: "button" }, `Download ${name}`), download), size(bytes));
     });
     const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];
     meeting[0]?.firstElementChild?.classList.add("primary");
@@ -51,7 +52,7 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
     if (unavailableParts) failure.textContent = "A part of this recording is on a server that is down.";
     else if (!files.length) failure.textContent = "This recording has no files, or they were deleted.";
   };
-  if (state === "finished") downloads.append(make("button", { type: "button", onclick: () => withFiles(show) }, "Show the files"));
+  if (state === "finished") downloads.append(onPress(make("button", { type: "button" }, "Show the files"), () => withFiles(show)));
   if (state === "finished" && newest) void withFiles(show);
   const time = new Date(startedAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
   return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, `${problem} ${warning}`.trim()), downloads, failure);

@@ -29,3 +29,92 @@ export function matcher(query) {
   const words = fold(query).split(/\s+/).filter(Boolean);
   return (text) => words.every((word) => fold(text).includes(word));
 }
+
+const SETTLE_MS = 500; // in which a user cannot react to a change
+const SAMPLE_MS = 100;
+const CONTROLS = "button, label"; // a label stands for its checkbox
+
+const layouts = []; // where the controls have been; only the first is older than SETTLE_MS
+const busy = new Set(); // the identities of buttons whose request is in flight
+let repeatable; // the identity of the control that takes the second click of a double click
+
+// A button that a redraw replaces stays the same one if it has a key.
+const identity = (control) => control.dataset.key ?? control;
+
+// A button whose label changes does something else, so it counts as a new one.
+const placeOf = (control) => ({ id: identity(control), label: control.ariaLabel ?? control.textContent, box: control.getBoundingClientRect() });
+
+const covers = (box, x, y) => box.width > 0 && x >= box.left && x <= box.right && y >= box.top && y <= box.bottom;
+
+function sampleLayout() {
+  const now = performance.now();
+  const reachable = document.querySelector("dialog[open]") ?? document;
+  layouts.push({ at: now, places: Array.from(reachable.querySelectorAll(CONTROLS), placeOf) });
+  while (layouts.length > 1 && now - layouts[1].at >= SETTLE_MS) layouts.shift();
+}
+
+// hasSettled reports whether a control has been under the point of a click for SETTLE_MS.
+function hasSettled(control, { clientX, clientY }) {
+  sampleLayout();
+  const { id, label, box } = placeOf(control);
+  // A finger or a screen reader can hit a button from outside.
+  const [x, y] = covers(box, clientX, clientY) ? [clientX, clientY] : [box.left + box.width / 2, box.top + box.height / 2];
+  const wasThere = ({ places }) => places.some((place) => place.id === id && place.label === label && covers(place.box, x, y));
+  return performance.now() - layouts[0].at >= SETTLE_MS && layouts.every(wasThere);
+}
+
+function counts(control, click) {
+  if (isBusy(control)) return false;
+  if (!click.detail) return true; // the keyboard acts on the focus, wherever that has moved
+  if (click.detail > 1 && identity(control) !== repeatable) return false;
+  return hasSettled(control, click);
+}
+
+// guardClicks drops the clicks that cannot have been meant for the control that they hit.
+export function guardClicks() {
+  setInterval(() => document.hidden || sampleLayout(), SAMPLE_MS);
+  document.addEventListener("click", (click) => {
+    const control = click.target.closest?.(CONTROLS);
+    if (!control) return;
+    if (counts(control, click)) {
+      repeatable = identity(control);
+      return;
+    }
+    click.preventDefault();
+    click.stopPropagation();
+  }, { capture: true });
+}
+
+export const isBusy = (button) => busy.has(identity(button));
+
+// whileDisabled runs a button's action. If that returns a promise, guardClicks drops the button's
+// clicks until it settles. The attribute "disabled" would take the focus away.
+export async function whileDisabled(button, action) {
+  const request = action();
+  if (!(request instanceof Promise)) return;
+
+  const id = identity(button);
+  repeatable = undefined;
+  busy.add(id);
+  button.ariaDisabled = "true";
+  try {
+    await request;
+  } finally {
+    busy.delete(id);
+    for (const drawn of [button, ...document.querySelectorAll("button")]) if (identity(drawn) === id) drawn.ariaDisabled = null;
+  }
+}
+
+// onPress gives a button an action that makes a request.
+export function onPress(button, action) {
+  button.onclick = () => whileDisabled(button, action);
+  return button;
+}
+
+// onSubmit does the same for a form.
+export function onSubmit(form, action) {
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    return whileDisabled(event.submitter ?? form, action);
+  };
+}

@@ -1,6 +1,6 @@
 // The dashboard: signs in, and asks for what the chosen part shows.
 import { refreshCluster } from "./cluster.js";
-import { $ } from "./dom.js";
+import { $, guardClicks, onSubmit } from "./dom.js";
 import { linked, note } from "./events.js";
 import { refreshGraphs, startGraphs } from "./graphs.js";
 import { refreshLocalRecordings } from "./localrecordings.js";
@@ -60,11 +60,11 @@ function open() {
   });
 }
 
-$("login").onsubmit = async (e) => {
-  e.preventDefault();
+guardClicks();
+onSubmit($("login"), async () => {
   $("fault").textContent = "";
   await signIn($("token").value).then(open, (e) => ($("fault").textContent = e.message));
-};
+});
 $("out").onclick = () => signOut();
 $("message-close").onclick = () => ($("message").hidden = true);
 $("fault").textContent = lastWords();

@@ -1,7 +1,7 @@
 // The components of a room: cameras, files and streams.
 import { here } from "./api.js";
-import { $, el } from "./dom.js";
-import { dateTime } from "./format.js";
+import { $, el, onSubmit } from "./dom.js";
+import { dateTime, short } from "./format.js";
 import { request } from "./session.js";
 import { action, guarded } from "./view.js";
 
@@ -23,13 +23,15 @@ function state({ type, properties: p, tracks }) {
 
 export function componentItem(c, { remove, watch }) {
   const [word, kind] = state(c);
+  const name = names[c.type] ?? c.type;
+  const source = c.properties.sourceUri ?? c.properties.filePath ?? "";
   return el("li", {},
     el("div", { className: "row" },
-      el("span", { title: c.id }, names[c.type] ?? c.type, " ", el("span", { className: kind }, word)),
+      el("span", { title: c.id }, name, " ", el("span", { className: kind }, word)),
       el("span", { className: "row" },
         c.properties.playable ? action(`watch ${c.id}`, "Watch", watch, "small") : "",
-        action(`component ${c.id}`, "Remove", remove, "bad small"))),
-    el("div", { className: "dim" }, c.properties.sourceUri ?? c.properties.filePath ?? ""));
+        action(`component ${c.id}`, "Remove", () => remove(`${name} ${source || short(c.id)}`), "bad small"))),
+    el("div", { className: "dim" }, source));
 }
 
 // addComponent asks what to add, and calls add with it.
@@ -41,8 +43,7 @@ export function addComponent(add) {
   $("component-type").onchange = shown;
   shown();
   $("component-fault").textContent = "";
-  form.onsubmit = async (e) => {
-    e.preventDefault();
+  onSubmit(form, async () => {
     const options = {
       rtsp: { sourceUri: $("camera-uri").value, anyCodec: true },
       file: { filePath: $("file-path").value },
@@ -50,7 +51,7 @@ export function addComponent(add) {
     };
     const type = $("component-type").value;
     await add({ type, options: options[type] }).then(() => $("component").close(), (e) => ($("component-fault").textContent = e.message));
-  };
+  });
   $("component-cancel").onclick = () => $("component").close();
   $("component").showModal();
 }

@@ -1,6 +1,6 @@
 // The dialogs that let participants and encoders into a room.
 import { ask } from "./api.js";
-import { $, copy } from "./dom.js";
+import { $, copy, onPress } from "./dom.js";
 import { short } from "./format.js";
 import { request } from "./session.js";
 import { encode } from "./uqr.js";
@@ -29,7 +29,7 @@ export const invite = (path) => guarded(async () => {
       select.value = lifetime;
     }
   };
-  $("revoke-links").onclick = async () => {
+  onPress($("revoke-links"), async () => {
     if (!confirm("Revoke all links to this room, and make new ones? Those who are in the call stay.")) return;
     $("invitation-fault").hidden = true;
     try {
@@ -39,7 +39,7 @@ export const invite = (path) => guarded(async () => {
     } catch (e) {
       Object.assign($("invitation-fault"), { hidden: false, textContent: e.message });
     }
-  };
+  });
   $("invitation").showModal();
   await showRecordingAdvice(path, host);
 });

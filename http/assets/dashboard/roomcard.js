@@ -40,7 +40,7 @@ export function roomCard(place, room, { join, invite, streamKey, add, watch, cha
     ...(room.locked || room.waitingRoom ? [el("div", {}, mark("warn", room.locked ? "locked: new guests are refused" : "waiting room is on"))] : []),
   ];
   const below = [
-    room.components.length ? list(room.components.map((c) => componentItem(c, { remove: () => removeComponent(c.id), watch }))) : "",
+    room.components.length ? list(room.components.map((c) => componentItem(c, { remove: (name) => removeComponent(c.id, name), watch }))) : "",
     el("div", { className: "row" },
       action(`invite ${room.id}`, "Invite", invite),
       action(`join ${room.id}`, "Add a peer here", join),
@@ -65,6 +65,7 @@ const shorten = (name) => (typeof name === "string" ? [...name.trim()].slice(0, 
 function peerCells(room, p, { change, message, removePeer }) {
   const verified = shorten(p.attributes?.name) || shorten(p.identity);
   const name = verified || (shorten(p.metadata?.name).includes(short(p.id)) ? "" : shorten(p.metadata?.name));
+  const target = name ? `“${name}” (${short(p.id)})` : `the peer ${short(p.id)}`;
   const track = (t) => {
     const muted = t.mutedBy === "server";
     const state = t.mutedBy ? mark("dim", muted ? "muted by the host" : "muted") : t.speaking ? mark("good", "speaks") : "";
@@ -83,7 +84,7 @@ function peerCells(room, p, { change, message, removePeer }) {
     [unfold(`moderate ${p.id}`, "Permissions and messages", ...permissions.filter(([key]) => !p.hidden || !key.startsWith("publish")).map(permission),
       el("div", { className: "row" },
         action(`message ${p.id}`, "Send a message", () => message(p.id), "small"),
-        action(`reason ${p.id}`, "Remove with a reason", () => removePeer(p.id, true), "bad small")))],
-    [action(`peer ${p.id}`, "Remove", () => removePeer(p.id), "bad small")],
+        action(`reason ${p.id}`, "Remove with a reason", () => removePeer(p.id, target, true), "bad small")))],
+    [action(`peer ${p.id}`, "Remove", () => removePeer(p.id, target), "bad small")],
   ];
 }

@@ -1,5 +1,5 @@
 // What the sections of the dashboard are built with.
-import { $, el } from "./dom.js";
+import { $, el, isBusy, onPress } from "./dom.js";
 
 // fill replaces what is new among the children of an element. The others stay as they are,
 // with the reader's selection in them; the focus and what is unfolded stay in any case.
@@ -18,9 +18,10 @@ export function fill(parent, items) {
 
 // action is a button; its key tells it from all others.
 export function action(key, label, run, className = "") {
-  const b = el("button", { type: "button", className, onclick: run }, label);
+  const b = el("button", { type: "button", className }, label);
   b.dataset.key = key;
-  return b;
+  if (isBusy(b)) b.ariaDisabled = "true";
+  return onPress(b, run);
 }
 
 // unfold is a text that is shown on demand.
