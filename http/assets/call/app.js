@@ -1,7 +1,7 @@
 // @ts-check
 // The call page: it switches between the lobby and the call, and draws the one that is shown.
 import { drawAudio } from "./audio.js";
-import { drawChat, startChat } from "./chat.js";
+import { drawChat, resumeChat, startChat } from "./chat.js";
 import { startConnectionIndicator } from "./connection.js";
 import { drawControls, startControls } from "./controls.js";
 import { guardClicks } from "./dom.js";
@@ -12,7 +12,7 @@ import { invited, loadInfo, resumeExpired, roomName } from "./invitation.js";
 import { drawLobby, refreshLobby, setLobbyMessage, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
-import { drawParticipants } from "./participants.js";
+import { confirmRemoval, drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
 import { drawRecordings, hasNewRecording, refreshRecordings, startRecordings } from "./recordings.js";
@@ -50,6 +50,7 @@ function draw() {
 function joined() {
   show("call");
   showHint("");
+  resumeChat();
   draw();
   byId("microphone").focus();
 }
@@ -82,7 +83,7 @@ async function start() {
   startChat();
   startConnectionIndicator(draw);
   startShortcuts();
-  startHost(drawTitle);
+  startHost(drawTitle, confirmRemoval);
   startRecordings();
   startWakeLock();
   call.on("changed", draw).on("disconnected", left);

@@ -1,78 +1,163 @@
 // @ts-check
-// The chat. A message is {chat: text}; the backend's announcements are plain strings.
+// The chat. A message is {chat: text, id, name}; the backend's announcements are plain strings.
 import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { chatKey } from "./invitation.js";
 import { withLinks } from "./links.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
+import { FjordError } from "./fjord.js";
 import { call } from "./session.js";
 import { tabStorage } from "./storage.js";
 
+/**
+ * @typedef {object} Details
+ * @property {number} at
+ * @property {string} [id] chosen by the sender, so that it can repeat the message
+ * @property {string} [className]
+ * @property {string} [remark]
+ * @property {boolean} [verified]
+ * @property {boolean} [pending] it is our own, and the server has not confirmed it
+ */
+
+/** @typedef {{sender: string, text: string, details: Details, row: HTMLElement}} Line */
+
 const MAX_MESSAGES = 500;
+const MAX_ID_LENGTH = 64;
+const RETRY_MS = 1000;
+const STALE_MS = 2 * 60 * 1000; // a later visit may be another meeting
 
 const log = byId("messages");
-const input = find("message", HTMLInputElement);
+const input = find("message", HTMLTextAreaElement);
 let unread = 0;
-let restored = false; // and not shown since
 let failure = "";
-/** @type {Parameters<typeof add>[]} What the log shows. The tab keeps it across a reload. */
-let kept = [];
+let following = true; // the log keeps its end in view
+let sending = false;
+/** @type {Line[]} What the log shows. The tab keeps it across a reload. */
+const lines = [];
+
+function follow() {
+  if (following) log.scrollTop = log.scrollHeight;
+}
+
+/** Only scrolling up stops the following. A log that shrinks, as for a phone's keyboard, has also left its end. */
+function startFollowing() {
+  let top = 0;
+  log.onscroll = () => {
+    const atEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 40;
+    following = atEnd || (following && log.scrollTop >= top);
+    top = log.scrollTop;
+  };
+  new ResizeObserver(follow).observe(log);
+}
+
+/** @param {Line} line */
+function drawRemark({ details: { at, remark = "", pending }, row }) {
+  const time = new Date(at).toLocaleTimeString([], { timeStyle: "short" });
+  row.querySelector(".remark")?.replaceChildren(` ${time}${pending ? " · sending…" : remark}`);
+}
 
 /**
  * @param {string} sender
  * @param {string} text
+ * @param {Details} details
  */
-function add(sender, text, { className = "", remark = "", own = false, verified = false, at = Date.now() } = {}) {
-  kept = [...kept.slice(1 - MAX_MESSAGES), [sender, text, { className, remark, verified, at }]];
-  const atEnd = own || log.scrollHeight - log.scrollTop - log.clientHeight < 40;
-  const time = new Date(at).toLocaleTimeString([], { timeStyle: "short" });
-  const heading = make("small", {}, verified ? makeBadge() : "", make("bdi", {}, sender), ` ${time}${remark}`);
-  log.append(make("p", { className }, heading, make("span", { className: "text", dir: "auto" }, ...withLinks(text))));
-  while (log.children.length > MAX_MESSAGES) log.firstElementChild?.remove();
-  if (atEnd) log.scrollTop = log.scrollHeight;
-  if (byId("chat").hidden) unread++;
+function add(sender, text, details) {
+  const heading = make("small", {}, details.verified ? makeBadge() : "", make("bdi", {}, sender), make("span", { className: "remark" }));
+  const row = make("p", { className: details.className ?? "" }, heading, make("span", { className: "text", dir: "auto" }, ...withLinks(text)));
+  const line = { sender, text, details, row };
+  drawRemark(line);
+
+  lines.push(line);
+  log.append(row);
+  if (lines.length > MAX_MESSAGES) lines.shift()?.row.remove();
   drawChat();
+  follow();
 }
 
 /** @param {import("./fjord.js").ReceivedMessage} received */
 function receive({ from, message, private: onlyToUs }) {
-  const remark = onlyToUs ? " · only to you" : "";
+  const details = { at: Date.now(), remark: onlyToUs ? " · only to you" : "" };
   if (!from) {
     if (typeof message !== "string") return;
-    add("Announcement", message, { className: "announcement", remark });
+    unread++;
+    add("Announcement", message, { ...details, className: "announcement" });
     showHint(`Host: ${message}`);
     return;
   }
-  const text = /** @type {{chat?: unknown} | null} */ (message)?.chat;
+
+  const { chat: text, id: given, name } = /** @type {{chat?: unknown, id?: unknown, name?: unknown}} */ (message ?? {});
   if (typeof text !== "string" || !text.trim()) return; // another application's message
-  const { name: sender, verified } = namesOf(call.getRemotePeers()[from]);
-  add(sender, text, { remark, verified });
+  const id = typeof given === "string" && given.length <= MAX_ID_LENGTH ? given : undefined;
+  if (id && lines.some((line) => line.details.id === id)) return;
+
+  // The roster has neither viewers nor those who have left.
+  const { name: sender, verified } = namesOf(call.getRemotePeers()[from] ?? { type: "webrtc", metadata: { name } });
+  unread++;
+  add(sender, text, { ...details, id, verified });
   if (byId("chat").hidden) showHint(`Message from ${sender}: ${[...text].length > 80 ? `${[...text].slice(0, 80).join("")}…` : text}`);
 }
 
-async function send() {
+/** @param {Line} line */
+function settle(line, remark = "") {
+  Object.assign(line.details, { pending: false, remark });
+  drawRemark(line);
+}
+
+/**
+ * Returns a refused message to the field, so that nothing that was typed is lost.
+ * @param {Line} line
+ * @param {unknown} error
+ */
+function takeBack(line, error) {
+  if (lines.includes(line)) lines.splice(lines.indexOf(line), 1);
+  line.row.remove();
+  input.value = `${line.text}\n${input.value}`.trim();
+  failure = `Not sent. ${explain(error)}`;
+  drawChat();
+}
+
+/** Sends one message at a time, which keeps their order through a repetition. */
+async function sendPending() {
+  const line = lines.find(({ details }) => details.pending);
+  if (!line || sending || byId("call").hidden) return;
+
+  sending = true;
+  try {
+    await call.sendMessage({ chat: line.text, id: line.details.id, name: namesOf(call.getLocalEndpoint()).plainName });
+    settle(line);
+  } catch (error) {
+    const passes = error instanceof FjordError && ["not-connected", "too-many-messages"].includes(error.code);
+    if (passes) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    else takeBack(line, error);
+  }
+  sending = false;
+  void sendPending();
+}
+
+/** Continues with what a reload or the end of the last visit has left pending. */
+export function resumeChat() {
+  const stale = lines.filter(({ details }) => details.pending && Date.now() - details.at > STALE_MS);
+  for (const line of stale) settle(line, " · may not have been sent");
+  void sendPending();
+}
+
+function send() {
   const text = input.value.trim();
   if (!text) return;
-  input.value = "";
-  try {
-    await call.sendMessage({ chat: text });
-    failure = "";
-    add("You", text, { own: true });
-  } catch (error) {
-    input.value = `${text} ${input.value}`.trim(); // nothing that was typed is lost
-    failure = `Not sent. ${explain(error)}`;
-    drawChat();
-  }
+
+  input.value = failure = "";
+  following = true;
+  const id = crypto.getRandomValues(new Uint32Array(3)).join("-"); // randomUUID needs HTTPS
+  add("You", text, { at: Date.now(), id, className: "own", pending: true });
+  void sendPending();
 }
 
 export function drawChat() {
   const button = byId("show-chat");
   const allowed = call.permissions.sendMessages;
-  if ((unread || restored) && !byId("chat").hidden) {
-    [unread, restored] = [0, false];
-    log.scrollTop = log.scrollHeight;
-  }
+  if (!byId("chat").hidden) unread = 0;
+  else if (unread) following = true;
   setButton(button, "chat", "Chat");
   button.ariaLabel = "Chat";
   button.ariaDescription = unread ? `${unread} unread` : null;
@@ -84,12 +169,23 @@ export function drawChat() {
 }
 
 export function startChat() {
-  for (const message of JSON.parse(tabStorage.get(chatKey) ?? "[]")) add(.../** @type {Parameters<typeof add>} */ (message));
-  [unread, restored] = [0, true];
-  addEventListener("pagehide", () => tabStorage.set(chatKey, kept.length ? JSON.stringify(kept) : null));
+  for (const [sender, text, details] of JSON.parse(tabStorage.get(chatKey) ?? "[]")) add(sender, text, details);
+  addEventListener("pagehide", () => {
+    const kept = lines.map(({ sender, text, details }) => [sender, text, details]);
+    tabStorage.set(chatKey, kept.length ? JSON.stringify(kept) : null);
+  });
+
+  startFollowing();
   call.on("message", receive);
   byId("chat-form").onsubmit = (event) => {
     event.preventDefault();
-    void send();
+    send();
+  };
+  input.onkeydown = (event) => {
+    // Safari ends a composition before its Enter, which then has only this key code.
+    const composing = event.isComposing || event.keyCode === 229;
+    if (event.key !== "Enter" || event.shiftKey || composing) return;
+    event.preventDefault();
+    send();
   };
 }

@@ -11,7 +11,7 @@ import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
 
 /** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number}} Entry */
-/** @typedef {{text: string, label: string, path: string}} Action In `label` and `path`, % stands for the name and the id. */
+/** @typedef {{text: string, label: string, path?: string}} Action In `label` and `path`, % stands for the name and the id. Removal has no path. */
 
 const POLL_MS = 2000;
 const MAX_ROWS = 50; // of each list
@@ -25,6 +25,8 @@ let raised = [];
 // A response is outdated if a later request has begun, or while a change is in flight.
 let [requests, changing] = [0, 0];
 let changed = () => {};
+/** @type {(peer: {id: string, name: string}) => Promise<void>} */
+let confirmRemoval;
 
 export const waitingCount = () => (byId("call").hidden ? 0 : meeting.waiting.length);
 
@@ -71,7 +73,7 @@ function makeRow({ id, name, identity, verified }, actions) {
   const buttons = actions.map(({ text, label, path }) => {
     const press = () => {
       byId("host-title").focus({ preventScroll: true }); // the row is about to go
-      return change(path.replace("%", encodeURIComponent(id)));
+      return path ? change(path.replace("%", encodeURIComponent(id))) : confirmRemoval({ id, name: who }).then(refresh);
     };
     return onPress(make("button", { type: "button", ariaLabel: label.replace("%", () => who) }, text), press);
   });
@@ -96,7 +98,7 @@ function makeList(name, ...actions) {
 
 const drawWaiting = makeList("waiting", { text: "Admit", label: "Admit %", path: "waiting/%/admit" }, { text: "Deny", label: "Deny %", path: "waiting/%/deny" });
 const drawHands = makeList("hands", { text: "Lower", label: "Lower the hand of %", path: "peer/%/lower_hand" });
-const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" });
+const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" }, { text: "Remove", label: "Remove %" });
 
 function drawLists() {
   const { waiting, viewers } = meeting;
@@ -155,10 +157,14 @@ async function poll() {
   setTimeout(poll, POLL_MS);
 }
 
-/** @param {() => void} redraw */
-export function startHost(redraw) {
+/**
+ * @param {() => void} redraw
+ * @param {typeof confirmRemoval} remove
+ */
+export function startHost(redraw, remove) {
   if (!info.host) return;
   changed = redraw;
+  confirmRemoval = remove;
   const button = Object.assign(byId("show-host"), { hidden: false, ariaLabel: "Host tools" });
   setButton(button, "host", "Host tools");
   button.addEventListener("click", refresh);

@@ -12,8 +12,8 @@ import { PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
-/** @param {Attendee} attendee */
-async function confirmRemoval({ id, name }) {
+/** @param {{id: string, name: string}} peer a participant or a viewer */
+export async function confirmRemoval({ id, name }) {
   const [revoke, waitingRoom] = [find("removal-revoke", HTMLInputElement), find("removal-waiting", HTMLInputElement)];
   revoke.checked = waitingRoom.checked = byId("removal-options").hidden = false;
   const removes = await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?");

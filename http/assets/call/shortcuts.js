@@ -10,7 +10,8 @@ function press(event) {
   if (!event.altKey || !event.shiftKey || event.ctrlKey || event.metaKey || event.repeat || event.isComposing) return;
   // With a Mac's Option key or another alphabet, only the key's position is known. A Mac types characters that way.
   const latin = /^[a-z]$/i.test(event.key);
-  if (!latin && /Mac/.test(navigator.userAgent) && event.target instanceof HTMLInputElement) return;
+  const typing = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
+  if (!latin && /Mac/.test(navigator.userAgent) && typing) return;
   const id = buttons[latin ? event.key.toUpperCase() : event.code.replace("Key", "")];
   if (!id || byId(id).closest("[hidden]") || document.querySelector("dialog[open]")) return;
   event.preventDefault();

@@ -1,0 +1,83 @@
+//go:build e2e
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const pageCall = `(await import(new URL("call/session.js", location.href))).call`
+
+func (v *visitor) run(code string) {
+	v.t.Helper()
+	v.do("evaluate", map[string]any{"code": "(async () => {" + code + "})()"}, nil)
+}
+
+func (v *visitor) joinChat() {
+	v.t.Helper()
+	v.enter("")
+	v.until("the call is shown", `!document.querySelector("#call").hidden`)
+	v.click("Chat")
+}
+
+func (v *visitor) write(text string) {
+	v.t.Helper()
+	v.do("fill", map[string]any{"selector": "#message", "text": text}, nil)
+	v.click("Send")
+}
+
+// hasChat waits until the log has exactly these texts, and none is pending.
+func (v *visitor) hasChat(texts ...string) {
+	v.t.Helper()
+	v.until(fmt.Sprintf("the chat has %.40q", texts), fmt.Sprintf(`!document.querySelector("#messages").innerText.includes("sending…") &&
+		[...document.querySelectorAll("#messages .text")].map((e) => e.textContent).join("|") === %q`, strings.Join(texts, "|")))
+}
+
+//fjord:soak a further test of the call page
+func TestChatOfTheCallPage(t *testing.T) {
+	overlap(t, light)
+	node := callNode(t)
+	room, link := callLink(t, node, "", `{"host":true}`)
+	ana := &visitor{openDashboard(t, link), "Ana"}
+	ana.joinChat()
+
+	var invited struct{ Data struct{ URL string } }
+	post(t, node, "/room/"+room+"/invitation", `{"chat":true,"viewer":true}`, &invited)
+	ben := ana.visit("Ben", invited.Data.URL, 1280, 800)
+	ben.joinChat()
+
+	// The first confirmation is lost, so the page repeats a message that has arrived.
+	ben.run(`const call = ` + pageCall + `, { FjordError } = await import(new URL("call/fjord.js", location.href));
+		call.sendMessage = async (message) => {
+			delete call.sendMessage;
+			await call.sendMessage(message);
+			throw new FjordError("not-connected", "The confirmation is lost.");
+		};`)
+	long := strings.Repeat("a line of a long text\n", 150) + "end"
+	ben.write("once")
+	ben.write(long)
+	ben.hasChat("once", long)
+	ana.hasChat("once", long)
+	ana.says("#messages", "Ben")
+	ana.until("no message looks like her own", `!document.querySelector("#messages .own")`)
+	ben.until("both look like his own", `document.querySelectorAll("#messages .own").length === 2`)
+	ben.accessible("own messages")
+
+	ben.write(strings.Repeat("x", 17000))
+	ben.says("#chat-note", "too long")
+	ben.until("the text stays", `document.querySelector("#message").value.length === 17000`)
+
+	ana.do("shoot", map[string]any{"width": 390, "height": 400}, nil)
+	ben.write("last")
+	ana.hasChat("once", long, "last")
+	ana.until("the log follows", `((log) => log.scrollHeight - log.scrollTop - log.clientHeight < 2)(document.querySelector("#messages"))`)
+
+	ana.do("shoot", map[string]any{"width": 1280, "height": 800}, nil)
+	ana.click("Host tools")
+	ana.click("Remove Ben")
+	ana.says("#confirm-question", "Ben")
+	ana.run(`document.querySelector("#confirm-action").click()`)
+	ben.says("#trouble", "removed")
+}
