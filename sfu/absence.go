@@ -52,7 +52,6 @@ func (r *Room) retireSession(p *Peer) {
 }
 
 func (r *Room) retireSessionLocked(p *Peer) {
-	r.engine.messageStore.ExpectReturn(r.id, p.id, p.connectedAt)
 	if m := r.member(p.id); m != nil {
 		if s, ok := m.endpoint.(*session); ok && s.peer == p && s.join.Rejoins {
 			m.retireLocked()

@@ -30,11 +30,10 @@ func (i *inbox) restore(saved *relay.SavedInbox) {
 // mailbox, with r.mu held.
 func (r *Room) replayMessages(s *session) {
 	p, store := s.peer, &r.engine.messageStore
-	p.connectedAt = store.TakeReturn(r.id, p.id, p.connectedAt)
 	switch has := s.join.Messages; {
 	case s.inbox.moved:
-	case has != nil: // no claim of a client gets it the messages from before it was connected
-		s.inbox.since = time.Now().Add(-min(time.Duration(has.SinceMs)*time.Millisecond, time.Since(p.connectedAt)))
+	case has != nil: // no claim of a client gets it the messages from before its peer entered
+		s.inbox.since = time.Now().Add(-min(time.Duration(has.SinceMs)*time.Millisecond, time.Since(p.entered)))
 		for _, position := range has.Last {
 			s.inbox.cursor.Advance(position)
 		}
@@ -53,6 +52,9 @@ func (r *Room) replayMessages(s *session) {
 		}
 		return !messageOf(e).isFor(p.id)
 	})
+	if r.hasGap(s) {
+		s.post(func() { s.client.Room(dialect.MessagesMissed{}) })
+	}
 	if len(missed) > 0 {
 		s.post(func() {
 			for _, e := range missed {
@@ -60,6 +62,17 @@ func (r *Room) replayMessages(s *session) {
 			}
 		})
 	}
+}
+
+// hasGap reports whether a client that returns may lack messages that the log cannot give it.
+func (r *Room) hasGap(s *session) bool {
+	has := s.join.Messages
+	if has == nil || has.AwayMs == nil || s.moves.arrived {
+		return false
+	}
+
+	left := time.Now().Add(-time.Duration(*has.AwayMs) * time.Millisecond)
+	return left.Before(s.peer.entered) || !r.engine.messageStore.Covers(r.id, left)
 }
 
 // deliver gives the client a message of the room, unless it has it.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
@@ -26,8 +27,9 @@ func TestMessagesOfARejoin(t *testing.T) {
 		Position json.RawMessage
 	}
 	messages := make(chan message, 16)
+	var entered time.Time
 	join := func(last []byte) *sfu.Peer {
-		peer, err := room.AddPeer(sfu.PeerOptions{ID: "ana"})
+		peer, err := room.AddPeer(sfu.PeerOptions{ID: "ana", Entered: entered})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,6 +58,7 @@ func TestMessagesOfARejoin(t *testing.T) {
 	}
 	addViewer(t, room, "bob")
 	send("", 1)
+	entered = time.Now()
 	peer := join(nil)
 	send("", 2)
 	last := next(2).Position
@@ -106,4 +109,61 @@ func TestMessagesWaitForConnect(t *testing.T) {
 	if !slices.Equal(got, append(want, "afterwards")) {
 		t.Errorf("received %q", got)
 	}
+}
+
+// Message 1 precedes the peer's entry, and message 2 is sent as its absence begins.
+func TestMessagesOfAnAbsence(t *testing.T) {
+	const gap, missed = "messagesMissed ", "message 2"
+	for name, c := range map[string]struct {
+		away              time.Duration
+		restart, newEntry bool
+		want              []string
+	}{
+		"a short one":                 {away: 18 * time.Second, want: []string{missed}},
+		"two minutes, and the rejoin": {away: 150 * time.Second, want: []string{missed}},
+		"longer than the log":         {away: 4 * time.Minute, want: []string{gap}},
+		"through a restart":           {away: 5 * time.Second, restart: true, want: []string{gap, missed}},
+		"it has lost its place":       {away: time.Minute, newEntry: true, want: []string{gap}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			engine := sfupeer.NewLab(t).Engine
+			synctest.Test(t, func(t *testing.T) {
+				room, err := engine.NewRoom(sfu.RoomOptions{ID: "r"})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer room.Close()
+
+				if !c.restart { // otherwise the engine's log begins with message 2
+					room.Send(sfu.Message{JSON: []byte("1")})
+				}
+				time.Sleep(time.Second)
+				ana := sfu.PeerOptions{ID: "ana", Entered: time.Now()}
+				time.Sleep(time.Second)
+				left := time.Now()
+				time.Sleep(time.Second)
+				room.Send(sfu.Message{JSON: []byte("2")})
+				time.Sleep(c.away)
+				if c.newEntry {
+					ana.Entered = time.Time{}
+				}
+
+				away := fmt.Sprintf(`,"awayMs":%d`, time.Since(left).Milliseconds())
+				got := messagesAtJoin(t, room, ana, away)
+				if !slices.Equal(got, c.want) {
+					t.Errorf("the peer that returns gets %q, want %q", got, c.want)
+				}
+				got = messagesAtJoin(t, room, sfu.PeerOptions{ID: "late"}, "")
+				if len(got) > 0 {
+					t.Errorf("a late peer gets %q", got)
+				}
+			})
+		})
+	}
+}
+
+// messagesAtJoin joins a client that asks for the messages of an hour.
+func messagesAtJoin(t *testing.T, room *sfu.Room, o sfu.PeerOptions, fields string) []string {
+	events, _ := joinSignalingAs(t, room, o, `,"fjordMessages":{"sinceMs":3600000`+fields+`}`).take()
+	return slices.DeleteFunc(events, func(e string) bool { return !strings.HasPrefix(e, "message") })
 }

@@ -36,6 +36,8 @@ type PeerOptions struct {
 	Dialect string
 	// ClientAddr is where the client's signaling comes from; zero: unknown. A client on the Internet gets no private address that follows a public one.
 	ClientAddr netip.Addr
+	// Entered is when the peer first connected to the room; zero: now. It gets no earlier message.
+	Entered time.Time
 	// Former are the tracks that the peer had on its previous media node.
 	Former []TrackInfo
 	// Standbys are results of Relay.TurnServers. A client that keeps its first TURN servers gets these
@@ -76,8 +78,8 @@ type Peer struct {
 	firstEventLimit time.Duration             // constant like dialect, whereas the mailbox may replace options
 	firstEventDue   atomic.Pointer[time.Time] // of a websocket that has replaced another; nil once it has arrived
 
-	retired     bool      // guarded by room.mu
-	connectedAt time.Time // since when it counts as connected; guarded by room.mu
+	retired bool      // guarded by room.mu
+	entered time.Time // constant; see PeerOptions.Entered
 
 	// of the mailbox's goroutine
 	session       *session  // nil: not connected
@@ -93,8 +95,10 @@ type Peer struct {
 func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
 	p.budget = r.engine.Budgets.Client(r.id, o.ID)
-	p.connectedAt = time.Now()
-	p.sessionlessAt = p.connectedAt
+	p.entered, p.sessionlessAt = o.Entered, time.Now()
+	if p.entered.IsZero() || p.entered.After(p.sessionlessAt) { // another node's clock may be ahead
+		p.entered = p.sessionlessAt
+	}
 	p.box.Runner, p.box.Name, p.box.Failed = &r.runner, "peer "+o.ID, p.crash
 	return p
 }

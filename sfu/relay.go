@@ -60,11 +60,8 @@ func (r *Relay) Synced(id string) bool { return r.links.Synced(id) }
 // NodesLackingPackets lists the nodes that would lose those packets.
 func (r *Relay) NodesLackingPackets() []string { return r.links.NodesLackingPackets() }
 
-// ExpectReturn precedes the join of a peer that has counted as connected since a time. With fetch, the
-// messages that it may have missed are requested from all nodes.
-func (r *Relay) ExpectReturn(roomID, peer string, since time.Time, fetch bool) {
-	r.links.ExpectReturn(roomID, peer, since, fetch)
-}
+// FetchMessages asks all nodes for the messages of a room, which a peer that returns may have missed.
+func (r *Relay) FetchMessages(roomID string) { r.links.FetchMessages(roomID) }
 
 // SetLastMetadata gives a peer of another node the metadata with which it has left, for the case that
 // Share drops that node before its last updates have arrived. A dialect may have its reason in them.

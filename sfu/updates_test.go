@@ -30,7 +30,11 @@ func joinSignaling(t *testing.T, room *sfu.Room, id string) *signalingPeer {
 const withPool = `,"fjordPool":{"audio":1,"video":0}`
 
 func joinSignalingWith(t *testing.T, room *sfu.Room, id, options string) *signalingPeer {
-	peer, err := room.AddPeer(sfu.PeerOptions{ID: id})
+	return joinSignalingAs(t, room, sfu.PeerOptions{ID: id}, options)
+}
+
+func joinSignalingAs(t *testing.T, room *sfu.Room, o sfu.PeerOptions, options string) *signalingPeer {
+	peer, err := room.AddPeer(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ import { Device } from "./device.js";
 import { socketUrl } from "./dialer.js";
 import { FjordError } from "./errors.js";
 import type { ConnectionState } from "./events.js";
-import type { Untyped } from "./types.js";
+import type { SavedMessageCursor, Untyped } from "./types.js";
 
 export type CallOptions<P, T = Untyped> = CreateConfig<P, T>;
 
@@ -12,6 +12,8 @@ export interface JoinOptions {
   signal?: AbortSignal;
   /** When this join ends another call, camera and microphone carry over. They also stay on if it fails. */
   keepDevices?: boolean;
+  /** A result of `getMessageCursor`. The messages since then arrive too. */
+  messageCursor?: SavedMessageCursor;
 }
 
 /** A FishjamClient with a camera, a microphone and a screen, which comes back after outages. */
@@ -28,7 +30,7 @@ export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
   }
 
   /** Resolves when we are in the room. Rejects with a FjordError, or with the reason of the signal. */
-  join(url: string | string[], token: string, metadata?: P, { signal, keepDevices }: JoinOptions = {}): Promise<this> {
+  join(url: string | string[], token: string, metadata?: P, { signal, keepDevices, messageCursor }: JoinOptions = {}): Promise<this> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const urls = [url ?? ""].flat().map(socketUrl); // a wrong address must not end the current call
@@ -54,7 +56,7 @@ export class Call<P = Untyped, T = Untyped> extends FishjamClient<P, T> {
       };
       if (this.state.status !== "disconnected") this.disconnect({ keepDevices });
       try {
-        this.connect({ url: urls, token, peerMetadata: metadata as P });
+        this.connect({ messageCursor, url: urls, token, peerMetadata: metadata as P });
       } catch (error) {
         if (keepDevices) leave();
         throw error;

@@ -20,6 +20,7 @@ import type {
   MetadataParser,
   Peer,
   Permissions,
+  SavedMessageCursor,
   SimulcastConfig,
   TrackBandwidthLimit,
   TrackContext,
@@ -36,6 +37,8 @@ export interface ConnectConfig<P> {
   signaling?: SignalingUrl;
   /** In place of `signaling`: the `peer_websocket_url` of REST, or addresses to try in turn. */
   url?: string | string[];
+  /** A result of `getMessageCursor`. The messages since then arrive too. */
+  messageCursor?: SavedMessageCursor;
 }
 
 export type CreateConfig<P, T> = {
@@ -149,11 +152,12 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   }
 
   /** Joins a room; `joined` follows. An earlier connection is ended first. */
-  connect({ token, peerMetadata, signaling = {}, url }: ConnectConfig<P>): void {
+  connect({ token, peerMetadata, signaling = {}, url, messageCursor }: ConnectConfig<P>): void {
     const { protocol = "ws", host = "localhost:5002", path = SOCKET_PATH } = signaling;
     const urls = url === undefined ? [`${protocol}://${host}${path}`] : [url].flat().map(socketUrl);
     if (this.session) this.disconnect();
     this.endpoint.setMetadata(peerMetadata);
+    this.endpoint.messageCursor.start(messageCursor);
     this.status = "initialized";
     this.session = new Session(this.endpoint, this, {
       urls,
@@ -360,6 +364,11 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   updatePeerMetadata = (peerMetadata: P): void => this.endpoint.updateEndpointMetadata(peerMetadata);
 
   updateTrackMetadata = (trackId: string, trackMetadata: T): void => this.endpoint.updateTrackMetadata(trackId, trackMetadata);
+
+  /** Which messages have arrived, for a later join of the same room, as after a reload. Undefined before the first join. */
+  getMessageCursor(): SavedMessageCursor | undefined {
+    return this.endpoint.messageCursor.save();
+  }
 
   /** Sends any JSON value to everybody else, or to one peer. Resolves when the server has passed it on. */
   sendMessage(message: unknown, to?: string): Promise<void> {

@@ -156,6 +156,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   receiveMediaEvent = (mediaEvent: SerializedMediaEvent): void => this.receive(deserialize(mediaEvent));
 
   receive(event: ServerEvent): void {
+    if (this.joined || event.type === "connected") this.messageCursor.noteEvent();
     if (event.type === "pong" || !(this.joined || this.connecting)) return;
     if (event.type === "playoutDelay") {
       this.lipSync.setDelay(event.data, event.data.delayMs); // it changes nothing that an application shows
@@ -229,6 +230,9 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.emit("message", message);
         break;
       }
+      case "messagesMissed":
+        this.emit("messagesMissed");
+        break;
       case "messageResult":
         this.outbox.settle(data.ref, data.error);
         break;

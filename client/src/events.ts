@@ -49,6 +49,8 @@ export interface SharedEvents<P, T> {
   /** Our own `identity` or `attributes` have changed, also by joining. Those of others arrive as `peerUpdated`. */
   localIdentityChanged: (local: Endpoint<P, T>) => void;
   message: (message: ReceivedMessage) => void;
+  /** We have joined again, and the server may no longer have all messages of our absence. */
+  messagesMissed: () => void;
   /** Something that a page may show is different: draw again. Changes of one moment come as one. */
   changed: () => void;
   connectionError: (message: string) => void;

@@ -1,5 +1,6 @@
 import { FjordError } from "./errors.js";
 import type { MessageFailure, Send } from "./protocol.js";
+import type { SavedMessageCursor } from "./types.js";
 
 const MAX_BYTES = 16 << 10;
 
@@ -41,15 +42,30 @@ export class Outbox {
 
 const MAX_STREAMS = 64;
 
+/** The wall clock also runs through a reload, and while the device sleeps. */
+const elapsedMs = (since: number): number => Math.min(Math.max(0, Math.floor(Date.now() - since)), 2 ** 31);
+
 /** Which messages have arrived, so that the server sends the others after a rejoin. */
 export class MessageCursor {
-  private readonly last = new Map<number, number>();
+  private last = new Map<number, number>();
   private since?: number;
+  private heard?: number;
 
-  /** Begins a call. */
-  start(): void {
-    this.since = performance.now();
-    this.last.clear();
+  /** Begins a call, or continues an earlier one. */
+  start(saved?: SavedMessageCursor): void {
+    this.since = saved?.since ?? Date.now();
+    this.heard = saved?.heard;
+    this.last = new Map(saved?.last);
+  }
+
+  /** Events arrive in order, so any event of a session shows that no earlier message is under way. */
+  noteEvent(): void {
+    this.heard = Date.now();
+  }
+
+  save(): SavedMessageCursor | undefined {
+    const { since, heard } = this;
+    return since === undefined || heard === undefined ? undefined : { since, heard, last: [...this.last] };
   }
 
   note(position?: [stream: number, number: number]): void {
@@ -62,6 +78,7 @@ export class MessageCursor {
   /** Undefined where the application owns the websocket, and so only the server knows when the call began. */
   toJSON(): object | undefined {
     if (this.since === undefined) return undefined;
-    return { sinceMs: Math.min(Math.floor(performance.now() - this.since), 2 ** 31), last: [...this.last] };
+    const awayMs = this.heard === undefined ? undefined : elapsedMs(this.heard);
+    return { sinceMs: elapsedMs(this.since), awayMs, last: [...this.last] };
   }
 }

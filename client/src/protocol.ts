@@ -84,6 +84,7 @@ interface ServerEvents {
   permissions: Permissions;
   publications: Publications;
   message: ReceivedMessage & { position?: [number, number] };
+  messagesMissed: object;
   messageResult: { ref: number; error?: MessageFailure };
   handLowered: undefined;
   pong: { received?: number; resumed?: boolean } | undefined;

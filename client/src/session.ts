@@ -111,7 +111,6 @@ export class Session<P, T> {
   start(): void {
     cancelLeaveReport(this.options.token);
     addEventListener("online", this.networkReturned);
-    this.endpoint.messageCursor.start();
     this.endpoint.resumes = this.options.reconnect.maxAttempts !== 0;
     this.dialer.dial(0);
     this.setState("connecting", "Connecting…");

@@ -97,6 +97,13 @@ export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<T
   readonly error?: FjordError;
 }
 
+/** Which messages a client has received. It can be stored as JSON. */
+export interface SavedMessageCursor {
+  since: number;
+  heard: number;
+  last: [stream: number, number: number][];
+}
+
 export interface ReceivedMessage {
   message: unknown;
   /** The sender's peer id; undefined for your backend. */

@@ -319,7 +319,9 @@ test("each kind of rejoin names the messages that have arrived", async (t) => {
   for (const { fjordMessages } of server.joins.slice(1)) {
     assert.deepEqual(fjordMessages.last, [[7, 2]]);
     assert.ok(fjordMessages.sinceMs > 2000);
+    assert.ok(fjordMessages.awayMs <= fjordMessages.sinceMs);
   }
+  assert.equal(server.joins[0].fjordMessages.awayMs, undefined);
 });
 
 test("an encrypted track is reported, and not added", async (t) => {

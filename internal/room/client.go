@@ -28,6 +28,9 @@ type Client struct {
 	// Addr is where the client's signaling comes from; zero: unknown. The client can forge it, so it only
 	// chooses the media addresses that the client gets.
 	Addr netip.Addr
+	// Entered is when its peer first connected, on any node. A media node sets it, because its part of
+	// the room does not know. It is not sent to other nodes.
+	Entered time.Time
 }
 
 // NeededDialect is the one that a node must advertise in order to take the client. It is empty for

@@ -2,6 +2,7 @@ package roomactor
 
 import (
 	"net/netip"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/room"
@@ -52,6 +53,8 @@ type MediaPeerOptions struct {
 	Dialect string
 	// ClientAddr is Client.Addr.
 	ClientAddr netip.Addr
+	// Entered is that of sfu.PeerOptions.
+	Entered time.Time
 	// AgentRate is the sample rate of an agent, and 0 for other peers.
 	AgentRate int
 	// Former are the tracks that the peer had on its previous media node.

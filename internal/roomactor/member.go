@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/room"
@@ -47,6 +49,8 @@ type member struct {
 	metadata  any       // from the backend
 	pid       actor.PID // set by the room before anybody else sees the member
 
+	entered atomic.Pointer[time.Time] // see roomrecord.Peer.EnteredAt; never nil
+
 	mu         sync.Mutex
 	ended      bool
 	joins      int // that have found the member, and have not returned
@@ -58,7 +62,9 @@ type member struct {
 
 func newMember(room *entry, p *roomrecord.Peer) *member {
 	cfg := p.Config()
-	return &member{room: room, id: p.ID, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata}
+	m := &member{room: room, id: p.ID, simulcast: cfg.EnableSimulcast, agentRate: cfg.SampleRate, metadata: cfg.Metadata}
+	m.entered.Store(new(p.EnteredAt()))
+	return m
 }
 
 // rulesOf is what a peer's media obey.

@@ -122,7 +122,10 @@ func (p *peerActor) join(req *actor.Request, m joinPeer) error {
 	client := room.ClientOf(m.sink)
 	options := MediaPeerOptions{
 		ID: p.member.id, Simulcast: p.member.simulcast, Metadata: p.member.metadata, AgentRate: p.member.agentRate,
-		Dialect: client.Dialect, OneOffer: client.OneOffer, local: client.Local, ClientAddr: client.Addr,
+		Dialect: client.Dialect, OneOffer: client.OneOffer, local: client.Local, ClientAddr: client.Addr, Entered: client.Entered,
+	}
+	if options.Entered.IsZero() {
+		options.Entered = *p.member.entered.Load()
 	}
 	options.addMigration(m.sink)
 	peer, err := media.AddPeer(options)

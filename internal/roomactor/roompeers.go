@@ -62,6 +62,7 @@ func (r *roomActor) updateMembers(e *roomrecord.Edit) (gone []departed, err erro
 		case visible:
 			if m := r.members.byID[id]; m != nil {
 				m.setRules(rulesOf(&p.Peer, r.record.Attributes()))
+				m.entered.Store(new(p.EnteredAt()))
 			}
 			r.members.put(p.Added, p.Snapshot())
 		case shown:

@@ -50,7 +50,7 @@ func (r sfuRoom) AddPeer(o MediaPeerOptions) (MediaPeer, error) {
 	}
 	options := sfu.PeerOptions{ID: o.ID, Simulcast: o.Simulcast, Metadata: o.Metadata, Standbys: o.Standbys, Arriving: o.Arriving}
 	options.Dialect = o.Dialect
-	options.ClientAddr = o.ClientAddr
+	options.ClientAddr, options.Entered = o.ClientAddr, o.Entered
 	options.Checkpoints, options.Checkpoint = o.Checkpoints, o.Checkpoint
 	for _, t := range o.Former {
 		options.Former = append(options.Former, sfu.TrackInfo{ID: t.ID, Kind: sfu.Kind(t.Type), Metadata: t.Metadata, MutedBy: sfu.MutedBy(t.MutedBy)})

@@ -204,9 +204,14 @@ type MessageReceived struct {
 type MessageCursor struct {
 	// SinceMs is for how long the client has kept the cursor.
 	SinceMs uint32 `json:"sinceMs"`
+	// AwayMs is for how long the client has heard nothing of the room. It is nil at its first join.
+	AwayMs *uint32 `json:"awayMs,omitempty"`
 	// Last has the last MessageReceived.Position of each stream.
 	Last [][2]uint64 `json:"last"`
 }
+
+// MessagesMissed tells a client that returns that it may not get all messages of its absence.
+type MessagesMissed struct{}
 
 // MessageResult answers SendMessage.
 type MessageResult struct {
@@ -230,4 +235,5 @@ func (PlayoutDelay) name() (string, bool)    { return "playoutDelay", false }
 func (LayersWanted) name() (string, bool)    { return "layersWanted", false }
 func (AudioRedundancy) name() (string, bool) { return "audioRedundancy", false }
 func (MessageReceived) name() (string, bool) { return "message", false }
+func (MessagesMissed) name() (string, bool)  { return "messagesMissed", false }
 func (MessageResult) name() (string, bool)   { return "messageResult", false }

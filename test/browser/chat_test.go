@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -80,4 +81,30 @@ func TestChatOfTheCallPage(t *testing.T) {
 	ana.says("#confirm-question", "Ben")
 	ana.run(`document.querySelector("#confirm-action").click()`)
 	ben.says("#trouble", "removed")
+}
+
+//fjord:soak a further test of the call page
+func TestChatThroughAReload(t *testing.T) {
+	overlap(t, light)
+	node := callNode(t)
+	room, link := callLink(t, node, "", `{"chat":true}`)
+	ana := &visitor{openDashboard(t, link), "Ana"}
+	ana.joinChat()
+	ana.write("earlier")
+	ana.hasChat("earlier")
+
+	ben := ana.visit("Ben", link, 1280, 800)
+	ben.joinChat()
+	ana.write("seen")
+	ben.hasChat("seen")
+	(&meeting{t: t, node: node, room: room}).moderate(http.MethodPost, "/message", `{"message":"without an id"}`)
+	ben.hasChat("seen", "without an id")
+
+	ben.do("reload", map[string]any{}, nil)
+	ana.until("Ben has left", "!"+tile("Ben"))
+	ana.write("missed")
+	ana.hasChat("earlier", "seen", "without an id", "missed")
+	ben.joinChat()
+	ana.write("later")
+	ben.hasChat("seen", "without an id", "missed", "later")
 }

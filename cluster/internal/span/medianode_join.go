@@ -131,8 +131,10 @@ func (s *mediaNode) connect(ctx context.Context, p *part, record replica.Peer, c
 	if err != nil {
 		return nil, err
 	}
-	if was := record.Presence; was.Connected && was.Since != 0 {
-		s.opts.Relay.ExpectReturn(string(p.id), record.ID, time.UnixMilli(was.Since), was.Seat != s.opts.Self || was.Interrupted)
+	was := record.Presence
+	stayedHere := was.Connected && was.Seat == s.opts.Self && !was.Interrupted
+	if !c.client.Entered.IsZero() && !stayedHere {
+		s.opts.Relay.FetchMessages(string(p.id))
 	}
 	return s.opts.Local.Join(ctx, p.id, record.ID, c)
 }
@@ -149,7 +151,7 @@ func (s *mediaNode) prepare(ctx context.Context, p *part, peer string) error {
 
 func (s *mediaNode) newConnection(j joining, record replica.Peer, sink room.PeerSink) *connection {
 	c := &connection{PeerSink: sink, client: room.ClientOf(sink), generation: j.Generation, evicts: j.Evicts, openedAt: time.Now(), former: record.Presence.TrackSnapshots()}
-	c.region = cmp.Or(j.Region, record.Region.Value)
+	c.region, c.client.Entered = cmp.Or(j.Region, record.Region.Value), record.EnteredAt()
 	if r, ok := sink.(*remoteSocket); ok && j.Switches && !j.Agent {
 		c.switchable, c.checkpoint, c.ownTurn = r, j.Checkpoint, s.opts.Relay.TurnServers()
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/room"
@@ -14,7 +13,7 @@ import (
 // messenger is the part of *sfu.Relay that keeps messages for peers that change their media node.
 type messenger interface {
 	Send(room, to string, message json.RawMessage) (confirmed <-chan bool)
-	ExpectReturn(room, peer string, since time.Time, fetch bool)
+	FetchMessages(room string)
 	NodesLackingPackets() []string
 }
 

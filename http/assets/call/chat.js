@@ -7,7 +7,7 @@ import { withLinks } from "./links.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { FjordError } from "./fjord.js";
-import { call } from "./session.js";
+import { call, messageCursor } from "./session.js";
 import { tabStorage } from "./storage.js";
 
 /**
@@ -98,6 +98,10 @@ function receive({ from, message, private: onlyToUs }) {
   if (byId("chat").hidden) showHint(`Message from ${sender}: ${[...text].length > 80 ? `${[...text].slice(0, 80).join("")}…` : text}`);
 }
 
+function markGap() {
+  if (lines.at(-1)?.details.className !== "gap") add("", "Some messages may be missing here.", { at: Date.now(), className: "gap" });
+}
+
 /** @param {Line} line */
 function settle(line, remark = "") {
   Object.assign(line.details, { pending: false, remark });
@@ -164,19 +168,21 @@ export function drawChat() {
   if (unread) button.dataset.count = String(unread);
   else delete button.dataset.count;
   byId("chat-form").hidden = !allowed;
-  const idle = log.children.length ? "" : "Only those who are in the call now see your messages.";
+  const idle = log.children.length ? "" : "Those who join later do not see your messages.";
   setText(byId("chat-note"), allowed ? failure || idle : "Your link does not allow sending messages.");
 }
 
 export function startChat() {
-  for (const [sender, text, details] of JSON.parse(tabStorage.get(chatKey) ?? "[]")) add(sender, text, details);
+  const stored = JSON.parse(tabStorage.get(chatKey) ?? "[]"); // release 0.8.0 stored only the list
+  for (const [sender, text, details] of stored.messages ?? stored) add(sender, text, details);
   addEventListener("pagehide", () => {
-    const kept = lines.map(({ sender, text, details }) => [sender, text, details]);
-    tabStorage.set(chatKey, kept.length ? JSON.stringify(kept) : null);
+    const messages = lines.map(({ sender, text, details }) => [sender, text, details]);
+    const cursor = messageCursor();
+    tabStorage.set(chatKey, messages.length || cursor ? JSON.stringify({ messages, cursor }) : null);
   });
 
   startFollowing();
-  call.on("message", receive);
+  call.on("message", receive).on("messagesMissed", markGap);
   byId("chat-form").onsubmit = (event) => {
     event.preventDefault();
     send();

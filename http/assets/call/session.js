@@ -1,8 +1,9 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
-import { credentials, forgetPeer, newCredentials, personal } from "./invitation.js";
+import { chatKey, credentials, forgetPeer, newCredentials, personal } from "./invitation.js";
 import { followWebsocket } from "./node.js";
+import { tabStorage } from "./storage.js";
 
 /** @type {unknown} Why the server has issued no new token. */
 let refusal;
@@ -33,12 +34,15 @@ followWebsocket(call);
 /** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };
 
+/** The chat stores it with its messages, so a reload neither loses nor repeats one. */
+export const messageCursor = () => call.getMessageCursor() ?? JSON.parse(tabStorage.get(chatKey) ?? "null")?.cursor;
+
 /** @param {string} name */
 export async function join(name) {
   refusal = undefined;
   Object.assign(self, { name, hand: undefined, connection: undefined });
   const { url, token } = await credentials(name);
-  await call.join(url, token, { ...self }, { keepDevices: true }).catch((error) => Promise.reject(refusal ?? error));
+  await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() }).catch((error) => Promise.reject(refusal ?? error));
 }
 
 /** Why the call has ended; undefined if this participant has left. */

@@ -22,6 +22,7 @@ type Peer struct {
 
 	Session        Register[admit.Session] `json:",omitzero"`
 	DisconnectedAt int64                   `json:",omitzero"` // in Unix milliseconds, by the owner's clock
+	Entered        Register[int64]         `json:",omitzero"` // in Unix milliseconds; see EnteredAt. New in entered-1.
 
 	Region        Register[string] `json:",omitzero"` // named by the backend
 	Options       *PeerOptions     `json:",omitzero"`
@@ -64,12 +65,12 @@ func (p *Peer) Merge(o Peer) bool {
 	}
 	identity, options := p.mergeIdentity(o), p.mergeOptions(o)
 	session := p.mergeSession(o)
-	region := p.Region.merge(o.Region)
+	region, entered := p.Region.merge(o.Region), p.Entered.merge(o.Entered)
 	keyed := o.Keyed && !p.Keyed
 	p.Keyed = p.Keyed || o.Keyed
 	hand := o.HandLowered > p.HandLowered
 	p.HandLowered = max(p.HandLowered, o.HandLowered)
-	return hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
+	return entered || hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
 }
 
 // Visible is false for a tombstone.

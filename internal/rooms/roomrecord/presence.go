@@ -36,11 +36,31 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 	if p.Presence.Connected && p.Expired.Value {
 		p.Expired = write(e, false)
 	}
+	if p.Presence.Connected && !p.hasEntered() {
+		p.Entered = write(e, p.Presence.Since)
+	}
 	if p.Presence.Connected && h.Purged.Value && !e.Auxiliary(&p) {
 		h.Purged = write(e, false)
 	}
 	e.commit(h, p)
 	e.noteOccupation(&p)
+}
+
+// hasEntered is false again for a peer that was gone and has got its record back. It may have waited
+// for a host since, or come for another meeting.
+func (p *Peer) hasEntered() bool {
+	return p.Entered.Value != 0 && p.Entered.At.Compare(p.Expired.At) > 0 && p.Entered.At.Compare(p.Removed.At) > 0
+}
+
+// EnteredAt is when the peer first connected, or zero. The room's earlier messages are not for it.
+func (p *Peer) EnteredAt() time.Time {
+	switch {
+	case p.hasEntered():
+		return time.UnixMilli(p.Entered.Value)
+	case p.Presence.Connected && p.Presence.Since != 0: // the owner has not written it down
+		return time.UnixMilli(p.Presence.Since)
+	}
+	return time.Time{}
 }
 
 // Next is the presence of a new connection, whose generation is the Stamp of when its websocket came.

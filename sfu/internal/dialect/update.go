@@ -131,6 +131,9 @@ type Message struct {
 	Cache    *Cache
 }
 
+// MessagesMissed says that the client may not get all messages of the absence that Join.Messages names.
+type MessagesMissed struct{}
+
 // RosterBatch is shared by all clients of a room that have a pool.
 type RosterBatch struct {
 	Changed []*Entry
@@ -158,6 +161,7 @@ func (TrackMuted) update()         {}
 func (PermissionsChanged) update() {}
 func (Publications) update()       {}
 func (HandLowered) update()        {}
+func (MessagesMissed) update()     {}
 func (Message) update()            {}
 func (*RosterBatch) update()       {}
 func (RosterEntries) update()      {}

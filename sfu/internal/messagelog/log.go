@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Retention exceeds the time for which a peer without a connection counts as connected.
-	Retention = time.Minute
+	// Retention covers an absence of two minutes, and the time to notice it and to join again.
+	Retention = 3 * time.Minute
 	// maxRoomBytes lets a whole log fit into the send queue of a websocket.
 	maxRoomBytes = 3 << 20
 	// Above maxNodeBytes, each room keeps only minRoomBytes.

@@ -1,8 +1,7 @@
-// Package messagestore keeps the recent messages of a node's rooms, and the peers that may still ask for them.
+// Package messagestore keeps the recent messages of a node's rooms.
 package messagestore
 
 import (
-	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,21 +21,13 @@ type Relay interface {
 
 // Store gives the engine's message log a lock and a clock.
 type Store struct {
-	// AbsenceLimit is how long a peer may take to join again.
-	AbsenceLimit time.Duration
-
 	relay atomic.Pointer[Relay] // nil: rooms do not span
 
-	mu        sync.Mutex
-	log       *messagelog.Log
-	returning map[sender]returningPeer
-	ticking   bool
+	mu      sync.Mutex
+	log     *messagelog.Log
+	began   time.Time // when the log was created
+	ticking bool
 }
-
-type sender struct{ room, peer string }
-
-// returningPeer counts as connected, and is about to join again.
-type returningPeer struct{ connectedAt, notedAt time.Time }
 
 // SetRelay is for a node whose rooms span.
 func (s *Store) SetRelay(r Relay) { s.relay.Store(&r) }
@@ -56,7 +47,7 @@ func (s *Store) Read(fn func(*messagelog.Log)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.log == nil {
-		s.log, s.returning = messagelog.New(random.ID), map[sender]returningPeer{}
+		s.log, s.began = messagelog.New(random.ID), time.Now()
 	}
 	fn(s.log)
 }
@@ -64,8 +55,8 @@ func (s *Store) Read(fn func(*messagelog.Log)) {
 func (s *Store) tick() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.returning, func(_ sender, p returningPeer) bool { return time.Since(p.notedAt) > 2*s.AbsenceLimit })
-	if s.ticking = s.log.Tick(time.Now()) || len(s.returning) > 0; s.ticking {
+	s.ticking = s.log.Tick(time.Now())
+	if s.ticking {
 		run.Timer(messagelog.RetryPeriod, run.EndNode, s.tick)
 	}
 	if relay := s.relay.Load(); relay != nil {
@@ -83,24 +74,11 @@ func (s *Store) Accept(room string, m messagelog.Entry, awaited func(messagelog.
 	return e, ok
 }
 
-// ExpectReturn entitles a peer's next session to the messages since connectedAt.
-func (s *Store) ExpectReturn(room, peer string, connectedAt time.Time) {
-	s.With(func(*messagelog.Log) {
-		if p, noted := s.returning[sender{room, peer}]; noted && p.connectedAt.Before(connectedAt) {
-			connectedAt = p.connectedAt
-		}
-		s.returning[sender{room, peer}] = returningPeer{connectedAt: connectedAt, notedAt: time.Now()}
+// Covers reports whether the log has existed since a time, and has dropped no message of a room from then on.
+func (s *Store) Covers(room string, since time.Time) (covers bool) {
+	s.Read(func(l *messagelog.Log) {
+		_, complete := l.Since(room, since)
+		covers = complete && !since.Before(s.began) && time.Since(since) <= messagelog.Retention
 	})
-}
-
-// TakeReturn returns the earlier of a time and that of ExpectReturn.
-func (s *Store) TakeReturn(room, peer string, connectedAt time.Time) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p, returns := s.returning[sender{room, peer}]
-	delete(s.returning, sender{room, peer})
-	if returns && p.connectedAt.Before(connectedAt) {
-		return p.connectedAt
-	}
-	return connectedAt
+	return covers
 }
