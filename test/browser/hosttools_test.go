@@ -34,6 +34,12 @@ func TestHostPanel(t *testing.T) {
 	ana.do("evaluate", map[string]any{"code": `void document.querySelector("#host-locked").scrollIntoView()`}, nil)
 	ben := ana.onPhone(name, url)
 	ben.says("#lobby-room", "You are a viewer")
+	ben.do("fill", map[string]any{"selector": "#name", "text": "Mistyped"}, nil)
+	ben.click("Join")
+	ana.says("#waiting-list", "Mistyped")
+	ben.click("Stop waiting")
+	ana.until("the guest who gave up is unlisted", `!document.querySelector("#waiting-list").textContent.includes("Mistyped")`)
+
 	ben.do("fill", map[string]any{"selector": "#name", "text": name}, nil)
 	ben.click("Join")
 	ben.says("#trouble", "Waiting for the host")

@@ -180,6 +180,13 @@ export function forgetPeer() {
   if (ownPeer()) keep({ peer: undefined });
 }
 
+/** The token has the guest's name, so the next attempt gets a new one. */
+export function stopWaiting() {
+  if (personal) return;
+  request("stop_waiting").catch(() => {}); // the list then drops the guest after a while
+  forgetPeer();
+}
+
 /** @param {string} peerId */
 export const removePeer = (peerId) => request(`peer/${encodeURIComponent(peerId)}/remove`);
 

@@ -4,7 +4,7 @@ import { drawDeviceButtons, isOn, mirrorsCamera, restoreDevices, turn } from "./
 import { onPress } from "./dom.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName } from "./invitation.js";
+import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName, stopWaiting } from "./invitation.js";
 import { call, hasWebRTC, join, self } from "./session.js";
 import { browserStorage } from "./storage.js";
 
@@ -90,7 +90,10 @@ export function startLobby(joined) {
   }
   call.attach(call.camera, preview);
   onPress(byId("forget-host"), forgetHostLink);
-  byId("stop-waiting").onclick = () => call.disconnect({ keepDevices: true });
+  byId("stop-waiting").onclick = () => {
+    call.disconnect({ keepDevices: true });
+    stopWaiting();
+  };
   if (usesDevices()) restoreDevices();
   setInterval(refreshLobby, INFO_PERIOD_MS);
 }
