@@ -86,13 +86,10 @@ func (s *Seat) Restore(state any) bool {
 // Overlapping reports whether the previous run continues until TakeOver.
 func (s *Seat) Overlapping() bool { return s.options.Predecessor != nil }
 
-// CutOff reports, after TakeOver, whether the previous run has not answered. What that has recorded is then unknown.
-func (s *Seat) CutOff() bool { return s.continuity.cutOff }
-
 // TakeOver suspends the previous run if it continues, and waits for its last state, for a few
 // seconds at most. It reports whether that run was suspended in order. If not, it has crashed or is
-// cut off by a network partition, and may have done more than it saved.
-func (s *Seat) TakeOver() (orderly bool) {
+// cut off by a network partition, and may have done more than it saved. cutOff says that it was asked, and has not answered.
+func (s *Seat) TakeOver() (orderly, cutOff bool) {
 	c := &s.continuity
 	c.takeOver.Do(func() {
 		if !s.Overlapping() {
@@ -118,7 +115,7 @@ func (s *Seat) TakeOver() (orderly bool) {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.previous.Final
+	return c.previous.Final, c.cutOff
 }
 
 // Suspend declares that the end of this run is not the end of the component.

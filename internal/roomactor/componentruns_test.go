@@ -17,7 +17,8 @@ type counter struct {
 }
 
 func (c counter) Run(ctx context.Context, s *component.Seat, _ component.Options) error {
-	n, orderly := 0, s.TakeOver()
+	n := 0
+	orderly, _ := s.TakeOver()
 	s.Restore(&n)
 	s.Save(n + 1)
 	c.reports <- fmt.Sprint(n, orderly, s.OriginIDs())

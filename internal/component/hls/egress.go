@@ -133,7 +133,7 @@ func (k Kind) runEgress(ctx context.Context, s *component.Seat, o component.Opti
 		<-preparing.Done()
 	}
 
-	orderly := s.TakeOver()
+	orderly, _ := s.TakeOver()
 	if ctx.Err() != nil && s.Suspended() { // the state stays that of the previous run
 		return nil
 	}

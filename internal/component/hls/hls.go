@@ -110,7 +110,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 // publish serves and stores the chunks, until the muxer has ended.
 func (k Kind) publish(ctx context.Context, out *output, o component.Options, chunks *gate, muxed <-chan error) (err error) {
 	s := out.seat
-	orderly := s.TakeOver()
+	orderly, _ := s.TakeOver()
 	a, err := out.open()
 	if err != nil {
 		return err

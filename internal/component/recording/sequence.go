@@ -95,8 +95,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 // takeOver ends the run on the previous node.
 func (q *sequence) takeOver() ending {
 	var last state
-	if !q.seat.TakeOver() || !q.seat.Restore(&last) {
-		return ending{cutOff: q.seat.CutOff()}
+	orderly, cutOff := q.seat.TakeOver()
+	if !orderly || !q.seat.Restore(&last) {
+		return ending{cutOff: cutOff}
 	}
 	q.update(func(s *state) { s.Parts, s.Stills = slices.Concat(last.Parts, s.Parts), last.Stills })
 	return last.Ending
