@@ -88,7 +88,9 @@ func TestEndRevokesNoLink(t *testing.T) {
 	for _, p := range d.Snapshot().Peers {
 		left = append(left, p.ID)
 	}
-	if slices.Sort(left); !slices.Equal(left, []string{"encoder", "next week"}) || !d.meeting.State.For(true).HasSession("host", d.now.UnixMicro()) || d.hasSession("guest") {
+	slices.Sort(left)
+	hostStays := d.meeting.State.For(true).HasSession("host", d.now.UnixMicro())
+	if !slices.Equal(left, []string{"encoder", "next week"}) || !hostStays || d.hasSession("guest") {
 		t.Errorf("peers %q and visitors %+v are left", left, d.meeting.State.Visitors)
 	}
 	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrDenied) {
