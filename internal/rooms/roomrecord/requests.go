@@ -135,11 +135,12 @@ func (e *Edit) expire(p Peer) {
 func (e *Edit) sessionAfter(p *Peer) admit.Meeting {
 	meeting, now := e.meeting.State, e.Now.UnixMicro()
 	visitor := admit.VisitorID(p.ID, p.Identity.Value.Subject)
+	isGuest := p.Invited && p.Identity.Value.Subject == ""
 
 	switch {
 	case p.Marked(admit.MarkHost) && p.hasConnected(): // closing its tab counts as leaving, and it returns for the recording
 		return meeting.KeepSession(p.ID, now)
-	case p.Invited && !p.wasInCall():
+	case isGuest && !p.wasInCall():
 		return meeting.EndSession(visitor, now)
 	case p.Marked(admit.MarkRevoked):
 		return meeting.KeepSession(p.ID, now)
