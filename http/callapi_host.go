@@ -115,6 +115,13 @@ func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
 	return a.Tokens.ReadInvitation(text, time.Now())
 }
 
+// guestToken reads the field token, and reports whether that is a valid one from /call/join.
+func (a *callAPI) guestToken(c *gin.Context) (token.Peer, bool) {
+	text, _ := paramsOf(c.Request).body["token"].(string)
+	peer, err := a.Tokens.Read(text, time.Now())
+	return peer, err == nil && peer.Guest != nil
+}
+
 // refuseLink responds with the reason why a request's link does not allow it.
 func (a *callAPI) refuseLink(c *gin.Context, err error) {
 	if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
@@ -144,9 +151,8 @@ func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	} else if !errors.Is(refusal, token.ErrExpired) {
 		return invited, room.Room{}, refusal
 	}
-	text, _ := paramsOf(c.Request).body["token"].(string)
-	peer, err := a.Tokens.Read(text, time.Now())
-	if err != nil || peer.Guest == nil {
+	peer, isGuest := a.guestToken(c)
+	if !isGuest {
 		return invited, room.Room{}, refusal
 	}
 	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}

@@ -69,7 +69,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 }
 
 // stopWaiting is POST /call/stop_waiting. The guest denies its own token, which takes it off the hosts' list.
-// A guest that is not waiting stays as it is.
+// A guest that is in the call stays there.
 func (a *callAPI) stopWaiting(c *gin.Context) {
 	invited, r, err := a.caller(c)
 	if err != nil {
@@ -77,9 +77,8 @@ func (a *callAPI) stopWaiting(c *gin.Context) {
 		return
 	}
 
-	text, _ := paramsOf(c.Request).body["token"].(string)
-	peer, err := a.Tokens.Read(text, time.Now())
-	if err != nil || peer.Guest == nil || peer.Room != invited.Room {
+	peer, isGuest := a.guestToken(c)
+	if !isGuest || peer.Room != invited.Room {
 		writeError(c.Writer, http.StatusBadRequest, "Send the field 'token' from the response to /call/join.")
 		return
 	}
