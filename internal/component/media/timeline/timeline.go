@@ -176,7 +176,7 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	if first && t.audio && p.Reported && p.Arrival-p.Sampled > int64(riseWindow) { // the track may begin with the end of a stall
 		t.doubtedUntil, t.offsetBefore = p.Arrival+int64(riseWindow), p.Sampled-position
 	}
-	if isNew := p.Arrival-t.opened < int64(doubtTime); isNew && p.Reported && p.Arrival-p.Sampled > int64(jump/2) {
+	if t.isNew(p.Arrival) && p.Reported && p.Arrival-p.Sampled > int64(jump/2) {
 		t.heldUpAt = p.Arrival // what a stall has kept may arrive in several bursts
 	}
 	if first {
@@ -196,6 +196,9 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	t.steer(first, elapsed)
 	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp(t.arrival)
 }
+
+// isNew reports whether the place that the first packets have given the track is still in doubt.
+func (t *Track) isNew(arrival int64) bool { return arrival-t.opened < int64(doubtTime) }
 
 // doubt precedes a large rise of the offset. Its cause may have been a stall, which also holds back sender reports.
 func (t *Track) doubt() {
@@ -279,7 +282,7 @@ func (t *Track) steer(first bool, elapsed int64) {
 	// If the newest packets of a stall are lost, only the next one shows the true delay, however late it follows.
 	endsStall := t.heldUpAt != 0 && t.mayCatchUp(t.arrival-elapsed)
 	// Without sender reports, only a later frame shows that the first ones were old, and a slow camera takes its time.
-	beganLate := !t.audio && t.arrival-t.opened < int64(doubtTime) && t.offset-goal > int64(videoStep)
+	beganLate := !t.audio && t.isNew(t.arrival) && t.offset-goal > int64(videoStep)
 
 	switch {
 	case first && follows:
