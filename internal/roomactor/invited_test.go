@@ -78,7 +78,8 @@ func TestInvitedPeerTimer(t *testing.T) {
 		{nil, false, nil}, {ptr(5), false, ptr(5)}, {ptr(500), false, ptr(500)},
 		{nil, true, ptr(room.InvitedTimeout)}, {ptr(5), true, ptr(5)}, {ptr(500), true, ptr(room.InvitedTimeout)},
 	} {
-		if got := room.AwayLimit(room.Config{PeerDisconnectedTimeout: c.room}, c.invited, false); (got == nil) != (c.want == nil) || got != nil && *got != *c.want {
+		got := room.AwayLimit(room.Config{PeerDisconnectedTimeout: c.room}, c.invited, false)
+		if (got == nil) != (c.want == nil) || (got != nil && *got != *c.want) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
