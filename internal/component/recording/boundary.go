@@ -21,7 +21,7 @@ import (
 const (
 	minOverlap = 500 * time.Millisecond // covers the difference between the nodes' latencies
 	maxOverlap = component.MaxOverlap - 500*time.Millisecond
-	// maxLinger is how long a part that ends waits for keyframes.
+	// maxLinger is how long a part that ends waits for keyframes and retransmissions.
 	maxLinger = 900 * time.Millisecond
 	// markWait is how long a track waits for its mark, which may need a retransmission.
 	markWait = 1200 * time.Millisecond
@@ -58,6 +58,7 @@ type boundary struct {
 	overdue  atomic.Bool            // markWait has passed since
 	// begin and end limit the composed file; 0: not known.
 	begin, end atomic.Int64
+	lingered   atomic.Bool // the part waits for no track any more
 
 	mu    sync.Mutex
 	gates []*gate
@@ -111,9 +112,19 @@ func (b *boundary) all() []*gate {
 	return slices.Clone(b.gates)
 }
 
-// lingers reports whether the gate is of a video that arrives and has not reached its keyframe.
+// lingers reports whether the gate is of a track that arrives and has not reached the end of the part:
+// for a video, the next keyframe. Audio may wait behind a packet that is being retransmitted. To write
+// it without that packet would make the next part skip the packet too.
 func (g *gate) lingers() bool {
-	return g.video && !g.closed.Load() && g.at.Load() > g.boundary.end.Load()-int64(markWait)
+	arrives := g.at.Load() > g.boundary.end.Load()-int64(markWait)
+	return arrives && !g.closed.Load() && !g.boundary.lingered.Load()
+}
+
+// awaitsVideo reports whether the gate is of audio whose video lingers. It ends with that, so that
+// neither part's file is padded with silence.
+func (g *gate) awaitsVideo() bool {
+	isItsVideo := func(o *gate) bool { return o.video && o.origin == g.origin && o.lingers() }
+	return !g.video && slices.ContainsFunc(g.boundary.all(), isItsVideo)
 }
 
 // pass takes the next unit. It reports whether the part waits for a keyframe of the track.
@@ -129,8 +140,7 @@ func (g *gate) pass(u unit) (keyFrameDue bool, err error) {
 	ends := g.boundary.end.Load() != 0 && !g.closed.Load()
 	// What precedes the end may be in no other part: the next one stops waiting for a track after maxOverlap.
 	shared := u.at >= g.boundary.end.Load()
-	// Audio ends with its video, so that neither part's file is padded with silence.
-	if ends && shared && u.key && (g.video || !slices.ContainsFunc(g.boundary.all(), func(o *gate) bool { return o.origin == g.origin && o.lingers() })) {
+	if ends && shared && u.key && !g.awaitsVideo() {
 		g.closed.Store(true)
 	}
 	if g.closed.Load() {
@@ -239,8 +249,10 @@ func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious fu
 }
 
 // linger returns when the tracks and the composed file have reached the end of the part.
-func (b *boundary) linger(ctx context.Context, composed func() bool) {
-	b.end.Store(b.seat.Now())
+func (b *boundary) linger(ctx context.Context, end int64, composed func() bool) {
+	b.end.Store(end)
+	defer b.lingered.Store(true)
+
 	began := time.Now()
 	await(ctx, roommix.FileDelay, func() bool {
 		return composed() && (time.Since(began) >= maxLinger || !slices.ContainsFunc(b.all(), (*gate).lingers))

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -144,4 +145,44 @@ func TestPartWritesWhatPrecedesItsEnd(t *testing.T) {
 	if before := time.Duration(end - newest); before != time.Duration(frame) {
 		t.Errorf("the part's audio stops %v before its end", before)
 	}
+}
+
+// The packet of 100 ms before the end is lost. Its retransmission releases those behind it.
+func TestPartWaitsForARetransmissionBeforeItsEnd(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	synctest.Test(t, func(t *testing.T) {
+		g, written := &gate{boundary: &boundary{}}, 0
+		g.boundary.gates = []*gate{g}
+		pass := func(from, to int64) {
+			for at := from; at < to; at += frame {
+				_, _ = g.pass(unit{at: at, write: func(int64) error { written++; return nil }})
+			}
+		}
+		pass(end-10*frame, end-5*frame)
+
+		began, repair := time.Now(), 155*time.Millisecond
+		time.AfterFunc(repair, func() { pass(end-5*frame, end+5*frame) })
+		g.boundary.linger(t.Context(), end, func() bool { return true })
+
+		if waited := time.Since(began); written != 10 || waited > repair+10*time.Millisecond {
+			t.Errorf("the part ends after %v with %d of 10 packets", waited, written)
+		}
+	})
+}
+
+// Once a part has given up on a keyframe, its audio is flushed past packets that the next part may still get.
+func TestAudioDoesNotOutlastTheWaitForAKeyframe(t *testing.T) {
+	const end = int64(time.Minute)
+	synctest.Test(t, func(t *testing.T) {
+		b := &boundary{}
+		audio, video := &gate{boundary: b}, &gate{boundary: b, video: true}
+		b.gates = []*gate{audio, video}
+		video.at.Store(end)
+		b.linger(t.Context(), end, func() bool { return true })
+
+		_, _ = audio.pass(unit{at: end + int64(maxLinger), write: func(int64) error {
+			t.Error("audio from after the end is written")
+			return nil
+		}})
+	})
 }

@@ -215,7 +215,7 @@ func (r *recording) record(stop context.Context) {
 			// The mix is behind the room's clock, so without lingering a meeting file would lack its last words.
 			if <-followed; (r.continues() || r.sequence.options.Is("meetingFile")) && r.hasTakenOver() {
 				justEnded := r.seat.Selector != nil && recorded // it ends right after its last track
-				r.boundary.linger(ctx, func() bool { return (len(tracks) == 0 && !justEnded) || file.complete() })
+				r.boundary.linger(ctx, r.seat.Now(), func() bool { return (len(tracks) == 0 && !justEnded) || file.complete() })
 			}
 			return
 		case <-gaveUp:
