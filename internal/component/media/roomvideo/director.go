@@ -321,7 +321,7 @@ func (d *director) showTiles(tracks, published []*sfu.Track, now int64, problems
 		}
 		status, screen, silent := s.tile.status(), t.Screen(), now-s.heard >= int64(tileQuiet)
 		if status.fault != nil {
-			problems[t.Owner()+" "+t.ID()] = fmt.Errorf("the decoder for the video of %s was restarted: %w", t.Owner(), status.fault)
+			problems[component.TrackKey(t)] = fmt.Errorf("the decoder for the video of %s was restarted: %w", t.Owner(), status.fault)
 		} else if silent && !status.hasFrame {
 			leftOut(problems, t, errNoKeyFrame)
 		}
@@ -407,7 +407,7 @@ func (d *director) showBlack(now int64) {
 }
 
 func leftOut(problems map[string]error, t *sfu.Track, cause error) {
-	problems[t.Owner()+" "+t.ID()] = fmt.Errorf("video of %s is left out: %w", t.Owner(), cause)
+	problems[component.TrackKey(t)] = fmt.Errorf("video of %s is left out: %w", t.Owner(), cause)
 }
 
 // report shows the problems, and clears all others that it has shown.

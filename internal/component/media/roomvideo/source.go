@@ -50,7 +50,7 @@ func (d *director) followMoves(tracks []*sfu.Track) []*sfu.Track {
 			moving = append(moving, s.track)
 		}
 	}
-	slices.SortFunc(moving, func(a, b *sfu.Track) int { return cmp.Compare(a.Owner()+a.ID(), b.Owner()+b.ID()) })
+	slices.SortFunc(moving, func(a, b *sfu.Track) int { return cmp.Compare(component.TrackKey(a), component.TrackKey(b)) })
 	return append(tracks, moving...)
 }
 
