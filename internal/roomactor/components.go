@@ -10,6 +10,21 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
+type recheckKey struct{}
+
+// WithRecheck makes AddComponent call recheck just before it adds a component, and fail with its error.
+// The checks before that can take seconds, as that of a bucket does.
+func WithRecheck(ctx context.Context, recheck func() error) context.Context {
+	return context.WithValue(ctx, recheckKey{}, recheck)
+}
+
+func recheck(ctx context.Context) error {
+	if check, ok := ctx.Value(recheckKey{}).(func() error); ok {
+		return check()
+	}
+	return nil
+}
+
 // AddComponent implements room.Service.
 func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
 	r, err := l.Get(room.WithAttendingPeers(ctx), id)
@@ -27,6 +42,11 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 	if err != nil {
 		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
+	if err := recheck(ctx); err != nil {
+		cancel()
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
+	}
+
 	v, err := l.change(ctx, id, request)
 	if errors.Is(err, room.ErrNotStored) { // the client does not learn its id
 		_, _ = l.ask(context.WithoutCancel(ctx), id, deleteComponent{request.id}) // if it was added

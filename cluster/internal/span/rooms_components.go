@@ -7,6 +7,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/roomactor"
 )
 
 // withComponents is atHome for requests about components, which fail while those may still run on
@@ -32,8 +33,12 @@ func (s *Rooms) ComponentsReachable(id room.ID) error {
 
 // AddComponent implements room.Service.
 func (s *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (c room.Component, err error) {
+	stillOwns := func() error {
+		return cmp.Or(locked(s.shared, func() error { return s.media.checkOwner(id) }), s.ComponentsReachable(id))
+	}
+
 	err = s.withComponents(ctx, id, func(p *part) (err error) {
-		if c, err = s.opts.Local.AddComponent(ctx, id, cfg); err == nil {
+		if c, err = s.opts.Local.AddComponent(roomactor.WithRecheck(ctx, stillOwns), id, cfg); err == nil {
 			p.components.add(c.ID, cfg)
 			p.components.edited = true
 		}
@@ -44,8 +49,20 @@ func (s *Rooms) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 	}
 	if err = s.writer.confirmRoom(ctx, id); err != nil { // the client does not learn its id
 		_ = s.deleteComponent(context.WithoutCancel(ctx), id, c.ID) // if it still runs
+		return c, err
 	}
-	return c, err
+	return c, s.checkListed(id, c.ID)
+}
+
+// checkListed fails if the room has gone to another node without a new component, which this node then ends.
+// A node that was paused learns of that only after the component has begun.
+func (s *Rooms) checkListed(id room.ID, component string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.replica.Duties(id).Components.Has(component) {
+		return nil
+	}
+	return s.media.checkOwner(id) // at the owner, it has finished by itself
 }
 
 // DeleteComponent implements room.Service.
