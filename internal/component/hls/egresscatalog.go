@@ -99,6 +99,8 @@ func (c *catalog) takeNumber() int {
 
 // add appends a segment of this run, at its time. c.mu is held.
 func (c *catalog) add(e entry) {
+	from, until := e.from(), e.until()
+
 	isUsual := len(c.list) == 0 || (e.isCutAfter(c.list[len(c.list)-1]) && e.begun < c.list.end()+c.duration().Milliseconds())
 	if !isUsual {
 		if e.overlaps(c.list[len(c.list)-1]) {
@@ -107,10 +109,10 @@ func (c *catalog) add(e entry) {
 			return
 		}
 
-		c.list = append(c.list, c.fillers(c.list.end(), e.begun)...)
+		c.list = append(c.list, c.fillers(c.list.last(), e)...)
 		e = e.movedTo(c.list.end())
 	}
-	c.list = append(c.list, c.list.rounded(e, c.duration()))
+	c.list = append(c.list, c.list.rounded(e, c.duration()).stamped(from, until))
 }
 
 // listed also returns how many entries precede them that the playlists lack. c.mu is held.

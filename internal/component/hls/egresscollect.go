@@ -106,7 +106,7 @@ func (e *egress) addLate(s entry, from manifest) {
 		e.state.Zero, e.state.Timed = from.Zero, from.Timed
 	}
 
-	if isNext := len(e.list) == 0 || s.begun > e.list.end()-leastGap; isNext && !e.hasBegun {
+	if isNext := len(e.list) == 0 || !s.collides(e.list.last()); isNext && !e.hasBegun {
 		e.list = append(e.list, s)
 	} else {
 		s.skipped = true
@@ -130,7 +130,7 @@ func (e *egress) adopt(line entries, theirs egressState) {
 		switch {
 		case known[s.number] == nil:
 		case !s.skipped && (len(e.list) == 0 || !s.overlaps(e.list[len(e.list)-1])):
-			e.list = append(append(e.list, e.fillers(e.list.end(), s.begun)...), s)
+			e.list = append(append(e.list, e.fillers(e.list.last(), s)...), s)
 		case !s.filler:
 			s.skipped = true
 			e.aside, e.collected = append(e.aside, s), append(e.collected, s.number)

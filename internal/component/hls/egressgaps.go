@@ -21,18 +21,26 @@ const fillerName = "filler.json"
 // mostNotes bounds the gaps that a result names one by one.
 const mostNotes = 3
 
-// fillers are new entries for a gap, if that is to be filled. c.mu is held.
-func (c *catalog) fillers(from, to int64) (list entries) {
+// fillers are new entries for the gap between two others, if that is to be filled. Their timestamps keep clear of
+// those of both. c.mu is held.
+func (c *catalog) fillers(previous, next entry) (list entries) {
+	from, to := previous.end(), next.begun
 	if from < c.state.Timed || to-from > longestGap {
 		return nil
 	}
 
 	for to-from >= leastGap {
-		e := entry{number: c.takeNumber(), begun: from, duration: c.duration().Milliseconds(), filler: true}
+		e := entry{begun: from, duration: c.duration().Milliseconds(), filler: true}
 		if to-e.end() < leastGap {
 			e.duration = to - from
 		}
-		list, from = append(list, e), e.end()
+		from = e.end()
+
+		e = e.stamped(max(e.begun, previous.until()), min(e.end(), next.from()))
+		if hasAudio := e.until()-e.from() >= audioOverhang.Milliseconds(); hasAudio {
+			e.number = c.takeNumber()
+			list = append(list, e)
+		}
 	}
 	return list
 }
@@ -48,9 +56,14 @@ func (e entry) movedTo(end int64) entry {
 // overlaps reports whether an entry begins before another run's has ended. Only a run's first segment, and
 // fillers, have timestamps that make room for the audio before them.
 func (e entry) overlaps(previous entry) bool {
+	areRecorded := !e.filler && !previous.filler
+	mayShareACut := areRecorded && e.number == previous.number+1 // which from and until round apart
+
 	switch {
-	case e.init == previous.init && !e.filler && !previous.filler:
+	case areRecorded && e.init == previous.init:
 		return false
+	case e.from() < previous.until() && !mayShareACut:
+		return true
 	case e.init == e.number || e.filler || previous.filler:
 		return e.begun <= previous.end()-leastGap
 	}
@@ -79,7 +92,7 @@ func (list entries) withFitting(candidates entries) (_, rest entries) {
 func (list entries) stretches() (all []entries) {
 	slices.SortStableFunc(list, func(a, b entry) int { return cmp.Compare(a.begun, b.begun) })
 	for _, e := range list {
-		i := slices.IndexFunc(all, func(s entries) bool { return e.movedTo(s.end()).begun == s.end() })
+		i := slices.IndexFunc(all, func(s entries) bool { return e.movedTo(s.end()).begun == s.end() && !e.overlaps(s.last()) })
 		if i < 0 {
 			all = append(all, entries{e})
 		} else {
@@ -103,7 +116,7 @@ func (c *catalog) arrange() (line entries, further []entries) {
 
 	var added entries
 	for i := 1; i < len(line) && c.filler != nil; i++ {
-		added = append(added, c.fillers(line[i-1].end(), line[i].begun)...)
+		added = append(added, c.fillers(line[i-1], line[i])...)
 	}
 	c.aside = append(c.aside, added...)
 	line, _ = line.withFitting(added)

@@ -121,7 +121,9 @@ func TestTimestampsOfTwoRunsDoNotOverlap(t *testing.T) {
 	previous := entry{number: 2000, init: 2000, begun: 1000, duration: 1000}
 	for e, want := range map[entry]bool{
 		{number: 7, begun: 1970}: true, {number: 7, begun: 2010}: true, {number: 7, begun: 2030}: false,
-		{number: 7, init: 7, begun: 1970}: false, {number: 7, init: 7, begun: 1800}: true,
+		{number: 7, init: 7, begun: 1970, skew: skew{start: 30}}: false, {number: 7, init: 7, begun: 1970}: true,
+		{number: 7, init: 7, begun: 1800, skew: skew{start: 200}}:      true,
+		{number: 2001, init: 2001, begun: 2000, skew: skew{start: -1}}: false, // the encoder has restarted
 	} {
 		if e.overlaps(previous) != want {
 			t.Errorf("%+v", e)

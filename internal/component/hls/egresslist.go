@@ -23,9 +23,24 @@ type entry struct {
 	skipped bool
 	filler  bool // it has silence and a held frame, and is made when it is stored
 	apart   bool // it is stored under the second prefix, see naming
+	skew    skew
 }
 
+// skew is by how many milliseconds the timestamps of an entry are later than its dates, at least at its start and
+// at most at its end. They differ because dates are rounded, and because a run makes room for the audio before it.
+type skew struct{ start, end int64 }
+
 func (e entry) end() int64 { return e.begun + e.duration }
+
+// from and until enclose the timestamps of an entry, as dates. Its last unit of audio begins before until, but may last longer.
+func (e entry) from() int64  { return e.begun + e.skew.start }
+func (e entry) until() int64 { return e.end() + e.skew.end }
+
+// stamped gives an entry other timestamps. Its dates stay.
+func (e entry) stamped(from, until int64) entry {
+	e.skew = skew{from - e.begun, until - e.end()}
+	return e
+}
 
 func (e entry) waits() bool { return !e.stored && !e.skipped }
 
@@ -48,13 +63,15 @@ func (list entries) find(number int) *entry {
 	return nil
 }
 
-// end is 0 without an entry.
-func (list entries) end() int64 {
+// last is the zero value without an entry.
+func (list entries) last() entry {
 	if len(list) == 0 {
-		return 0
+		return entry{}
 	}
-	return list[len(list)-1].end()
+	return list[len(list)-1]
 }
+
+func (list entries) end() int64 { return list.last().end() }
 
 // listed are the entries of the playlists of a running egress. They end before the first that waits.
 func (list entries) listed() entries {

@@ -109,10 +109,10 @@ func (c *catalog) sendNew(ctx context.Context, o store.Object, unique bool) erro
 
 func (s *segmentStore) fill(e entry) (init, segment []byte, err error) {
 	s.mu.Lock()
-	filler, from := s.filler, time.Duration(e.begun-s.state.Zero)*time.Millisecond
+	filler, zero := s.filler, s.state.Zero
 	s.mu.Unlock()
 
-	segment, err = filler.Segment(from, from+time.Duration(e.duration)*time.Millisecond)
+	segment, err = filler.Segment(time.Duration(e.from()-zero)*time.Millisecond, time.Duration(e.until()-zero)*time.Millisecond)
 	if err != nil || !s.Transport {
 		return filler.Init, segment, err
 	}

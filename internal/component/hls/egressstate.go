@@ -50,11 +50,21 @@ type series struct {
 	Skipped  bool  `json:"x,omitzero"`
 	Filler   bool  `json:"f,omitzero"`
 	Apart    bool  `json:"a,omitzero"`
+
+	// The skew holds for each entry. It does not depend on the previous series.
+	StartSkew int64 `json:"s,omitzero"`
+	EndSkew   int64 `json:"e,omitzero"`
 }
 
+// isInner reports whether one segmenter has made an entry and both of its neighbours.
+func (list entries) isInner(i int) bool {
+	return i > 0 && i+1 < len(list) && list[i].isCutAfter(list[i-1]) && list[i+1].isCutAfter(list[i]) && !list[i+1].filler
+}
+
+// pack keeps the exact skews at the joints of runs. Inner entries share one that covers them all.
 func (list entries) pack() (packed []series) {
 	previous := entry{number: -1}
-	for _, e := range list {
+	for i, e := range list {
 		next := series{
 			Count: 1, Duration: e.duration, Unused: e.number - previous.number - 1, Gap: e.begun - previous.end(),
 			Init: e.init - previous.init, Unstored: !e.stored, Skipped: e.skipped, Filler: e.filler, Apart: e.apart,
@@ -62,9 +72,15 @@ func (list entries) pack() (packed []series) {
 		repeats := len(packed) > 0 && next == series{
 			Count: 1, Duration: previous.duration, Unstored: !previous.stored, Skipped: previous.skipped, Filler: previous.filler, Apart: previous.apart,
 		}
-		if repeats {
-			packed[len(packed)-1].Count++
+
+		last := len(packed) - 1
+		sharesSkew := repeats && (e.skew == skew{packed[last].StartSkew, packed[last].EndSkew})
+		mayWiden := repeats && list.isInner(i) && list.isInner(i-packed[last].Count)
+		if sharesSkew || mayWiden {
+			s := &packed[last]
+			s.Count, s.StartSkew, s.EndSkew = s.Count+1, min(s.StartSkew, e.skew.start), max(s.EndSkew, e.skew.end)
 		} else {
+			next.StartSkew, next.EndSkew = e.skew.start, e.skew.end
 			packed = append(packed, next)
 		}
 		previous = e
@@ -77,7 +93,7 @@ func unpack(packed []series) (list entries) {
 	for _, s := range packed {
 		next = entry{
 			number: next.number + s.Unused, init: next.init + s.Init, begun: next.begun + s.Gap,
-			duration: s.Duration, stored: !s.Unstored, skipped: s.Skipped, filler: s.Filler, apart: s.Apart,
+			duration: s.Duration, stored: !s.Unstored, skipped: s.Skipped, filler: s.Filler, apart: s.Apart, skew: skew{s.StartSkew, s.EndSkew},
 		}
 		for range s.Count {
 			list = append(list, next)

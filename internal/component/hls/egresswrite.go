@@ -23,7 +23,7 @@ type segmentWriter struct {
 	disk *disk
 	// origin is the date at which the room's clock was 0.
 	origin time.Time
-	ahead  int64 // by how many milliseconds the timestamps are later than the dates, see audioOverhang
+	ahead  time.Duration // by how much the timestamps are later than the dates, see audioOverhang
 
 	// One chunk at a time uses these.
 	number, init int
@@ -42,8 +42,8 @@ func (w *segmentWriter) open(p *splicer) {
 	var end int64
 	w.change(func(*egressState) { end = w.mediaEnd() })
 
-	// That end is in the past, whatever the other node's clock says.
-	from := int64(min(time.UnixMilli(end).Sub(w.origin), time.Since(w.origin)))
+	// Its last unit has begun in the past, whatever the other node's clock says.
+	from := int64(min(time.UnixMilli(end).Sub(w.origin), time.Since(w.origin)+audioOverhang))
 	p.open(max(0, from), func(first sample) time.Duration { return w.begin(first, &p.template) })
 }
 
@@ -52,7 +52,7 @@ func (w *segmentWriter) mediaEnd() int64 {
 	if len(w.list) > 0 && w.state.Zero == 0 { // the state is in the format segments-1
 		w.state.Zero, w.state.Timed = w.list.end()-w.state.Elapsed, w.list.end()
 	}
-	return max(w.list.end(), w.state.Zero+w.state.Elapsed)
+	return max(w.list.end(), w.list.last().until(), w.state.Zero+w.state.Elapsed)
 }
 
 // begin fills the time since the previous run, and returns the timestamp of the first sample.
@@ -69,17 +69,20 @@ func (w *segmentWriter) begin(first sample, like *mp4.Segmenter) time.Duration {
 	end, at := time.UnixMilli(w.mediaEnd()), w.origin.Add(time.Duration(first.at))
 	if w.state.Zero == 0 {
 		w.state.Zero, w.state.Timed = at.UnixMilli(), at.UnixMilli()
+		w.ahead = time.UnixMilli(w.state.Zero).Sub(at)
 		return 0
 	}
 
 	if at.Before(end) { // dates must not go back
 		w.origin, at = w.origin.Add(end.Sub(at)), end
 	}
-	w.list = append(w.list, w.fillers(cmp.Or(w.list.end(), w.state.Zero), at.UnixMilli())...)
+	if first.video != nil { // otherwise a segment ends with its audio
+		w.ahead = max(0, end.Add(audioOverhang).Sub(at))
+	}
 
-	ahead := max(0, end.Add(audioOverhang).Sub(at))
-	w.ahead = ahead.Milliseconds()
-	return at.Sub(time.UnixMilli(w.state.Zero)) + ahead
+	previous := cmp.Or(w.list.last(), entry{begun: w.state.Zero})
+	w.list = append(w.list, w.fillers(previous, entry{begun: at.UnixMilli()})...)
+	return at.Sub(time.UnixMilli(w.state.Zero)) + w.ahead
 }
 
 func (w *segmentWriter) writeFiller(filler *mp4.Filler) error {
@@ -116,11 +119,18 @@ func (w *segmentWriter) add(c mp4.Chunk) {
 	}
 
 	if c.EndsSegment {
-		end := w.origin.Add(time.Duration(c.At + int64(math.Round(c.Duration*float64(time.Second))))).UnixMilli()
-		begun := w.origin.Add(time.Duration(w.begunAt)).UnixMilli()
-		done := entry{number: w.number, init: w.init, begun: begun, duration: max(1, end-begun)}
-		d.add(0, func() error { w.end(done, end+w.ahead); return nil })
+		done := w.entryUntil(c.At + int64(math.Round(c.Duration*float64(time.Second))))
+		d.add(0, func() error { w.end(done); return nil })
 	}
+}
+
+// entryUntil describes the current segment, which ends at a time on the room's clock.
+func (w *segmentWriter) entryUntil(endAt int64) entry {
+	const roundUp = time.Millisecond - 1
+	begun, end := w.origin.Add(time.Duration(w.begunAt)), w.origin.Add(time.Duration(endAt))
+
+	e := entry{number: w.number, init: w.init, begun: begun.UnixMilli(), duration: max(1, end.UnixMilli()-begun.UnixMilli())}
+	return e.stamped(begun.Add(w.ahead).UnixMilli(), end.Add(w.ahead+roundUp).UnixMilli())
 }
 
 // write runs on the disk's goroutine.
@@ -138,7 +148,7 @@ func (w *segmentWriter) write(c mp4.Chunk, startsSegment bool) (err error) {
 }
 
 // end runs on the disk's goroutine. A filler takes the place of a segment that is not whole.
-func (w *segmentWriter) end(done entry, mediaEnd int64) {
+func (w *segmentWriter) end(done entry) {
 	name := filepath.Join(w.disk.folder, segmentName(done.number))
 	err := cmp.Or(w.disk.end(), durable.Sync(name), durable.Sync(filepath.Join(w.disk.folder, initName(done.init))))
 	if err != nil {
@@ -148,19 +158,19 @@ func (w *segmentWriter) end(done entry, mediaEnd int64) {
 		return
 	}
 
-	w.note(done, mediaEnd)
+	w.note(done)
 	w.signal()
 	w.problems.Report("write", w.writeManifest())
 }
 
-func (w *segmentWriter) note(done entry, mediaEnd int64) {
+func (w *segmentWriter) note(done entry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	isBehind := slices.ContainsFunc(w.list, entry.waits)
 	w.catalog.add(done)
 	delete(w.growing, done.number)
-	w.state.Elapsed = mediaEnd - w.state.Zero + 1 // rounded up
-	if isBehind {                                 // otherwise the publisher saves in a moment
+	w.state.Elapsed = done.until() - w.state.Zero
+	if isBehind { // otherwise the publisher saves in a moment
 		w.save()
 	}
 }
