@@ -34,7 +34,7 @@ func (e Encoded) Run(ctx context.Context, s *component.Seat, o Output, emit func
 		return emit(bytes.Clone(unit), at, time.Duration(samples)*time.Second/sound.Rate)
 	}
 	o.dualChannel = e.dualChannel
-	return Mix(ctx, s, o, func(pcm []byte, position int64) error {
+	err := Mix(ctx, s, o, func(pcm []byte, position int64) error {
 		if expected == 0 {
 			expected, encoded = position, position-int64(e.Delay())
 		}
@@ -50,4 +50,10 @@ func (e Encoded) Run(ctx context.Context, s *component.Seat, o Output, emit func
 		}
 		return e.Encode(pcm, add)
 	})
+
+	// Silence pushes out what the encoder still holds. No unit begins after now, where the next run may continue.
+	for end := min(expected, Frame(s.Now())); err == nil && encoded < end; {
+		err = e.Encode(make([]byte, 4*Piece), add)
+	}
+	return err
 }
