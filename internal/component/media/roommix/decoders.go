@@ -79,6 +79,9 @@ func (l listener) close() {
 // receive does nothing, because decodePiece reads the track.
 func (listener) receive() {}
 
+// stop does nothing, because other phones read the track too.
+func (listener) stop() {}
+
 // lacks is false, because a phone does not wait.
 func (listener) lacks(int64) bool { return false }
 

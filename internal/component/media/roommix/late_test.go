@@ -1,6 +1,7 @@
 package roommix
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -171,6 +172,32 @@ func TestSpeechBehindTheGapOfAStallIsMixed(t *testing.T) {
 			})
 			time.Sleep(stall + 600*ms)
 			l.checkComplete(name, r, len(packets)-resumed)
+		})
+	}
+}
+
+// The packets that the stall has kept are mixed long before the speech, so the track's clock is seconds late at the gap.
+func TestLastDrainReadsPastAGap(t *testing.T) {
+	const kept, resumed, stall = 4, 252, 2500 * ms // the scale restarts at resumed
+	packets := scale(t, resumed*Paced+400*ms)
+	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Deferred)} {
+		simulate(t, func(l *lab) {
+			r := l.listen("output", output)
+			l.speak("ana", packets, func(n int) time.Duration {
+				switch {
+				case n < kept:
+					return stall - time.Duration(n)*Paced
+				case n < resumed:
+					return lost
+				}
+				return 0
+			})
+			time.Sleep(resumed*Paced + 600*ms)
+
+			isKept := func(n sounds.Note) bool { return n.Sample < 4*r.rate }
+			if notes := slices.DeleteFunc(r.notes(), isKept); len(notes) != len(packets)-resumed {
+				l.Errorf("%s has %d of %d packets", name, len(notes), len(packets)-resumed)
+			}
 		})
 	}
 }

@@ -65,6 +65,8 @@ func (r *reader) close() {
 	r.problems.Clear()
 }
 
+func (r *reader) stop() { r.input.Stop() }
+
 func (r *reader) receive() {
 	var frames []component.Frame
 	frames, r.err = r.input.Poll()

@@ -92,7 +92,7 @@ func Mix(ctx context.Context, s *component.Seat, o Output, emit func(pcm []byte,
 	if o.grace == 0 {
 		return nil
 	}
-	err := sources.receive()
+	err := sources.receiveLast()
 	for end := min(s.Now(), position(mixer)+int64(o.wait+o.grace+o.backlog)); err == nil && position(mixer) < end; {
 		err = mix(Paced)
 	}

@@ -27,6 +27,8 @@ type source interface {
 	track() *sfu.Track
 	// receive takes the packets that have arrived, without waiting.
 	receive()
+	// stop ends the wait for missing packets, and for further ones.
+	stop()
 	// lacks reports whether audio from before a time may still arrive.
 	lacks(until int64) bool
 	// mix adds the audio before a time. It returns io.EOF after the last.
@@ -48,6 +50,16 @@ func (s *sources) receive() (err error) {
 	default:
 	}
 	for _, from := range s.open {
+		from.receive()
+	}
+	return err
+}
+
+// receiveLast also takes the packets that wait behind a gap. Their time is known only once they are read.
+func (s *sources) receiveLast() error {
+	err := s.receive()
+	for _, from := range s.open {
+		from.stop()
 		from.receive()
 	}
 	return err
