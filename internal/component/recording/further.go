@@ -54,11 +54,16 @@ func (d *drafts) remove() {
 // describeFiles names the files of a join. The first is the meeting file.
 func describeFiles(job ledger.Job, files []meetingfile.File) (list []ledger.File) {
 	name, key := readOrder(job.Order).name(), bucketKey(job)
+	stem := key
+	if len(job.Contested) > 0 { // an outage gives both recordings the same times
+		stem = rivalKey(key, job.Part)
+	}
+
 	for i, f := range files {
 		described := ledger.File{Name: name, Key: key, Began: f.Began, Duration: f.Duration}
 		isTaken := func(other ledger.File) bool { return other.Name == described.Name }
 		for at := time.Unix(0, f.Began); slices.ContainsFunc(list, isTaken); at = at.Add(time.Millisecond) {
-			described.Name, described.Key = furtherName(name, at), furtherName(key, at)
+			described.Name, described.Key = furtherName(name, at), furtherName(stem, at)
 		}
 
 		if i > 0 {

@@ -20,6 +20,16 @@ const keyTime = "20060102150405"
 // keepsExisting reports whether the recording must not replace the files of an earlier one.
 func (d order) keepsExisting() bool { return d.Options.Is(component.KeepExistingOption) }
 
+// keyIDs is for ledger.Manifest.Requested.
+func (d order) keyIDs(u *store.Uploads) (ids []string) {
+	for _, key := range []string{d.Path, d.ImagePrefix} {
+		if key != "" {
+			ids = append(ids, u.KeyID(d.Options["credentials"], key))
+		}
+	}
+	return ids
+}
+
 // key is that of the file in the bucket, or without one its path below ExportFolder. A recording
 // that continues after it has counted as ended gets a second file, which must not replace the first.
 func key(job ledger.Job) string {
@@ -27,7 +37,7 @@ func key(job ledger.Job) string {
 	case d.Path == "":
 		return ""
 	case len(job.Joined) > 0:
-		return secondKey(d.Path, job.Part)
+		return laterKey(job, d.Path)
 	case d.keepsExisting():
 		return cmp.Or(job.Key, d.Path)
 	default:
@@ -40,6 +50,14 @@ func secondKey(first, part string) string {
 	return strings.TrimSuffix(first, extension) + "_" + Started(part).Format(keyTime) + extension
 }
 
+// laterKey is secondKey, unless a rival may have begun its part in the same second, as after a restart.
+func laterKey(job ledger.Job, first string) string {
+	if len(job.Contested) > 0 {
+		return rivalKey(first, job.Part)
+	}
+	return secondKey(first, job.Part)
+}
+
 // alternativeKey is where the file goes if its key is taken; "": see destination. It spares an
 // earlier recording, and for a file that lacks a part a preliminary file, which may be the only copy of that part.
 // The node that has uploaded it may have had no other node to tell.
@@ -49,7 +67,7 @@ func alternativeKey(job ledger.Job) string {
 	if (!job.Lacking && !mayBeForeign) || key(job) == "" || len(job.Joined) > 0 {
 		return ""
 	}
-	return secondKey(key(job), job.Part)
+	return laterKey(job, key(job))
 }
 
 // destination is where a meeting file goes, and with which headers.
@@ -75,7 +93,7 @@ func destinationOf(job ledger.Job, ended time.Time) destination {
 	return to
 }
 
-// caution is for a recording that may replace ended ones. The nodes keep only egresses from running with one key.
+// caution is for a recording that may replace ended ones, and whose key is not contested. An egress does, as on LiveKit.
 func (d order) caution() store.Caution {
 	if d.Options.Text(component.EgressOption) != "" {
 		return ""

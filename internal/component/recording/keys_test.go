@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
@@ -179,5 +180,34 @@ func TestCautionOfAFileWhoseKeyIsUnreadable(t *testing.T) {
 		if to := destinationOf(c.job, time.Now()); to.headers.Origin.IfUnreadable != c.want || to.alternative == "" {
 			t.Errorf("%s: %+v", name, to)
 		}
+	}
+}
+
+// A restart gives two recordings parts that begin in one second, and gaps with the same times.
+func TestRivalsShareNoKeyWithATime(t *testing.T) {
+	seen := map[string]bool{}
+	for _, part := range []string{"part_2027-01-01 12:01:00.010000Z", "part_2027-01-01 12:01:00.020000Z"} {
+		job := ledger.Job{Manifest: ledger.Manifest{Contested: []string{"id"}}, Order: `{"path":"talk.mp4"}`, Part: part, Lacking: true}
+		seen[alternativeKey(job)] = true
+		seen[describeFiles(job, []meetingfile.File{{Began: 1}, {Began: 2}})[1].Key] = true
+
+		job.Joined = []string{"earlier"}
+		seen["late "+key(job)] = true
+	}
+	if len(seen) != 6 {
+		t.Errorf("the keys are %v", seen)
+	}
+}
+
+func TestPreliminaryFileAvoidsAContestedKey(t *testing.T) {
+	j, job := lastPartOnly(t, false, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if r.Method != http.MethodPut {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	job.Contested = readOrder(job.Order).keyIDs(j.Uploads)
+	if key, err := j.UploadPreliminary(t.Context(), job); key != keyOfRival || err != nil {
+		t.Errorf("the key is %q: %v", key, err)
 	}
 }

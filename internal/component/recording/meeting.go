@@ -110,7 +110,7 @@ func (q *sequence) expectJoin() (s store.Selection) {
 	text, _ := json.Marshal(q.order) // the options have come from JSON
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.state.Parts, string(text))
+	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.state.Parts, string(text), q.order.keyIDs(q.kind.Uploads)...)
 	if s.Except = composedName; q.order.ImagePrefix != "" {
 		s.Rename, s.To = stillStem+"_", q.order.ImagePrefix
 	}

@@ -60,6 +60,10 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 		job.Order = asWebM(job.Order)
 	}
 	d, wanted := readOrder(job.Order), destinationOf(job, endOf(result.Files))
+	if slices.Contains(job.Contested, j.Uploads.KeyID(d.Options["credentials"], wanted.key)) {
+		wanted.headers.Origin.IfUnreadable = store.Avoid
+	}
+
 	to, alternative := wanted.key, wanted.alternative
 	if job.Lacking { // also in a store that cannot tell whether a key is taken
 		to, alternative = cmp.Or(alternative, to), ""

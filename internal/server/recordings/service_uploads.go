@@ -39,6 +39,7 @@ func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 			o.Environment.Role = store.Role(s3.Region)
 		}
 	}
+	o.Contested = s.Ledger.Contested
 	return store.New(context.WithoutCancel(ctx), o)
 }
 

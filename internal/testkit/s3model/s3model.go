@@ -21,13 +21,14 @@ const Bucket = "media"
 // Kind is how a store and its key behave all the time.
 type Kind string
 
-// The kinds. All but the first differ from Amazon in one respect.
+// The kinds. Each but the first names how it differs from Amazon.
 const (
 	Amazon            Kind = "Amazon"
 	RefusesConditions Kind = "501 for conditional writes"
 	IgnoresConditions Kind = "ignores the conditions of writes"
 	PutOnly           Kind = "only s3:PutObject"
 	WriteOnce         Kind = "never replaces an object"
+	Blind             Kind = "only s3:PutObject, and ignores the conditions of writes"
 )
 
 // Fault is how a store behaves for a time.
@@ -149,7 +150,7 @@ func (s *Store) perform(r *http.Request, body []byte) (status int, code string, 
 		status, code = http.StatusServiceUnavailable, "ServiceUnavailable"
 	case !inBucket:
 		status, code = http.StatusNotFound, "NoSuchBucket"
-	case s.fault == Denies, s.kind == PutOnly && r.Method != http.MethodPut:
+	case s.fault == Denies, (s.kind == PutOnly || s.kind == Blind) && r.Method != http.MethodPut:
 		status, code = http.StatusForbidden, "AccessDenied"
 	case r.URL.RawQuery != "":
 		status, code = http.StatusNotImplemented, "NotImplemented"
@@ -176,7 +177,7 @@ func (s *Store) perform(r *http.Request, body []byte) (status int, code string, 
 // admit decides on a write. Amazon checks the permission before the condition, and If-Match needs s3:GetObject.
 func (s *Store) admit(h http.Header, object []byte, exists bool) (status int, code string) {
 	match, noneMatch := h.Get("If-Match"), h.Get("If-None-Match")
-	if s.kind == IgnoresConditions {
+	if s.kind == IgnoresConditions || s.kind == Blind {
 		match, noneMatch = "", ""
 	}
 	mayReplace := s.kind != WriteOnce && s.fault != RefusesReplacements

@@ -6,7 +6,6 @@ package egress
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,8 +43,7 @@ var (
 // keysOf returns record.Keys. One key stands for all segments, and one for all images.
 func (t *Tracker) keysOf(configs []room.ComponentConfig) (keys []string) {
 	add := func(credentials any, key string) {
-		sum := sha256.Sum256([]byte(t.options.Uploads.BucketOf(credentials) + meetingfile.Key(key)))
-		keys = append(keys, fmt.Sprintf("%x", sum[:12]))
+		keys = append(keys, t.options.Uploads.KeyID(credentials, meetingfile.Key(key)))
 	}
 
 	for _, c := range configs {

@@ -56,7 +56,7 @@ func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
 			continue
 		}
 		_ = run.Item("recording", m.Component, func() {
-			e, changed := l.merge(m)
+			e, changed := l.learn(m)
 			if merged = append(merged, e.Manifest); changed {
 				l.write(e)
 				l.signal()

@@ -50,6 +50,10 @@ type Manifest struct {
 	Covered  int      `json:"covered,omitempty"`
 	Missed   []string `json:"missed,omitempty"`
 	Returned []string `json:"returned,omitempty"`
+	// Requested has the store.Uploads.KeyID of the meeting file and of the images' prefix, if a request has chosen them.
+	// Contested are those that another recording has too, see Ledger.contest. Both are new in names-2.
+	Requested []string `json:"requested,omitempty"`
+	Contested []string `json:"contested,omitempty"`
 }
 
 // merged does not modify the slices of its operands, so manifests can be shared.
@@ -62,6 +66,7 @@ func (m Manifest) merged(o Manifest) Manifest {
 	o.Joined, o.Missed, o.Returned = union(m.Joined, o.Joined), union(m.Missed, o.Missed), union(m.Returned, o.Returned)
 	o.Last, o.Abandoned, o.Reported = max(m.Last, o.Last), max(m.Abandoned, o.Abandoned), m.Reported || o.Reported
 	o.Key = min(cmp.Or(m.Key, o.Key), cmp.Or(o.Key, m.Key)) // the requested key sorts before those with a time
+	o.Requested, o.Contested = union(m.Requested, o.Requested), union(m.Contested, o.Contested)
 	o.Covered = max(m.Covered, o.Covered)
 	return o
 }

@@ -96,11 +96,11 @@ type meeting struct {
 }
 
 // Expect says that a recording has a meeting file, before this node writes a part of it. order is
-// what Joiner needs to know, and may have secrets.
-func (l *Ledger) Expect(room, component string, parts []Part, order string) {
+// what Joiner needs to know, and may have secrets. requested is for Manifest.Requested.
+func (l *Ledger) Expect(room, component string, parts []Part, order string, requested ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e, _ := l.merge(Manifest{Room: room, Component: component, Parts: parts})
+	e, _ := l.learn(Manifest{Room: room, Component: component, Parts: parts, Requested: requested})
 	e.Meeting = &meeting{order: order, Silent: cmp.Or(e.Meeting, &meeting{}).Silent}
 	l.publish(e)
 }

@@ -99,10 +99,10 @@ func TestSpellingsOfOneBucket(t *testing.T) {
 		return map[string]any{"endpoint": endpoint, "bucket": "media", "accessKeyId": "id"}
 	}
 	google := map[string]any{"bucket": "media", "egressGoogleAccount": "{}"}
-	if own := u.BucketOf(nil); own != u.BucketOf(fields("s3.eu-west-1.amazonaws.com")) || own == u.BucketOf(google) {
+	if own := u.KeyID(nil, "a"); own != u.KeyID(fields("s3.eu-west-1.amazonaws.com"), "a") || own == u.KeyID(google, "a") {
 		t.Errorf("the node's bucket is %q", own)
 	}
-	if u.BucketOf(google) != u.BucketOf(fields("https://storage.googleapis.com")) {
+	if u.KeyID(google, "a") != u.KeyID(fields("https://storage.googleapis.com"), "a") {
 		t.Error("Google's two APIs have different buckets")
 	}
 }

@@ -37,6 +37,8 @@ type Options struct {
 	Paused func(*Upload, Entry)
 	// Conclusion reads the directory of an upload of KindSegments whose run has ended, see Upload.Conclude.
 	Conclusion func(*Upload, Entry) (Conclusion, error)
+	// Contested reports whether another recording may write under a KeyID of a component; nil: none does.
+	Contested func(component, keyID string) bool
 }
 
 // Uploads are the recordings of a node that have not reached their destination yet.
@@ -88,6 +90,9 @@ func New(ctx context.Context, o Options) *Uploads {
 	}
 	if o.Ending == nil {
 		o.Ending = func(string, Outcome) {}
+	}
+	if o.Contested == nil {
+		o.Contested = func(string, string) bool { return false }
 	}
 	return &Uploads{
 		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},

@@ -81,6 +81,16 @@ func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.A
 // spares reports whether the file may have to spare an object, because it has an alternative key.
 func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart && !x.Second }
 
+// origin is asked for before each request, because a rival may begin while the store is down.
+func (x *transfer) origin() Origin {
+	e := x.upload.entry
+	o := e.Headers.Origin
+	if x.upload.uploads.options.Contested(e.Component, keyID(x.target.bucketID(), e.Selection.To)) {
+		o.IfUnreadable = Avoid
+	}
+	return o
+}
+
 func (x *transfer) key(name string) (key string, replace bool) {
 	e := x.upload.entry
 	if x.Second {
@@ -137,7 +147,7 @@ func (x *transfer) send(ctx context.Context, key string, replace bool, f file) e
 	c := Condition{Absent: !replace}
 	if x.spares() {
 		var err error
-		if c, err = x.upload.entry.Headers.Origin.condition(ctx, x.bucket, key); err != nil {
+		if c, err = x.origin().condition(ctx, x.bucket, key); err != nil {
 			return err
 		}
 	}
