@@ -150,7 +150,7 @@ func (k Kind) muxEgress(ctx context.Context, s *component.Seat, o component.Opti
 			}
 			mixedAt = time.Now()
 
-			return p.add(sample{at: at, audio: unit, frames: int((d*sound.Rate + time.Second/2) / time.Second)})
+			return p.add(sample{at: at, audio: unit, frames: framesIn(d)})
 		})
 	})
 	defer awaitAudio()

@@ -177,6 +177,9 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 	return <-muxed
 }
 
+// framesIn is the number of samples per channel of an encoded unit.
+func framesIn(d time.Duration) int { return int((d*sound.Rate + time.Second/2) / time.Second) }
+
 // audioLead covers the wait for a first keyframe: after it, the stream begins with black.
 const audioLead = roomvideo.MaxWait
 
@@ -207,8 +210,6 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 	if !s.Go("video", func(context.Context) error { defer close(videoEnded); return roomvideo.Run(ctx, s, video) }) {
 		return nil
 	}
-	encoded := int64(0) // frame of what the encoder gives next
-	expected := int64(0)
 	heard := false // an audio track
 	mix := roommix.Broadcast(roommix.Deferred)
 	if o.lowLatency {
@@ -217,27 +218,20 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 	audioEnded := make(chan struct{})
 	mixing := s.Go("mixer", func(context.Context) error {
 		defer close(audioEnded)
-		return roommix.Mix(ctx, s, mix, func(pcm []byte, frame int64) error {
-			if expected == 0 {
-				encoded = frame - int64(encoder.Delay())
-			} else {
-				encoded += frame - expected
-			}
-			expected = frame + roommix.Piece
+
+		// The segmenter fills gaps itself, and so learns of a stall.
+		return roommix.Encoded{MixEncoder: encoder}.Run(ctx, s, mix, func(unit []byte, at int64, duration time.Duration) error {
 			if !heard {
 				tracks, _ := s.Tracks()
 				heard = slices.ContainsFunc(tracks, func(t *sfu.Track) bool { return t.Kind() == sfu.Audio })
 			}
-			return encoder.Encode(pcm, func(unit []byte, frames int) error {
-				mu.Lock()
-				defer mu.Unlock()
-				at := roommix.Time(encoded)
-				encoded += int64(frames)
-				if !heard && !m.Begun() { // the silence of an empty room is no lead
-					return nil
-				}
-				return m.AddAudio(unit, frames, at)
-			})
+
+			mu.Lock()
+			defer mu.Unlock()
+			if !heard && !m.Begun() { // the silence of an empty room is no lead
+				return nil
+			}
+			return m.AddAudio(unit, framesIn(duration), at)
 		})
 	})
 	<-videoEnded // after ctx is done, it emits the frames that it has delayed

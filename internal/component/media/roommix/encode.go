@@ -17,12 +17,13 @@ const maxSilence = 60 * sound.Rate
 type Encoded struct {
 	sound.MixEncoder
 	silent, dualChannel bool
+	longestFill         int64 // in samples; a longer gap is left to the caller
 }
 
 // NewEncoded reads a component's options audioBitrate, audioMixing and videoOnly. With the last, the track is silent.
 func NewEncoded(o component.Options, opus bool) (Encoded, error) {
 	encoder, err := sound.NewMixEncoder(opus, o.Or("audioBitrate", 0)*1000)
-	return Encoded{encoder, o.Is("videoOnly"), o.Text("audioMixing") == "dual-channel-agent"}, err
+	return Encoded{encoder, o.Is("videoOnly"), o.Text("audioMixing") == "dual-channel-agent", maxSilence}, err
 }
 
 // Run emits each unit with its time on the room's clock, until ctx is done. emit may keep the unit.
@@ -38,7 +39,7 @@ func (e Encoded) Run(ctx context.Context, s *component.Seat, o Output, emit func
 		if expected == 0 {
 			expected, encoded = position, position-int64(e.Delay())
 		}
-		if position-expected <= maxSilence {
+		if position-expected <= e.longestFill {
 			for ; expected+Piece <= position; expected += Piece {
 				if err := e.Encode(make([]byte, len(pcm)), add); err != nil {
 					return err

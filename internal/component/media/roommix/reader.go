@@ -54,7 +54,7 @@ func newReader(s *component.Seat, t *sfu.Track, o Output, v voice) *reader {
 	v.since = position(v.mixer)
 	return &reader{
 		voice: v, input: input, seat: s, opened: s.Now(), live: o.live, onPlaced: o.OnPlaced,
-		part: "audio " + t.Owner() + " " + t.ID(), problems: component.NewProblems(s),
+		part: "audio " + component.TrackKey(t), problems: component.NewProblems(s),
 	}
 }
 
