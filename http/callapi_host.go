@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"errors"
-	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -25,87 +24,6 @@ var (
 	errRoomNotOpen = errors.New("the room of the join token does not exist")
 )
 
-// callInfoJSON is the response to POST /call/info.
-type callInfoJSON struct {
-	Room             string `json:"room"`
-	Chat             bool   `json:"chat"`
-	Host             bool   `json:"host"`
-	Recordable       bool   `json:"recordable"`
-	Recording        bool   `json:"recording"`
-	Streaming        bool   `json:"streaming"`
-	Name             string `json:"name,omitempty"`             // of a join token's user
-	GuestInvitation  string `json:"guestInvitation,omitempty"`  // for a host to pass on
-	ViewerInvitation string `json:"viewerInvitation,omitempty"` // likewise
-	Viewer           bool   `json:"viewer,omitempty"`
-	Expired          bool   `json:"expired,omitempty"` // only its session is valid
-	RecordingAdvice  string `json:"recordingAdvice,omitempty"`
-	entryJSON               // for a host
-}
-
-// callInfo is POST /call/info: what a visitor needs to know before joining.
-func (a *callAPI) callInfo(c *gin.Context) {
-	text, _ := paramsOf(c.Request).body["invitation"].(string)
-	if a.Admission != nil && token.IsJoin(text) {
-		a.joinTokenInfo(c, text)
-		return
-	}
-	invited, r, err := a.caller(c)
-	if err != nil {
-		a.refuseLink(c, err)
-		return
-	}
-	info := callInfoJSON{
-		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
-		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r),
-	}
-	if info.Expired = invited.Until.IsZero(); invited.Host {
-		info.entryJSON, info.RecordingAdvice = entryOf(r), a.recordingAdvice()
-	}
-	if invited.Host && !info.Expired {
-		invited.Host = false
-		info.GuestInvitation = a.Tokens.Invite(invited)
-		invited.Viewer = true
-		info.ViewerInvitation = a.Tokens.Invite(invited)
-	}
-	writeJSON(c.Writer, http.StatusOK, data{info})
-}
-
-// joinTokenInfo is callInfo for a link with a join token. It creates neither the room nor the peer.
-func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
-	request, err := a.Admission.read(text)
-	if err != nil {
-		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
-		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
-		if !wrong || !a.refuseWrongLink(c) {
-			a.joinFailed(c, err)
-		}
-		return
-	}
-
-	err = checkCallFields(c)
-	if err != nil {
-		a.joinFailed(c, err)
-		return
-	}
-
-	r, err := a.Admission.Rooms().Get(room.WithAttendingPeers(c.Request.Context()), request.room)
-	missing := errors.Is(err, room.ErrNotFound)
-	switch {
-	case missing && request.create == nil:
-		a.joinFailed(c, errRoomNotOpen)
-		return
-	case err != nil && !missing:
-		a.joinFailed(c, err)
-		return
-	}
-	name, _ := request.peer.Identity.Attributes.Map()["name"].(string)
-	writeJSON(c.Writer, http.StatusOK, data{callInfoJSON{
-		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
-		Viewer:    request.peer.Identity.Hidden,
-		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r),
-	}})
-}
-
 // invitation verifies the one of a request.
 func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
 	text, given := paramsOf(c.Request).body["invitation"].(string)
@@ -113,6 +31,12 @@ func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
 		a.errors.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
 	}
 	return a.Tokens.ReadInvitation(text, time.Now())
+}
+
+// linkAtAnyTime is the invitation of a request, even if it has expired.
+func (a *callAPI) linkAtAnyTime(c *gin.Context) (token.Invitation, error) {
+	text, _ := paramsOf(c.Request).body["invitation"].(string)
+	return a.Tokens.ReadInvitation(text, time.Unix(0, 0))
 }
 
 // guestToken reads the field token, and reports whether that is a valid one from /call/join.
@@ -142,8 +66,9 @@ func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
 // after them, the peer token of a session that still runs grants what the invitation did, with a zero Until.
 func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	invited, refusal := a.invitation(c)
+	peer, isGuest := a.guestToken(c)
 	if refusal == nil {
-		r, err := a.invitedRoom(c, invited)
+		r, err := a.invitedRoom(c, invited, peer.Peer)
 		if err != nil || !r.Meeting.Revokes(invited.Edition) {
 			return invited, r, err
 		}
@@ -151,7 +76,6 @@ func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	} else if !errors.Is(refusal, token.ErrExpired) {
 		return invited, room.Room{}, refusal
 	}
-	peer, isGuest := a.guestToken(c)
 	if !isGuest {
 		return invited, room.Room{}, refusal
 	}
@@ -159,7 +83,9 @@ func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
 	r, err := a.invitedRoom(c, invited, peer.Peer)
 	present, now := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer }), time.Now().UnixMicro()
 	meeting := r.Meeting.For(peer.Guest.Host)
-	if err == nil && !present && (!meeting.HasSession(peer.Peer, now) || meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
+	waits := !peer.Guest.Host && meeting.Knows(peer.Peer, now)
+	hasSession := waits || meeting.HasSession(peer.Peer, now)
+	if err == nil && !present && (!hasSession || meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
 		err = refusal
 	}
 	return invited, r, err
@@ -258,8 +184,23 @@ func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 	})
 }
 
+// hostMeetingJSON is the response to POST /call/meeting.
+type hostMeetingJSON struct {
+	meetingJSON
+	Muted map[string][]string `json:"muted,omitempty"` // sources, by the id of their peer
+}
+
 func (a *callAPI) showMeetingToHost(c *gin.Context) {
-	if r, ok := a.hostedRoom(c); ok {
-		writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+	r, ok := a.hostedRoom(c)
+	if !ok {
+		return
 	}
+
+	meeting := hostMeetingJSON{meetingToJSON(r), map[string][]string{}}
+	for _, p := range r.Peers {
+		if len(p.Muted) > 0 && p.Status == room.Connected {
+			meeting.Muted[p.ID] = p.Muted
+		}
+	}
+	writeJSON(c.Writer, http.StatusOK, data{meeting})
 }

@@ -46,6 +46,14 @@ func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err
 	if tool == admit.MuteAll || tool == admit.UnmuteAll {
 		c.Except, err = readExcept(p)
 	}
+	if tool == admit.Mute || tool == admit.Unmute {
+		given, _ := p.get("source")
+		c.Source, _ = given.(string)
+	}
+
+	if err == nil && !c.Valid() {
+		err = errHostQuery
+	}
 	return c, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -66,6 +67,7 @@ func (p *Peer) SetRules(r Rules) {
 		renamed := r.Identity.Subject != p.rules.Identity.Subject
 		lowered := r.HandLowered > p.rules.HandLowered
 		roomChanged := !maps.Equal(r.RoomAttributes, p.rules.RoomAttributes)
+		wereMuted := mutes.Named(p.rules.Muted)
 		p.rules = r
 		s := p.session
 		if s == nil || s.closed {
@@ -74,6 +76,7 @@ func (p *Peer) SetRules(r Rules) {
 		if r.Permissions != before || r.Grants != granted {
 			s.client.Room(dialect.PermissionsChanged{Permissions: r.Permissions, Grants: r.Grants})
 		}
+		s.tellMutedSources(wereMuted)
 		s.member.UpdateIdentity(r.Identity)
 		if roomChanged {
 			s.client.Room(dialect.RoomUpdated{Attributes: r.RoomAttributes})
@@ -90,6 +93,13 @@ func (p *Peer) SetRules(r Rules) {
 			s.roster.rulesChanged()
 		}
 	})
+}
+
+// tellMutedSources tells the client its muted sources, unless it knows them.
+func (s *session) tellMutedSources(known []string) {
+	if sources := mutes.Named(s.peer.rules.Muted); !slices.Equal(sources, known) {
+		s.client.Room(dialect.SourcesMuted{Sources: sources})
+	}
 }
 
 // Permits reports whether a track may be published. Only the client knows what a track shows, so

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -143,7 +144,11 @@ func (s *session) Evicted(error) {
 
 // self is for the client's first update.
 func (s *session) self() dialect.Self {
-	return dialect.Self{Identity: s.peer.rules.Identity, Permissions: s.peer.rules.Permissions, Grants: s.peer.rules.Grants, Publications: s.allPublications(), RoomAttributes: s.peer.rules.RoomAttributes}
+	rules := s.peer.rules
+	return dialect.Self{
+		Identity: rules.Identity, Permissions: rules.Permissions, Grants: rules.Grants, MutedSources: mutes.Named(rules.Muted),
+		Publications: s.allPublications(), RoomAttributes: rules.RoomAttributes,
+	}
 }
 
 // post runs a function on the mailbox while the session lasts. Any goroutine may call it.

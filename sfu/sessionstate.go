@@ -3,6 +3,7 @@ package sfu
 import (
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
@@ -46,6 +47,7 @@ func (s *session) ownReport(present []EndpointState) *relay.Report {
 	rules := s.peer.rules
 	return &relay.Report{Parts: relay.ReportParts{
 		Metadata: forward.RawJSON(s.member.metadata()), Permissions: rules.Permissions, Grants: rules.Grants, Selection: rules.selection, Others: s.roster.save(present),
+		MutedSources: mutes.Named(rules.Muted),
 	}}
 }
 
@@ -70,6 +72,7 @@ func (s *session) continueFrom(r *relay.Report, recovering bool) error {
 	if state.Permissions != p.rules.Permissions || state.Grants != p.rules.Grants {
 		s.client.Room(dialect.PermissionsChanged{Permissions: p.rules.Permissions, Grants: p.rules.Grants})
 	}
+	s.tellMutedSources(state.MutedSources)
 	subscriptions, err := subscription.Restore(state.State, subscription.Restoration{
 		Placeholder: media.Placeholder, Offered: state.Version > 0, Connected: !recovering && s.connection.Status().Open,
 	}, s.subscriptionConfig())

@@ -44,7 +44,9 @@ export class Device extends GuardedCapture {
     return (this.publications.get("video") ?? this.publications.get("audio"))?.trackId;
   }
 
+  /** It is "server" also while the device is off, if its next track will be muted. */
   get mutedBy(): MutedBy | undefined {
+    if (this.endpoint.mutedSources.includes(this.source)) return "server";
     return this.endpoint.getLocalEndpoint().tracks.get(this.trackId ?? "")?.mutedBy;
   }
 

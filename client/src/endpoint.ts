@@ -33,6 +33,7 @@ import type {
   TrackContext,
   TrackEncoding,
   Untyped,
+  TrackSource,
 } from "./types.js";
 
 export type Config<P, T> = {
@@ -65,6 +66,8 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   /** Whoever carries our media events resumes after a lost websocket. */
   resumes = false;
   permissions = defaultPermissions;
+  /** Our sources that the server mutes, with or without a track. */
+  mutedSources: TrackSource[] = [];
   /** We are a hidden viewer. */
   hidden = false;
   readonly selection: Subscriptions<P, T>;
@@ -185,6 +188,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.extended = data.permissions !== undefined;
         this.hidden = data.hidden === true;
         this.wantsStats = data.playbackStats === true;
+        this.mutedSources = data.mutedSources ?? [];
         this.setPermissions(data.permissions ?? defaultPermissions);
         if (typeof RTCPeerConnection !== "function") this.continueWithoutMedia("WebRTC is missing or turned off.");
         this.pool = data.pool && this.makePool(data.pool);
@@ -223,6 +227,9 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         break;
       case "permissions":
         this.setPermissions(data);
+        break;
+      case "sourcesMuted":
+        this.mutedSources = data.mutedSources ?? [];
         break;
       case "message": {
         const { position, ...message } = data;
@@ -516,6 +523,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.roster.speakers = [];
     this.targets.clear();
     this.hidden = this.needsTurn = false;
+    this.mutedSources = [];
     this.permissions = defaultPermissions; // those of this call must not block a device before the next
     this.markChanged();
   };

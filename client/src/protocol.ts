@@ -51,6 +51,7 @@ interface ServerEvents {
     id: string;
     otherEndpoints: EndpointInfo[];
     permissions?: Permissions;
+    mutedSources?: TrackSource[];
     playbackStats?: boolean;
     resumeId?: string;
     publications?: Publications;
@@ -82,6 +83,7 @@ interface ServerEvents {
   bandwidthEstimation: { estimation: number };
   metadataRefused: { message: string };
   permissions: Permissions;
+  sourcesMuted: { mutedSources?: TrackSource[] };
   publications: Publications;
   message: ReceivedMessage & { position?: [number, number] };
   messagesMissed: object;

@@ -6,7 +6,7 @@ import "context"
 type peerViewKey struct{}
 
 // WithAttendingPeers allows a Service.Get to leave out the peers that are neither connected, nor in the
-// waiting room, nor named here. A persistent room may have very many of those. A room of another node,
+// waiting room, nor named here by id or identity. A persistent room may have very many of those. A room of another node,
 // and any other Service, may still return all.
 func WithAttendingPeers(ctx context.Context, also ...string) context.Context {
 	return context.WithValue(ctx, peerViewKey{}, also)

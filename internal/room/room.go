@@ -77,6 +77,10 @@ type Peer struct {
 	Signaling Signaling
 	// Waiting says that it cannot connect until a host admits it.
 	Waiting bool
+	// Host says that it has joined with a host's invitation.
+	Host bool
+	// Muted has the sources that the server has muted, also those without a track. See mutes.Affected.
+	Muted []string
 }
 
 // Track is a published track.

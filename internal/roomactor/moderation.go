@@ -61,6 +61,15 @@ func (e *entry) withSource(a room.MuteTrack) room.MuteTrack {
 	return a
 }
 
+// sourceOf is the roomrecord.Track.Source of a track that an event adds, or "".
+func (r *roomActor) sourceOf(peer string, event room.Event) string {
+	added, adds := event.(room.TrackAdded)
+	if !adds {
+		return ""
+	}
+	return room.SourceOf(r.entry.withSource(room.MuteTrack{Peer: peer, Track: added.Track.ID}))
+}
+
 func (r *roomActor) sendMessage(a room.SendMessage) error {
 	media := r.entry.startedMedia()
 	switch sent := media != nil && media.Send(sfu.Message{To: a.Peer, JSON: a.Message}); {

@@ -129,7 +129,7 @@ func (r *roomActor) observe(self *actor.Self, m *member, event room.Event) {
 	_, crashed := event.(room.PeerCrashed)
 	if was := r.record.Entry(m.id).Presence; was.Connected || crashed {
 		e := r.begin()
-		e.TakeReport(m.id, was.After(event, ""))
+		e.TakeReport(m.id, was.After(event, r.sourceOf(m.id, event)))
 		_ = r.carryOut(self, e) // it adds no peer
 	}
 }

@@ -210,6 +210,11 @@ type MessageCursor struct {
 	Last [][2]uint64 `json:"last"`
 }
 
+// SourcesMuted lists all of the client's sources that the server mutes, with or without a track.
+type SourcesMuted struct {
+	Sources []string `json:"mutedSources,omitempty"`
+}
+
 // MessagesMissed tells a client that returns that it may not get all messages of its absence.
 type MessagesMissed struct{}
 
@@ -229,6 +234,7 @@ const (
 
 func (Pong) name() (string, bool)            { return "pong", false }
 func (Permissions) name() (string, bool)     { return "permissions", false }
+func (SourcesMuted) name() (string, bool)    { return "sourcesMuted", false }
 func (TrackMuted) name() (string, bool)      { return "trackMuted", false }
 func (TrackSuspended) name() (string, bool)  { return "trackSuspended", false }
 func (PlayoutDelay) name() (string, bool)    { return "playoutDelay", false }

@@ -180,9 +180,7 @@ func peerTerm(product string, p room.Peer) etf.Term {
 		{Key: etf.Atom("metadata"), Value: jsonTerm(p.Metadata)},
 		{Key: etf.Atom("last_time_connected"), Value: atomNil},
 	}
-	if p.Waiting {
-		m = append(m, etf.MapEntry{Key: keyWaiting, Value: etf.Bool(true)})
-	}
+	m = withHostTools(p, m)
 	if p.Node != "" {
 		m = append(m, etf.MapEntry{Key: keyNode, Value: []byte(p.Node)})
 	}
@@ -224,7 +222,7 @@ func parsePeer(t etf.Term) (room.Peer, error) {
 	p.Metadata = termJSON(field(m, "metadata"))
 	p.Node, _ = parseText(field(m, keyNode)) // "" without
 	signaling, _ := parseText(field(m, keySignaling))
-	p.Waiting = isAtom(field(m, keyWaiting), "true")
+	parseHostTools(m, &p)
 	p.Signaling = room.Signaling(signaling)
 	p.Permissions = parsePermissions(termJSON(field(m, keyPermissions)))
 	p.Subscriptions = parseSubscriptions(field(m, keySubscriptions))

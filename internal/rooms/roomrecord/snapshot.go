@@ -5,6 +5,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 )
 
 // TrackOf is a track as records keep it.
@@ -27,7 +28,7 @@ func snapshots(tracks []Track) (list []room.Track) {
 func (p *Peer) Snapshot() room.Peer {
 	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: p.Presence.Metadata.shown(), Permissions: p.Permissions.Value, Identity: p.identity()}
 	s.Subscriptions = p.subscriptions()
-	s.Waiting = p.Marked(admit.MarkWaiting)
+	s.Waiting, s.Host, s.Muted = p.Marked(admit.MarkWaiting), p.Marked(admit.MarkHost), mutes.Affected(p.Muted.Value)
 	if p.Presence.Connected {
 		s.Status, s.Tracks = room.Connected, snapshots(p.Presence.Tracks)
 	}
@@ -43,9 +44,15 @@ func (s *Record) Snapshot() room.Room { return s.snapshotOf(s.index.present) }
 // AttendingSnapshot is Snapshot with only the peers of room.WithAttendingPeers.
 func (s *Record) AttendingSnapshot(also []string) room.Room {
 	peers := slices.Concat(s.index.connected, s.index.waiting)
-	for _, id := range also {
-		if p := s.peers[id]; p != nil && p.Visible() {
-			peers = append(peers, p)
+	for _, name := range also {
+		if name == "" { // which is the identity of all peers without one
+			continue
+		}
+
+		for _, p := range slices.Concat([]*PeerState{s.peers[name]}, s.ofSubject(name)) {
+			if p != nil && p.Visible() {
+				peers = append(peers, p)
+			}
 		}
 	}
 	slices.SortFunc(peers, byAge)

@@ -33,3 +33,9 @@ func (m Meeting) For(host bool) Meeting {
 	}
 	return m
 }
+
+// EndedWhileWaiting reports whether the end of the meeting has denied a visitor, and not a host's decision about it.
+func (m Meeting) EndedWhileWaiting(id string) bool {
+	v := m.Visitors[id]
+	return v.Status == denied && v.At == m.Settings[lastEnd].At
+}

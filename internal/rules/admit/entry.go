@@ -5,11 +5,12 @@ import (
 	"encoding/hex"
 
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 )
 
 // Marks are entries among a peer's muted tracks that name no track. Stored rooms have them.
 const (
-	MarkMuted    = "\x00audio"    // all its audio is muted; the SFU has the same constant
+	MarkMuted    = mutes.AllAudio // all its audio is muted
 	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
 	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
 	MarkHost     = "\x00host"     // it has joined with a host's invitation

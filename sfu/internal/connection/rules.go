@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/sfu/internal/forward"
 )
 
@@ -28,16 +29,16 @@ type Rules struct {
 func MutedSource(t forward.TrackInfo) string {
 	switch {
 	case t.Source != "":
-		return "\x00" + string(t.Kind) + " " + t.Source
+		return mutes.Entry(string(t.Kind), t.Source)
 	case forward.IsScreen(t):
-		return "\x00" + string(t.Kind) + " screen?"
+		return mutes.Entry(string(t.Kind), mutes.UnnamedScreen)
 	}
-	return "\x00" + string(t.Kind) + " ?"
+	return mutes.Entry(string(t.Kind), mutes.Unnamed)
 }
 
-// MutesAllAudio reports whether Rules.Muted has admit.MarkMuted and a track is audio. No source evades it.
+// MutesAllAudio reports whether Rules.Muted has mutes.AllAudio and a track is audio. No source evades it.
 func MutesAllAudio(muted []string, t forward.TrackInfo) bool {
-	return t.Kind == forward.Audio && slices.Contains(muted, "\x00audio")
+	return t.Kind == forward.Audio && slices.Contains(muted, mutes.AllAudio)
 }
 
 // Enforce applies new rules to all tracks.

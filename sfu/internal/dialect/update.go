@@ -36,6 +36,7 @@ type Self struct {
 	Identity       Identity
 	Permissions    Permissions
 	Grants         grant.Set
+	MutedSources   []string
 	Publications   *Publications // nil without a selection
 	RoomAttributes map[string]string
 }
@@ -108,6 +109,9 @@ type PermissionsChanged struct {
 	Grants      grant.Set
 }
 
+// SourcesMuted has all of the client's sources that the server mutes now. See mutes.Named.
+type SourcesMuted struct{ Sources []string }
+
 // RoomUpdated has the new attributes of the room.
 type RoomUpdated struct{ Attributes map[string]string }
 
@@ -159,6 +163,7 @@ func (TrackUpdated) update()       {}
 func (LayerToggled) update()       {}
 func (TrackMuted) update()         {}
 func (PermissionsChanged) update() {}
+func (SourcesMuted) update()       {}
 func (Publications) update()       {}
 func (HandLowered) update()        {}
 func (MessagesMissed) update()     {}

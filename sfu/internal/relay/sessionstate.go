@@ -32,14 +32,15 @@ type Report = withDialect[ReportParts]
 
 // ReportParts are the fields of a report that no dialect owns.
 type ReportParts struct {
-	Messages    []uint64         // delivered since the move began
-	Inbox       *SavedInbox      `json:",omitzero"` // nil in a checkpoint
-	Packets     *packetbus.Saved `json:"PacketPort,omitzero"`
-	Metadata    json.RawMessage
-	Permissions dialect.Permissions
-	Grants      grant.Set          `json:",omitzero"`
-	Selection   *dialect.Selection `json:",omitzero"`
-	Others      []RemoteEndpoint
+	Messages     []uint64         // delivered since the move began
+	Inbox        *SavedInbox      `json:",omitzero"` // nil in a checkpoint
+	Packets      *packetbus.Saved `json:"PacketPort,omitzero"`
+	Metadata     json.RawMessage
+	Permissions  dialect.Permissions
+	Grants       grant.Set          `json:",omitzero"`
+	MutedSources []string           `json:",omitzero"`
+	Selection    *dialect.Selection `json:",omitzero"`
+	Others       []RemoteEndpoint
 
 	connection.Report
 	subscription.State

@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// callInfoJSON is the response to POST /call/info.
+type callInfoJSON struct {
+	Room             string   `json:"room"`
+	Chat             bool     `json:"chat"`
+	Host             bool     `json:"host"`
+	Recordable       bool     `json:"recordable"`
+	Recording        bool     `json:"recording"`
+	Streaming        bool     `json:"streaming"`
+	Name             string   `json:"name,omitempty"`             // of a join token's user
+	GuestInvitation  string   `json:"guestInvitation,omitempty"`  // for a host to pass on
+	ViewerInvitation string   `json:"viewerInvitation,omitempty"` // likewise
+	Viewer           bool     `json:"viewer,omitempty"`
+	Expired          bool     `json:"expired,omitempty"` // only its session is valid
+	RecordingAdvice  string   `json:"recordingAdvice,omitempty"`
+	Revoked          bool     `json:"revoked,omitempty"` // which is why it has Expired
+	Ended            bool     `json:"ended,omitempty"`   // while this guest was waiting
+	Hosts            []string `json:"hosts,omitempty"`   // the ids of those in the call, for a visitor who has a peer
+	entryJSON
+}
+
+// callInfo is POST /call/info: what a visitor needs to know before joining.
+func (a *callAPI) callInfo(c *gin.Context) {
+	text, _ := paramsOf(c.Request).body["invitation"].(string)
+	if a.Admission != nil && token.IsJoin(text) {
+		a.joinTokenInfo(c, text)
+		return
+	}
+	invited, r, err := a.caller(c)
+	if err != nil {
+		a.refuseLink(c, err)
+		return
+	}
+	info := callInfoJSON{
+		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
+		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), Expired: invited.Until.IsZero(), entryJSON: entryOf(r),
+	}
+	if link, err := a.linkAtAnyTime(c); err == nil {
+		info.Revoked = r.Meeting.Revokes(link.Edition)
+	}
+	if guest, isGuest := a.guestToken(c); isGuest && guest.Room == invited.Room {
+		info.Ended = r.Meeting.EndedWhileWaiting(guest.Peer)
+		info.addPeer(r, guest.Peer)
+	}
+
+	if invited.Host {
+		info.RecordingAdvice = a.recordingAdvice()
+	}
+	if invited.Host && !info.Expired {
+		invited.Host = false
+		info.GuestInvitation = a.Tokens.Invite(invited)
+		invited.Viewer = true
+		info.ViewerInvitation = a.Tokens.Invite(invited)
+	}
+	writeJSON(c.Writer, http.StatusOK, data{info})
+}
+
+// joinTokenInfo is callInfo for a link with a join token. It creates neither the room nor the peer.
+func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
+	request, err := a.Admission.read(text)
+	if err != nil {
+		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
+		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
+		if !wrong || !a.refuseWrongLink(c) {
+			a.joinFailed(c, err)
+		}
+		return
+	}
+
+	err = checkCallFields(c)
+	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+
+	r, err := a.Admission.Rooms().Get(room.WithAttendingPeers(c.Request.Context(), request.peer.Identity.Subject), request.room)
+	missing := errors.Is(err, room.ErrNotFound)
+	switch {
+	case missing && request.create == nil:
+		a.joinFailed(c, errRoomNotOpen)
+		return
+	case err != nil && !missing:
+		a.joinFailed(c, err)
+		return
+	}
+	name, _ := request.peer.Identity.Attributes.Map()["name"].(string)
+	info := callInfoJSON{
+		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
+		Viewer:    request.peer.Identity.Hidden,
+		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), entryJSON: entryOf(r),
+	}
+	info.addPeer(r, request.peer.Identity.Subject)
+	writeJSON(c.Writer, http.StatusOK, data{info})
+}
+
+// addPeer lets the record of a visitor's peer replace what its link says. name is the peer's id or identity.
+func (info *callInfoJSON) addPeer(r room.Room, name string) {
+	own := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) })
+	if own < 0 || r.Peers[own].Waiting {
+		return
+	}
+
+	info.Viewer = r.Peers[own].Identity.Hidden
+	for _, p := range r.Peers {
+		if p.Host && p.Status == room.Connected {
+			info.Hosts = append(info.Hosts, p.ID)
+		}
+	}
+}
