@@ -23,7 +23,7 @@ export class Capture extends Emitter<{ changed: () => void }> {
   starting = false;
   /** The system has muted the device, such as for a phone call. It resumes by itself. */
   interrupted = false;
-  /** Why the last start has failed. */
+  /** Why the last start has failed, or why a camera has stopped. */
   error: FjordError | null = null;
   /** What the next start asks the browser for. */
   constraints: MediaStreamConstraints;
@@ -111,20 +111,20 @@ export class Capture extends Emitter<{ changed: () => void }> {
     this.opening = opening;
     const current = () => this.opening === opening;
     const run = async () => {
-      const stream = await this.open(deviceId).catch((error) => {
-        if (!this.input || !current() || deviceError(error, this.source).code !== "device-busy") throw error;
-        this.closeInput(); // phones open one camera at a time
-        return this.open(deviceId);
-      });
+      const { stream, refusal } = await this.openInstead(deviceId, current);
       if (!current()) {
         for (const track of stream.getTracks()) track.stop();
         return;
       }
-      this.chosen = deviceId || this.chosen;
+      if (!refusal) this.chosen = deviceId || this.chosen;
       this.opened.add(stream);
       this.opening = undefined;
       this.starting = false;
       this.use(stream);
+      if (!refusal) return;
+
+      this.update({ error: refusal });
+      throw refusal;
     };
     opening.done = run().catch((cause) => {
       const error = deviceError(cause, this.source);
@@ -136,6 +136,24 @@ export class Capture extends Emitter<{ changed: () => void }> {
     });
     this.update({ starting: true, error: null });
     return opening.done;
+  }
+
+  /** Opens a device in place of the input. If it stays busy, the result is the previous device, and the refusal. */
+  private async openInstead(deviceId: string | undefined, current: () => boolean): Promise<{ stream: MediaStream; refusal?: FjordError }> {
+    try {
+      return { stream: await this.open(deviceId) };
+    } catch (error) {
+      if (!this.input || !current() || deviceError(error, this.source).code !== "device-busy") throw error;
+    }
+
+    const previous = this.opened.has(this.input) && this.source !== "screen" ? this.deviceId : undefined;
+    this.closeInput(); // phones open one camera at a time
+    try {
+      return { stream: await this.open(deviceId) };
+    } catch (error) {
+      if (!previous || !current()) throw error;
+      return { stream: await this.open(previous).catch(() => Promise.reject(error)), refusal: deviceError(error, this.source) };
+    }
   }
 
   /** Closes the device without cancelling a start. */
@@ -202,7 +220,10 @@ export class Capture extends Emitter<{ changed: () => void }> {
     if (this.opening) this.closeInput();
     // A user who unplugs a headset expects to be heard still. Another camera might show what it should not.
     else if (reopens && this.source === "microphone") this.reopen();
-    else this.stop();
+    else {
+      this.stop();
+      if (reopens) this.update({ error: new FjordError("device-missing", "The camera was disconnected.") });
+    }
   }
 
   private reopen(): void {
