@@ -77,7 +77,7 @@ func call(t *testing.T, browser string) {
 		globalThis.RTCPeerConnection = class extends Connection { constructor(options) {
 			super(options); this.addEventListener("track", ({ streams }) => globalThis.streams.push(...streams)); } }; })()`}, nil)
 	ana.join("camera")
-	ana.says("#status", "You are alone here")
+	ana.says("#status", "No other participant is here")
 	ana.shoot("call-alone", 1280, 800, "light")
 	ben.shoot("call-lobby-phone", 390, 844, "light")
 	if browser == firefox.browser {
@@ -162,8 +162,8 @@ func call(t *testing.T, browser string) {
 	ana.says("#chat", "Your link does not allow sending messages")
 
 	ben.click("Leave")
-	ben.says("#trouble", "You have left the call")
-	ana.says("#status", "You are alone here")
+	ben.says("#lobby-title", "You have left the call")
+	ana.says("#status", "No other participant is here")
 	for _, peer := range peers(t, node, room) {
 		if status, _, err := node.Do(http.MethodDelete, "/room/"+room+"/peer/"+peer+"?reason=Ana,+the+hour+is+over", ""); err != nil || status != http.StatusNoContent {
 			t.Fatal(status, err)

@@ -133,7 +133,7 @@ class Page {
   emulateMedia() {} // this Firefox cannot: pages stay light
 }
 
-const keys = { Tab: "\uE004", Enter: "\uE007", Escape: "\uE00C" };
+const keys = { Tab: "\uE004", Enter: "\uE007", Escape: "\uE00C", Home: "\uE011" };
 
 // launch starts a program with a new profile; WebSocket is the class of the package ws.
 // Only with trust, which adds root certificates to the profile's folder, does it verify certificates.

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -114,4 +115,42 @@ func (v *visitor) level(name string, d time.Duration) (level float64) {
 func (v *visitor) hears(name string) {
 	v.t.Helper()
 	testkit.Within(v.t, dashLimit, v.name+" hears "+name, func() bool { return v.level(name, time.Second) > 0.01 })
+}
+
+// tabTo presses the Tab key until the control of that name has the focus. Firefox leaves the page at its end.
+func (v *visitor) tabTo(name string) {
+	v.t.Helper()
+	const nameOf = `((e) => e.ariaLabel ?? (e.labels?.[0] ?? e).textContent.trim())`
+	v.until("there is "+name, fmt.Sprintf(`[...document.querySelectorAll("button, input")].some((e) => e.checkVisibility() && %s(e) === %q)`, nameOf, name))
+	v.script(`((start) => (start.tabIndex = -1, start.focus()))(document.querySelector("dialog[open] > *") ?? document.querySelector("main:not([hidden]) h1"))`)
+
+	for range 60 {
+		v.do("press", map[string]any{"key": "Tab"}, nil)
+		if v.script(nameOf+"(document.activeElement)") == name {
+			return
+		}
+	}
+	v.t.Fatalf("%s: the Tab key does not reach %q", v.name, name)
+}
+
+// pressKey is click for a user without a pointer.
+func (v *visitor) pressKey(button string) {
+	v.t.Helper()
+	v.tabTo(button)
+	v.until(button+" is not busy", `!document.activeElement.ariaDisabled || !!document.activeElement.title`)
+	v.do("press", map[string]any{"key": "Enter"}, nil)
+}
+
+// looks checks a state's width on a phone and a desktop. With $FJORD_SHOTS, it takes both in light and dark.
+func (v *visitor) looks(state string) {
+	v.t.Helper()
+	schemes := []string{"light"}
+	if os.Getenv("FJORD_SHOTS") != "" {
+		schemes = append(schemes, "dark")
+	}
+
+	for _, scheme := range schemes {
+		v.shoot("state-"+state+"-phone-"+scheme, 390, 664, scheme)
+		v.shoot("state-"+state+"-desktop-"+scheme, 1100, 664, scheme)
+	}
 }

@@ -8,8 +8,8 @@ import { guardClicks } from "./dom.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
-import { invited, loadInfo, resumeExpired, roomName } from "./invitation.js";
-import { drawLobby, refreshLobby, setLobbyMessage, startLobby } from "./lobby.js";
+import { info, invited, loadInfo, roomName } from "./invitation.js";
+import { drawLobby, showLeft, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
 import { confirmRemoval, drawParticipants } from "./participants.js";
@@ -20,6 +20,10 @@ import { call, endReason } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
 import { startWakeLock } from "./wakelock.js";
+
+const INFO_PERIOD_MS = 3000;
+
+let over = false; // the room has ended, or the invitation has expired
 
 /** @param {"about" | "closed" | "lobby" | "call"} shown */
 function show(shown) {
@@ -47,7 +51,16 @@ function draw() {
   drawNotices(present);
 }
 
+/** Only a page that shows something of the response asks, because a call may have thousands. A join reports failures. */
+async function refreshInfo() {
+  const inLobby = !byId("lobby").hidden && !over;
+  const inCall = call.state.status === "connected" && (info.host || !byId("participants").hidden);
+  if (document.hidden || !(inLobby || inCall)) return;
+  await loadInfo().then(draw, ({ status }) => (over = status === 404 || status === 410));
+}
+
 function joined() {
+  over = false;
   show("call");
   showHint("");
   resumeChat();
@@ -58,19 +71,19 @@ function joined() {
 function left() {
   if (byId("call").hidden) return; // the lobby reports a join that failed
   const reason = endReason();
-  setLobbyMessage((reason ? explain(reason) : "You have left the call.") + (hasNewRecording() ? " The recording is listed below." : ""), false);
+  showLeft(reason ? explain(reason) : "", hasNewRecording() ? "The recording is listed below." : "");
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   openPanel();
   show("lobby");
   draw();
   byId("enter").focus();
-  void refreshLobby();
+  void refreshInfo();
   refreshRecordings();
 }
 
 async function start() {
   try {
-    await loadInfo().catch(resumeExpired);
+    await loadInfo();
   } catch (error) {
     // A call that cannot be joined must not prompt for a camera.
     byId("closed-reason").textContent = explain(error);
@@ -83,14 +96,17 @@ async function start() {
   startChat();
   startConnectionIndicator(draw);
   startShortcuts();
-  startHost(drawTitle, confirmRemoval);
+  startHost(draw, confirmRemoval);
   startRecordings();
   startWakeLock();
+  byId("show-participants").addEventListener("click", refreshInfo);
+  setInterval(refreshInfo, INFO_PERIOD_MS);
   call.on("changed", draw).on("disconnected", left);
   draw();
 }
 
 guardClicks();
+byId("retry").onclick = () => location.reload();
 window.onhashchange = () => location.reload();
 if (invited) void start();
 else show("about");

@@ -1,10 +1,11 @@
 // @ts-check
 // The buttons of a call.
-import { drawDeviceButtons, isOn, turn } from "./devices.js";
+import { drawDeviceButtons, isOn, sendsTest, silence, turn } from "./devices.js";
 import { copy, onPress } from "./dom.js";
-import { byId, setButton, setText } from "./elements.js";
+import { byId, setButton, setText, setUnavailable } from "./elements.js";
 import { explain } from "./errors.js";
-import { guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
+import { deadLinkText, guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
+import { makeSpeechDetector } from "./level.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
 import { refreshAdvice, refreshRecordings } from "./recordings.js";
@@ -18,30 +19,32 @@ const allowedAgain = { microphone: "unmute", camera: "start your video", screen:
 
 /** The host can only allow a device again. Making it live stays this participant's decision. */
 function followHost() {
+  if (call.state.status === "disconnected") return mutedByHost.clear();
+
   for (const device of [call.microphone, call.camera, call.screen]) {
     if (device.mutedBy === "server") {
       mutedByHost.add(device);
-      // A screen stays published, because the host can only allow a track that exists.
-      if (isOn(device) && device === call.screen) device.setMuted(true);
-      else if (isOn(device)) void turn(device, false);
-    } else if (mutedByHost.delete(device) && device.trackId) {
-      if (device === call.screen) device.stop();
-      showHint(`You can ${allowedAgain[device.source]} now.`);
-    }
+      if (isOn(device)) silence(device);
+    } else if (mutedByHost.delete(device)) showHint(`You can ${allowedAgain[device.source]} now.`);
   }
 }
 
 /** @param {Device} device */
+function refuseIfMuted(device) {
+  if (device.mutedBy === "server") throw new Error(`The host has turned off your ${device.source}. Raise your hand to ask for it.`);
+}
+
+/** @param {Device} device */
 async function toggle(device) {
-  if (device.mutedBy === "server") showHint(`The host has turned off your ${device.source}. Raise your hand to ask for it.`);
-  else await turn(device, !isOn(device));
+  refuseIfMuted(device);
+  await turn(device, !isOn(device));
 }
 
 const interruptedDevices = () => [call.microphone, call.camera].filter((device) => device.interrupted && isOn(device));
 
 async function toggleScreen() {
   if (call.screen.stream) return call.screen.stop();
-  call.screen.setMuted(false);
+  refuseIfMuted(call.screen);
   // The user has closed the browser's dialog, which is not a failure.
   await call.screen.start().catch((error) => (error.code === "device-denied" && !/system|policy/i.test(error.cause?.message) ? undefined : Promise.reject(error)));
 }
@@ -49,7 +52,7 @@ async function toggleScreen() {
 async function toggleRecording() {
   const starts = !hasComponent("recording");
   if (starts && !info.recordable) await loadInfo(); // the operator may have followed the advice
-  if (starts && !info.recordable) return showHint(info.recordingAdvice ?? "This call cannot be recorded.");
+  if (starts && !info.recordable) return showHint(info.recordingAdvice ?? "This call cannot be recorded. Ask the operator to turn on recording.");
   await record(starts);
   refreshRecordings();
   if (starts) await refreshAdvice();
@@ -63,14 +66,25 @@ async function copyLink() {
   showHint(`The link is copied. Anyone who opens it joins this call${info.host ? " as a guest" : ""}.`);
 }
 
+const detectSpeech = makeSpeechDetector(() => showHint("You are muted, so nobody hears you. Press “Unmute” to speak."));
+
+/** A host's mute has its own notice. */
+function followMicrophone() {
+  const { microphone } = call;
+  const isSelfMuted = microphone.muted && microphone.mutedBy !== "server" && !sendsTest(microphone);
+  detectSpeech(isSelfMuted && !byId("call").hidden ? microphone.track : null);
+}
+
 export function drawControls() {
   followHost();
+  followMicrophone();
   drawDeviceButtons(byId("microphone"), byId("camera"));
   const [sharing, raised, recording] = [Boolean(call.screen.stream), Boolean(self.hand), hasComponent("recording")];
   setButton(byId("screen"), "screen", sharing ? "Stop sharing" : "Share screen", sharing);
   setButton(byId("hand"), "hand", raised ? "Lower hand" : "Raise hand", raised);
   setButton(byId("record"), "record", recording ? "Stop recording" : "Record", recording);
   byId("record").hidden = !info.host;
+  setUnavailable(byId("copy"), deadLinkText());
   const interrupted = interruptedDevices().map(({ source }) => source);
   byId("resume-devices").hidden = !interrupted.length;
   setText(byId("resume-devices"), `Resume ${interrupted.join(" and ")}`);

@@ -39,16 +39,26 @@ async function open(device) {
 }
 
 /**
- * A muted microphone stays open, so that unmuting is instant. A camera's light goes out.
+ * Turns a device off for now, which is no choice of the user's. A muted microphone stays open, so that
+ * unmuting is instant. A camera's light goes out.
+ * @param {Device} device
+ */
+export function silence(device) {
+  if (device === call.microphone) device.setMuted(true);
+  else device.stop();
+}
+
+/**
  * @param {Device} device
  * @param {boolean} on
  */
 export async function turn(device, on) {
   browserStorage.set(`call ${device.source} off`, on ? null : "yes");
-  if (device === call.microphone) device.setMuted(!on);
-  else if (!on) device.stop();
-  if (on && device.interrupted) device.stop(); // the system may never unmute this track
-  if (on && !device.stream) await open(device);
+  if (!on) return silence(device);
+
+  device.setMuted(false);
+  if (device.interrupted) device.stop(); // the system may never unmute this track
+  if (!device.stream) await open(device);
 }
 
 /**

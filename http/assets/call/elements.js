@@ -1,5 +1,6 @@
 // @ts-check
 // Typed access to the page's elements. Text is always set as text, never as markup.
+import { isBusy } from "./dom.js";
 
 const slash = "M3 3l18 18";
 const microphone = "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5 11a7 7 0 0 0 14 0M12 18v3";
@@ -53,6 +54,7 @@ export const byId = (id) => find(id, HTMLElement);
  * @param {Tag} tag
  * @param {Partial<HTMLElementTagNameMap[Tag]>} properties
  * @param {(Node | string)[]} children
+ * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function make(tag, properties = {}, ...children) {
   const element = Object.assign(document.createElement(tag), properties);
@@ -108,6 +110,17 @@ export function setSymbol(element, icon, label, marked = false) {
   setIcon(element, icon);
   if (element.ariaLabel !== label) element.ariaLabel = element.title = label;
   element.classList.toggle("marked", marked);
+}
+
+/**
+ * Dims a button, or undoes that. It keeps its focus, and its action can show the reason.
+ * @param {HTMLElement} button
+ * @param {string} reason or ""
+ */
+export function setUnavailable(button, reason) {
+  if (isBusy(button)) return;
+  button.ariaDisabled = reason ? "true" : null;
+  button.title = reason;
 }
 
 /** The mark of a name that the backend has set. It has a background, which no character of a name can imitate. */

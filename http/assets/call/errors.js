@@ -1,6 +1,7 @@
 // @ts-check
 // Errors in words for a guest. The console gets the technical cause, for the operator.
 import { FjordError } from "./fjord.js";
+import { info } from "./invitation.js";
 
 const ENDED = "Peer removed: the host has ended the call"; // the close reason of "End for everyone"
 const unreachable = "The call cannot be reached. Check your internet connection, or tell your host.";
@@ -16,13 +17,16 @@ const texts = {
   "bad-token": "You could not join. Try again, or ask for a new link.",
   "bad-join-token": "You could not join. Ask for a new link.",
   refused: "You could not join. Try again, or ask for a new link.",
-  "already-connected": "You are in this call in another tab, or on another device.",
+  "already-connected": "You are in this call in another tab, or on another device. Leave it there, and then join here.",
+  "room-locked": "The host has locked this call. Ask them to unlock it, and then join again.",
+  "entry-denied": "The host has not let you in. Contact them if you think that is a mistake.",
+  "room-ended": "This call has ended. For the next one, ask for a new link.",
   "media-blocked": noMedia,
   "media-address": noMedia,
   "track-refused": "Your browser cannot send video in the format of this call. Try another browser.",
   "not-connected": "You are not connected. Try again in a moment.",
-  "message-too-large": "This message is too long.",
-  "too-many-messages": "You are sending messages too fast.",
+  "message-too-large": "This message is too long. Send it in parts.",
+  "too-many-messages": "You are sending messages too fast. Wait a moment.",
 };
 
 /** No setting of the guest helps if the page is in a frame that may not use a device. Only Chromium reports that. */
@@ -35,6 +39,7 @@ function frameForbidsDevices() {
 function textOf(error) {
   const forbidden = error.code === "device-denied" && frameForbidsDevices().find((name) => error.message.includes(name));
   if (forbidden) return `The site that embeds this call does not let it use the ${forbidden}. Tell your host.`;
+  if (error.code === "removed") return `${error.message.replace(/[^.!?]$/, "$&.")} Contact the host if you think that is a mistake.`;
   return texts[error.code] ?? String(error);
 }
 
@@ -45,12 +50,12 @@ export function explain(error) {
   if (!(error instanceof Error)) return String(error);
   const { silent, status = 0 } = /** @type {{silent?: boolean, status?: number}} */ (error);
   let text = error.message;
-  if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone.";
+  if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone. You can close this tab.";
   if (error instanceof FjordError) text = textOf(error);
   else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
   if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);
   logged.add(error);
-  return text;
+  return info.host ? text.replace(/(tell) your host/i, "$1 the operator of this server") : text;
 }
 
 /**

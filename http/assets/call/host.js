@@ -3,10 +3,10 @@
 import { chime } from "./audio.js";
 import { confirmed } from "./confirm.js";
 import { copy, onPress } from "./dom.js";
-import { arrange, byId, find, make, makeBadge, setButton, setText } from "./elements.js";
+import { arrange, byId, find, make, makeBadge, setButton, setText, setUnavailable } from "./elements.js";
 import { explain } from "./errors.js";
-import { info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
-import { attempt, showHint } from "./notices.js";
+import { deadLinkText, info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
+import { attempt, setViewers, showHint } from "./notices.js";
 import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
 
@@ -18,7 +18,7 @@ const MAX_ROWS = 50; // of each list
 const settings = /** @type {const} */ (["locked", "waitingRoom", "joinMuted"]);
 const search = find("viewer-search", HTMLInputElement);
 
-/** @type {{waiting: Entry[], viewers: Entry[]} & Partial<Record<typeof settings[number], boolean>>} */
+/** @type {{waiting: Entry[], viewers: Entry[], muted?: Record<string, string[]>} & Partial<Record<typeof settings[number], boolean>>} */
 let meeting = { waiting: [], viewers: [] };
 /** @type {Entry[]} */
 let raised = [];
@@ -29,6 +29,9 @@ let changed = () => {};
 let confirmRemoval;
 
 export const waitingCount = () => (byId("call").hidden ? 0 : meeting.waiting.length);
+
+/** @param {string} peerId */
+export const mutedSources = (peerId) => meeting.muted?.[peerId] ?? [];
 
 /** @param {string} text why the lists are outdated, or "" */
 function setTrouble(text) {
@@ -52,12 +55,13 @@ async function refresh() {
     chime();
   } else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
   for (const name of settings) find(`host-${name}`, HTMLInputElement).checked = Boolean(meeting[name]);
+  setViewers(meeting.viewers.length);
   drawLists();
   changed();
 }
 
 /** @param {string} path */
-async function change(path, done = "") {
+export async function change(path, done = "") {
   changing++;
   await attempt(() => request(path).then(() => showHint(done)));
   changing--;
@@ -100,6 +104,14 @@ const drawWaiting = makeList("waiting", { text: "Admit", label: "Admit %", path:
 const drawHands = makeList("hands", { text: "Lower", label: "Lower the hand of %", path: "peer/%/lower_hand" });
 const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" }, { text: "Remove", label: "Remove %" });
 
+/** A link that has only expired can still revoke the others. */
+function drawLinks() {
+  const reason = deadLinkText();
+  setText(byId("host-links"), reason);
+  for (const id of ["viewer-link", "host-link"]) setUnavailable(byId(id), reason);
+  setUnavailable(byId("revoke-links"), info.revoked ? reason : "");
+}
+
 function drawLists() {
   const { waiting, viewers } = meeting;
   const button = byId("show-host");
@@ -108,6 +120,7 @@ function drawLists() {
   button.ariaDescription = waiting.length ? `${waiting.length} waiting` : null;
   setText(byId("restricted"), meeting.locked ? "Locked" : meeting.waitingRoom ? "Waiting room" : "");
   if (byId("host").hidden) return;
+  drawLinks();
   const found = viewers.filter(({ name = "" }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
   const wasEmpty = byId("host-waiting").hidden;
   drawWaiting(waiting);
@@ -132,15 +145,17 @@ async function copyViewerLink() {
 export async function replaceLinks() {
   const replaced = await revokeLinks();
   byId("host-link").hidden = !replaced;
-  showHint(`The earlier links no longer work. ${replaced ? "“Copy link” gives the new one." : "Yours had expired, so ask the operator for new ones."}`);
+  const next = "“Copy link” gives the new one for guests. Save your own too, with “Copy the new host link” in the host tools.";
+  showHint(`The earlier links no longer work. ${replaced ? next : "Yours had expired, so ask the operator for new ones."}`);
 }
 
 async function confirmRevocation() {
+  if (info.revoked) throw new Error(deadLinkText());
   if (await confirmed("Revoke", "Revoke all links to this call, and make new ones? Those who are in the call stay.")) await replaceLinks();
 }
 
 async function copyHostLink() {
-  await copy(new URL(`#${renewed()}`, location.href).href, byId("call"));
+  if (!info.expired) await copy(new URL(`#${renewed()}`, location.href).href, byId("call"));
   await requireValidLink();
   showHint("The link is copied. Anyone who opens it is a host.");
 }
@@ -173,7 +188,7 @@ export function startHost(redraw, remove) {
     box.onchange = () => change(`settings?${name}=${box.checked}`);
   }
   onPress(byId("mute-all"), () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, "Everyone else is muted."));
-  onPress(byId("unmute-all"), () => change("unmute_all", "Participants can unmute now."));
+  onPress(byId("unmute-all"), () => change("unmute_microphones", "Participants can unmute now."));
   onPress(byId("admit-all"), () => {
     byId("host-title").focus();
     return change("admit_all");

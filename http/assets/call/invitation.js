@@ -16,7 +16,9 @@ import { chatKeyOf, dropLastPeer, findVisit, forgetRoom, hostInvitationOf, remem
  * @property {string} [guestInvitation]
  * @property {string} [viewerInvitation]
  * @property {boolean} [viewer]
- * @property {boolean} [expired]
+ * @property {boolean} [expired] also if it was revoked
+ * @property {boolean} [revoked]
+ * @property {string[]} [hosts] ids of peers
  * @property {boolean} [locked]
  * @property {boolean} [waitingRoom]
  * @property {string} [recordingAdvice]
@@ -105,8 +107,13 @@ export async function forgetHostLink() {
   location.reload();
 }
 
+let [infoRequests, loadedInfo] = [0, 0];
+
 export async function loadInfo() {
-  info = await requestInfo();
+  const own = ++infoRequests;
+  const response = await requestInfo();
+  if (own < loadedInfo) return; // it may be that of a link which this page has replaced since
+  [info, loadedInfo] = [response, own];
 
   // Hosts copy the address bar and share their screens, so it shows the guests' link. They also bookmark it.
   if (info.guestInvitation && shown !== info.guestInvitation) {
@@ -126,19 +133,17 @@ export async function revokeLinks() {
   return Boolean(hostInvitation);
 }
 
-/** Rejects if the link that the page has offered for copying admits no further guest. */
-export async function requireValidLink() {
-  const expired = await request("info").then((now) => now.expired, ({ status }) => status === 410);
-  if (expired || info.expired) throw new Error("The link to this call has expired or was revoked, so new guests cannot join with it. The operator can make a new one.");
+/** Why this page's link admits no further guest, or "". */
+export function deadLinkText() {
+  if (!info.expired) return "";
+  if (info.revoked) return "The link to this call was revoked, so new guests cannot join with it. Ask a host or the operator for the new one.";
+  return "The link to this call has expired, so new guests cannot join with it. The operator can make a new one.";
 }
 
-/**
- * A guest who reloads after the invitation has expired may still have a valid peer token in the waiting room.
- * @param {{status?: number}} error of loadInfo
- */
-export function resumeExpired(error) {
-  if (error.status !== 410 || !ownPeer()) throw error;
-  info = { room: ownVisit()?.room ?? "" };
+/** Rejects if the link that the page has offered for copying admits no further guest. */
+export async function requireValidLink() {
+  await loadInfo().catch((error) => error.status === 410 && Promise.reject(error));
+  if (info.expired) throw new Error(deadLinkText());
 }
 
 /** A room's id is its name, unless the server has generated it. */
@@ -180,23 +185,16 @@ export function forgetPeer() {
   if (ownPeer()) keep({ peer: undefined });
 }
 
-/** The token has the guest's name, so the next attempt gets a new one. */
+/** The token has the guest's name, so the next attempt gets a new one. A beacon outlasts the tab. */
 export function stopWaiting() {
   if (personal) return;
-  request("stop_waiting").catch(() => {}); // the list then drops the guest after a while
+  const body = JSON.stringify({ invitation, token: ownPeer()?.token });
+  navigator.sendBeacon(here("/call/stop_waiting"), new Blob([body], { type: "application/json" }));
   forgetPeer();
 }
 
 /** @param {string} peerId */
 export const removePeer = (peerId) => request(`peer/${encodeURIComponent(peerId)}/remove`);
-
-/**
- * @param {string} peerId
- * @param {string} trackId
- * @param {boolean} muted
- */
-export const muteTrack = (peerId, trackId, muted) =>
-  request(`peer/${encodeURIComponent(peerId)}/track/${encodeURIComponent(trackId)}/${muted ? "mute" : "unmute"}`);
 
 /** @param {boolean} on */
 export const record = (on) => request(`recording/${on ? "start" : "stop"}`);

@@ -8,14 +8,25 @@ import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName, stop
 import { call, hasWebRTC, join, self } from "./session.js";
 import { browserStorage } from "./storage.js";
 
-const INFO_PERIOD_MS = 3000;
-
 const name = find("name", HTMLInputElement);
 const preview = find("preview", HTMLVideoElement);
 const buttons = { enter: find("enter", HTMLButtonElement), listen: find("listen", HTMLButtonElement) };
-let over = false; // the room has ended, or the invitation has expired
+let title = "Join the call";
+let refusedByLock = false; // the message says so
 
 const usesDevices = () => hasWebRTC && !info.viewer;
+
+function drawWaiting() {
+  const [waiting, stop] = [Boolean(call.state.waiting), byId("stop-waiting")];
+  const hasBegun = waiting && stop.hidden;
+  setText(byId("lobby-title"), waiting ? "You are in the waiting room" : title);
+  buttons.listen.hidden = waiting || !usesDevices();
+  stop.hidden = !waiting;
+  if (hasBegun) stop.focus(); // "Join" is disabled, and has lost the focus
+
+  if (buttons.enter.disabled) setText(buttons.enter, waiting ? "Waiting…" : "Connecting…");
+  if (waiting) setText(byId("trouble"), `${call.state.text} Keep this page open.`);
+}
 
 export function drawLobby() {
   drawDeviceButtons(byId("lobby-microphone"), byId("lobby-camera"));
@@ -26,12 +37,9 @@ export function drawLobby() {
   setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : info.viewer ? " · You are a viewer" : ""));
   byId("forget-host").hidden = !hidesHostLink();
   setText(byId("lobby-restricted"), info.locked ? "This call is locked: new guests cannot join." : info.waitingRoom ? "New guests wait until a host admits them." : "");
-  const waiting = Boolean(call.state.waiting);
   byId("lobby-media").hidden = byId("lobby-devices").hidden = !usesDevices();
-  buttons.listen.hidden = waiting || !usesDevices();
-  byId("stop-waiting").hidden = !waiting;
-  if (buttons.enter.disabled) setText(buttons.enter, waiting ? "Waiting…" : "Connecting…");
-  if (waiting) setText(byId("trouble"), call.state.text);
+  drawWaiting();
+  if (refusedByLock && !info.locked) setLobbyMessage("The call is no longer locked. Press “Join”.", false);
   const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
   byId("lobby-notice").hidden = !uses;
   setText(byId("lobby-notice"), `This call is being ${uses}.`);
@@ -41,14 +49,34 @@ export function drawLobby() {
  * @param {string} text
  * @param {boolean} bad
  */
-export function setLobbyMessage(text, bad) {
+function setLobbyMessage(text, bad) {
+  refusedByLock = false;
   Object.assign(byId("trouble"), { textContent: text, className: bad ? "bad" : "" });
 }
 
-/** A recording may start while a visitor waits here. A join reports failures. */
-export async function refreshLobby() {
-  if (over || byId("lobby").hidden || document.hidden) return;
-  await loadInfo().then(drawLobby, ({ status }) => (over = status === 404 || status === 410));
+/**
+ * @param {string} reason why the call has ended for this participant, or "" if they have left
+ * @param {string} more
+ */
+export function showLeft(reason, more) {
+  title = reason ? "You are no longer in the call" : "You have left the call";
+  setLobbyMessage(`${reason || "Press “Join” to return, or close this tab."} ${more}`.trim(), false);
+}
+
+/** @param {unknown} error of a join */
+async function showRefusal(error) {
+  const { code, status } = /** @type {{code?: string, status?: number}} */ (error);
+  const stoppedWaiting = code === "not-connected";
+  setLobbyMessage(stoppedWaiting ? "" : explain(error), true);
+  if (code !== "room-locked" && status !== 423) return;
+
+  await loadInfo().catch(() => {}); // the last response may be from before the lock
+  refusedByLock = !buttons.enter.disabled;
+}
+
+function giveUpWaiting() {
+  call.disconnect({ keepDevices: true });
+  stopWaiting();
 }
 
 /** @param {boolean} waiting */
@@ -62,7 +90,11 @@ export function startLobby(joined) {
   const readName = () => (self.name = name.value.trim() || "Guest");
   const enter = async (/** @type {boolean} */ onlyListen) => {
     if (!personal) browserStorage.set("call name", name.value);
-    if (onlyListen) for (const device of [call.camera, call.microphone]) device.stop();
+    for (const device of onlyListen ? [call.camera, call.microphone] : []) {
+      void turn(device, false);
+      device.stop();
+    }
+    title = "Join the call";
     void call.startAudio(); // iOS allows audio only from a tap
     setLobbyMessage("", false);
     setWaiting(true);
@@ -70,8 +102,7 @@ export function startLobby(joined) {
       await join(readName());
       joined();
     } catch (error) {
-      const stoppedWaiting = /** @type {{code?: string}} */ (error).code === "not-connected";
-      setLobbyMessage(stoppedWaiting ? "" : explain(error), true);
+      void showRefusal(error);
     }
     setWaiting(false);
     if (!byId("lobby").hidden) buttons.enter.focus();
@@ -90,10 +121,8 @@ export function startLobby(joined) {
   }
   call.attach(call.camera, preview);
   onPress(byId("forget-host"), forgetHostLink);
-  byId("stop-waiting").onclick = () => {
-    call.disconnect({ keepDevices: true });
-    stopWaiting();
-  };
+  byId("stop-waiting").onclick = giveUpWaiting;
+  // With an expired link, only its token lets a guest wait again after a reload.
+  addEventListener("pagehide", () => call.state.waiting && !info.expired && giveUpWaiting());
   if (usesDevices()) restoreDevices();
-  setInterval(refreshLobby, INFO_PERIOD_MS);
 }

@@ -1,17 +1,21 @@
 // @ts-check
-// Warns of a browser that is older than the manual requires. Such a browser may be unable to parse
-// the page's modules, so this is a classic script without newer syntax.
+// Explains a page that cannot start: a script has not loaded, or the browser is older than the manual requires.
+// Such a browser may be unable to parse the page's modules, so this is a classic script without newer syntax.
 (() => {
-  const [warning, closed, reason] = ["outdated", "closed", "closed-reason"].map((id) => document.getElementById(id));
-  if (!warning || !closed || !reason) return;
+  const [warning, loading, closed, reason, retry] = ["outdated", "loading", "closed", "closed-reason", "retry"].map((id) => document.getElementById(id));
+  if (!warning || !loading || !closed || !reason || !retry) return;
+
   const styles = ["container-type: size", "height: 1dvh", "selector(:has(a))"];
-  if ("AbortSignal" in window && "timeout" in AbortSignal && "HTMLDialogElement" in window && styles.every((style) => CSS.supports(style))) return;
-  warning.hidden = false;
+  const isCurrent = "AbortSignal" in window && "timeout" in AbortSignal && "HTMLDialogElement" in window && styles.every((style) => CSS.supports(style));
+  warning.hidden = isCurrent;
+
   const refuse = () => {
-    if (document.querySelector("main:not([hidden])")) return;
-    reason.textContent = warning.textContent;
+    if (loading.hidden) return;
+    reason.textContent = isCurrent ? "A part of this page has not loaded. Check your internet connection, and try again." : warning.textContent;
+    loading.hidden = true;
     closed.hidden = false;
   };
-  addEventListener("error", refuse);
+  retry.onclick = () => location.reload();
+  addEventListener("error", refuse, true); // that of a script's element does not bubble
   if (!("noModule" in HTMLScriptElement.prototype)) refuse();
 })();

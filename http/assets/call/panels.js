@@ -1,6 +1,6 @@
 // @ts-check
 // Opens and closes the side panels, one at a time.
-import { byId } from "./elements.js";
+import { byId, make, setSymbol } from "./elements.js";
 
 /** @typedef {"participants" | "chat" | "host"} Panel */
 
@@ -22,13 +22,20 @@ export function startPanels(changed) {
     button.onclick = () => {
       openPanel(panel.hidden ? name : undefined);
       changed();
-      const input = panel.querySelector("form:not([hidden]) input");
+      const input = panel.querySelector("form:not([hidden]) textarea");
       if (!panel.hidden) (input instanceof HTMLElement ? input : byId(`${name}-title`)).focus();
     };
-    panel.onkeydown = ({ key, isComposing }) => {
-      if (key !== "Escape" || isComposing) return;
+
+    const close = () => {
       openPanel();
+      changed();
       button.focus();
+    };
+    const closer = make("button", { type: "button", className: "close", onclick: close });
+    setSymbol(closer, "remove", "Close the panel");
+    byId(`${name}-title`).after(closer);
+    panel.onkeydown = ({ key, isComposing }) => {
+      if (key === "Escape" && !isComposing) close();
     };
   }
   openPanel();

@@ -3,12 +3,13 @@
 import { confirmed } from "./confirm.js";
 import { matcher, onPress } from "./dom.js";
 import { byId, find, make, makeBadge, setButton, setSymbol, setText } from "./elements.js";
-import { replaceLinks } from "./host.js";
-import { info, muteTrack, removePeer, request } from "./invitation.js";
+import { explain } from "./errors.js";
+import { change, mutedSources, replaceLinks } from "./host.js";
+import { info, loadInfo, removePeer, request } from "./invitation.js";
 import { attempt } from "./notices.js";
 import { isLive } from "./attendees.js";
 import { VisibleRows } from "./rows.js";
-import { PAGE_SIZE } from "./session.js";
+import { call, PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
@@ -16,6 +17,8 @@ import { PAGE_SIZE } from "./session.js";
 export async function confirmRemoval({ id, name }) {
   const [revoke, waitingRoom] = [find("removal-revoke", HTMLInputElement), find("removal-waiting", HTMLInputElement)];
   revoke.checked = waitingRoom.checked = byId("removal-options").hidden = false;
+  revoke.disabled = Boolean(info.revoked);
+  byId("removal-note").hidden = !revoke.disabled;
   const removes = await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?");
   byId("removal-options").hidden = true;
   if (!removes) return;
@@ -25,6 +28,9 @@ export async function confirmRemoval({ id, name }) {
     try {
       if (waitingRoom.checked) await request("settings?waitingRoom=true");
       if (revoke.checked) await replaceLinks();
+    } catch (error) {
+      void loadInfo().catch(() => {}); // another host may have revoked this one's link
+      throw new Error(`${name} is removed, but can return with a link. ${explain(error)}`);
     } finally {
       await removePeer(id);
     }
@@ -32,19 +38,36 @@ export async function confirmRemoval({ id, name }) {
 }
 
 /**
- * The host's button for some of an attendee's tracks. It mutes them, or undoes that.
+ * The host's button for a source of an attendee. It mutes it, or undoes that.
  * @param {HTMLButtonElement} button
  * @param {Attendee} attendee
- * @param {import("./attendees.js").Track[]} tracks
+ * @param {"microphone" | "camera" | "screen"} source
  * @param {Record<"mute" | "allow", [import("./elements.js").Icon, string]>} looks
  */
-function drawMuteButton(button, { id, own, component }, tracks, { mute, allow }) {
-  const live = own ? [] : tracks.filter(isLive);
-  const mutes = live.length > 0;
-  const affected = mutes ? live : tracks.filter(({ mutedBy }) => mutedBy === "server");
-  button.hidden = !info.host || component || !affected.length;
+function drawMuteButton(button, { id, own, component, tracks, screen, screenAudio }, source, { mute, allow }) {
+  const sourceOf = (/** @type {import("./attendees.js").Track} */ track) =>
+    track === screen || track === screenAudio ? "screen" : track.kind === "audio" ? "microphone" : "camera";
+  const ofSource = tracks.filter((track) => sourceOf(track) === source);
+  const mutes = !own && ofSource.some(isLive);
+  // A track shows a mute sooner than the next poll. A screen's audio is also muted with everyone's.
+  const isMuted = mutedSources(id).includes(source) || ofSource.some((track) => track.mutedBy === "server" && track !== screenAudio);
+
+  button.hidden = !info.host || component || !(mutes || isMuted);
   setSymbol(button, ...(mutes ? mute : allow), !mutes);
-  onPress(button, () => attempt(() => Promise.all(affected.map(({ trackId }) => muteTrack(id, trackId, mutes)))));
+  onPress(button, () => change(`peer/${encodeURIComponent(id)}/${mutes ? "mute" : "unmute"}?source=${source}`));
+}
+
+/**
+ * How loud this browser plays an attendee.
+ * @param {HTMLInputElement} slider
+ * @param {Attendee} attendee
+ */
+function drawVolume(slider, attendee) {
+  slider.hidden = attendee.own || !call.permissions.subscribe;
+  slider.ariaLabel = slider.title = `Volume of ${attendee.name}`;
+  slider.value = String(Math.round(100 * call.getVolume(attendee)));
+  slider.ariaValueText = `${slider.value}%`;
+  slider.oninput = () => call.setVolume(attendee, slider.valueAsNumber / 100);
 }
 
 function makeRow() {
@@ -52,24 +75,27 @@ function makeRow() {
   const button = () => make("button", { type: "button" });
   const [badge, name, hand, muted] = [makeBadge(), make("bdi"), symbol("hand"), symbol("muted")];
   const [you, audio, video, screen, remove] = [make("span", { className: "dim" }, " (you)"), button(), button(), button(), button()];
+  const host = make("span", { className: "role" }, "Host");
+  const volume = make("input", { type: "range", min: "0", max: "100", step: "5" });
+  const person = make("span", { className: "person" }, badge, make("span", { className: "name" }, name, you), host, volume);
   setSymbol(hand, "hand", "hand raised");
   setSymbol(muted, "microphoneOff", "muted");
   return {
-    item: make("li", {}, badge, make("span", { className: "name" }, name, you), hand, muted, screen, audio, video, remove),
+    item: make("li", {}, person, hand, muted, screen, audio, video, remove),
     /** @param {Attendee} attendee */
     draw(attendee) {
       setText(name, attendee.name);
       const who = attendee.name;
-      const shared = attendee.tracks.filter((track) => track === attendee.screen || track === attendee.screenAudio);
-      const others = (/** @type {string} */ kind) => attendee.tracks.filter((track) => track.kind === kind && !shared.includes(track));
-      drawMuteButton(audio, attendee, others("audio"), { mute: ["microphone", `Mute ${who}`], allow: ["microphoneOff", `Let ${who} unmute`] });
-      drawMuteButton(video, attendee, others("video"), { mute: ["camera", `Stop video of ${who}`], allow: ["cameraOff", `Let ${who} start video`] });
-      drawMuteButton(screen, attendee, shared, { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
+      drawMuteButton(audio, attendee, "microphone", { mute: ["microphone", `Mute ${who}`], allow: ["microphoneOff", `Let ${who} unmute`] });
+      drawMuteButton(video, attendee, "camera", { mute: ["camera", `Stop video of ${who}`], allow: ["cameraOff", `Let ${who} start video`] });
+      drawMuteButton(screen, attendee, "screen", { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
       if (attendee.phone) video.hidden = screen.hidden = true;
       setSymbol(remove, "remove", `Remove ${attendee.name}`);
       onPress(remove, () => confirmRemoval(attendee));
       remove.hidden = !info.host || attendee.own || attendee.component;
       badge.hidden = !attendee.verified;
+      drawVolume(volume, attendee);
+      host.hidden = !info.hosts?.includes(attendee.id);
       you.hidden = !attendee.own;
       hand.hidden = !attendee.hand;
       muted.hidden = !attendee.muted || attendee.component || !audio.hidden;

@@ -67,7 +67,7 @@ export function drawPicker() {
     place.append(picker);
     (inLobby ? byId("lobby-notice") : place).before(trouble); // in the lobby, the lists may be below the screen's edge
   }
-  showLevel(inLobby || dialog.open ? call.microphone.stream : null);
+  showLevel((inLobby || dialog.open) && !call.microphone.muted ? call.microphone.track : null);
   const errors = [call.microphone.error, call.camera.error, speakerError].filter(Boolean);
   setText(trouble, hasWebRTC ? explainAll(errors) : noWebRTC);
   const open = inputs.map(({ device }) => device.deviceId).join();

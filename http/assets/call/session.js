@@ -1,7 +1,7 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
-import { chatKey, credentials, forgetPeer, newCredentials, personal } from "./invitation.js";
+import { chatKey, credentials, forgetPeer, newCredentials, personal, request } from "./invitation.js";
 import { followWebsocket } from "./node.js";
 import { tabStorage } from "./storage.js";
 
@@ -42,7 +42,20 @@ export async function join(name) {
   refusal = undefined;
   Object.assign(self, { name, hand: undefined, connection: undefined });
   const { url, token } = await credentials(name);
-  await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() }).catch((error) => Promise.reject(refusal ?? error));
+  await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() }).catch(async (error) => {
+    throw refusal ?? (await causeOf(error, token));
+  });
+}
+
+/**
+ * The end of a call denies those who wait, although no host has decided about them.
+ * @param {{code?: string}} error of a join
+ * @param {string} token
+ */
+async function causeOf(error, token) {
+  if (error.code !== "entry-denied") return error;
+  const { ended } = await request("info", { token }).catch(() => ({}));
+  return ended ? new Error("The host has ended the call. You can join again when the next one begins.") : error;
 }
 
 /** Why the call has ended; undefined if this participant has left. */
@@ -55,5 +68,6 @@ export function setHand(raised) {
 }
 
 call.on("handLowered", () => (self.hand = undefined));
+call.on("promoted", () => self.hand && setHand(false));
 // The server would deny this token for an hour. Any other stays: a host downloads with it, and renewToken replaces it.
 call.on("disconnected", () => call.state.error?.code === "entry-denied" && forgetPeer());

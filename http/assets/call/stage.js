@@ -58,9 +58,11 @@ function togglePin(key) {
   draw();
 }
 
+const remoteScreens = () => views.filter(({ attendee, video }) => !attendee.own && video && video === attendee.screen).map(({ key }) => key);
+
 function draw() {
   const focused = document.activeElement;
-  const screens = views.filter(({ attendee, video }) => !attendee.own && video && video === attendee.screen).map(({ key }) => key);
+  const screens = remoteScreens();
   pinned = screens.find((key) => !knownScreens.has(key)) ?? pinned;
   for (const key of screens) knownScreens.add(key);
   // A screen that has ended gives the stage to one that is still shared.
@@ -139,7 +141,7 @@ export function drawStage(attendees) {
 
 layoutButton.onclick = () => {
   layout = mainView() ? "grid" : "speaker";
-  pinned = "";
+  pinned = (layout === "speaker" && remoteScreens()[0]) || "";
   draw();
 };
 startPages(draw);
