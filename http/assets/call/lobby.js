@@ -19,9 +19,10 @@ const usesDevices = () => hasWebRTC && !info.viewer;
 function drawWaiting() {
   const [waiting, stop] = [Boolean(call.state.waiting), byId("stop-waiting")];
   const hasBegun = waiting && stop.hidden;
-  setText(byId("lobby-title"), waiting ? "You are in the waiting room" : title);
+  setText(byId("lobby-title"), waiting ? "In the waiting room" : title);
   buttons.listen.hidden = waiting || !usesDevices();
   stop.hidden = !waiting;
+  byId("lobby-restricted").hidden = waiting;
   if (hasBegun) stop.focus(); // "Join" is disabled, and has lost the focus
 
   if (buttons.enter.disabled) setText(buttons.enter, waiting ? "Waiting…" : "Connecting…");
@@ -59,7 +60,7 @@ function setLobbyMessage(text, bad) {
  * @param {string} more
  */
 export function showLeft(reason, more) {
-  title = reason ? "You are no longer in the call" : "You have left the call";
+  title = reason ? "No longer in the call" : "You have left the call";
   setLobbyMessage(`${reason || "Press “Join” to return, or close this tab."} ${more}`.trim(), false);
 }
 
