@@ -66,7 +66,7 @@ async function copyLink() {
   showHint(`The link is copied. Anyone who opens it joins this call${info.host ? " as a guest" : ""}.`);
 }
 
-const detectSpeech = makeSpeechDetector(() => showHint("You are muted, so nobody hears you. Press “Unmute” to speak."));
+const detectSpeech = makeSpeechDetector(() => showHint("You are muted, so the others do not hear you. Press “Unmute” to speak."));
 
 /** A host's mute has its own notice. */
 function followMicrophone() {
