@@ -191,7 +191,7 @@ func devicesReportTheirTrouble(ben *visitor, browser string) {
 	ben.says("#status", "The camera was disconnected")
 
 	ben.pressKey("Mute")
-	if browser != firefox.browser { // its AudioContext does not run without a sound device
+	if browser != firefox.browser { // its AudioContext does not run without an audio device
 		ben.says("#status", "You are muted")
 		ben.looks("muted-hint")
 	}

@@ -34,7 +34,7 @@ function restriction() {
   return "";
 }
 
-/** Only hosts know of viewers, so the others are not told that they are alone. */
+/** Only hosts know of viewers, so the text does not say that a participant is alone. */
 function aloneText() {
   if (viewers) return `No other participant is here. ${viewers === 1 ? "One viewer is" : `${viewers} viewers are`} watching.`;
   return `No other participant is here. ${personal || info.expired ? "Keep this page open until they join." : "Copy the link to invite others."}`;
