@@ -16,7 +16,9 @@ import (
 
 // modelGuest is what a host knows of a guest, without the room's record.
 type modelGuest struct {
-	id        string
+	id        string // as a visitor
+	subject   string // of its join token; empty: it has an invitation
+	peer      string
 	issued    time.Time // its token
 	connected bool
 	// It may enter a restricted meeting until mayUntil, and must be let in until mustUntil.
@@ -28,7 +30,7 @@ type appointments struct {
 	*desk
 	t        *testing.T
 	random   *rand.Rand
-	guests   [4]modelGuest
+	guests   [6]modelGuest
 	tokens   int
 	settings map[string]int
 	history  []string
@@ -36,9 +38,14 @@ type appointments struct {
 
 func TestNobodyEntersWithoutTheHostsConsent(t *testing.T) {
 	for seed := range uint64(200) {
-		a := &appointments{desk: newDesk(room.Config{}), t: t, random: rand.New(rand.NewPCG(seed, 0)), settings: map[string]int{}}
+		timeout := []*int{nil, new(int(admit.Grace.Seconds()))}[seed%2]
+		a := &appointments{desk: newDesk(room.Config{PeerDisconnectedTimeout: timeout}), t: t, random: rand.New(rand.NewPCG(seed, 0)), settings: map[string]int{}}
+		for i, subject := range []string{"ana", "ben"} {
+			a.guests[i] = modelGuest{id: admit.VisitorID("", subject), subject: subject}
+		}
+
 		a.note("seed %d", seed)
-		for range 200 {
+		for range 300 {
 			a.step(&a.guests[a.random.IntN(len(a.guests))])
 		}
 	}
@@ -64,7 +71,11 @@ func (a *appointments) step(g *modelGuest) {
 	case 4:
 		a.disconnect(g, room.Left, room.InvitedTimeout*time.Second, room.InvitedTimeout*time.Second)
 	case 5:
-		a.disconnect(g, room.NodeLost, admit.Grace, admit.Grace+admit.VisitorMemory)
+		may := admit.Grace + admit.VisitorMemory
+		if g.subject != "" && a.Config().PeerDisconnectedTimeout == nil { // its peer stays
+			may = 365 * 24 * time.Hour
+		}
+		a.disconnect(g, room.NodeLost, admit.Grace, may)
 	case 6, 7:
 		if g.id != "" && a.meeting.State.Knows(g.id, a.now.UnixMicro()) && a.command(admit.Command{Tool: admit.Admit, Target: g.id}) {
 			g.mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
@@ -74,7 +85,7 @@ func (a *appointments) step(g *modelGuest) {
 	case 9:
 		a.command(admit.Command{Tool: admit.End})
 		for i, g := range a.guests {
-			a.guests[i] = modelGuest{id: g.id, issued: g.issued}
+			a.guests[i] = modelGuest{id: g.id, subject: g.subject, issued: g.issued}
 		}
 	case 10:
 		a.command(admit.Command{Tool: admit.Revoke, Edition: a.meeting.State.NextEdition(a.now.UnixMicro())})
@@ -104,9 +115,9 @@ func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect, must, m
 	}
 
 	a.note("%s: %s", g.id, reason)
-	presence := a.Entry(g.id).Presence.Lost()
+	presence := a.Entry(g.peer).Presence.Lost()
 	presence.Reason = reason
-	a.edit().TakeReport(g.id, presence)
+	a.edit().TakeReport(g.peer, presence)
 	g.connected, g.mustUntil, g.mayUntil = false, a.now.Add(must), a.now.Add(may+time.Second)
 }
 
@@ -120,7 +131,7 @@ func (a *appointments) openLink(g *modelGuest) {
 	if err != nil && a.now.Before(g.mustUntil) {
 		a.fail(fmt.Sprintf("%s cannot return: %v", g.id, err))
 	}
-	if err != nil && !errors.Is(err, admit.ErrWaiting) {
+	if err != nil && g.subject == "" && !errors.Is(err, admit.ErrWaiting) {
 		a.tokens++
 		*g = modelGuest{id: fmt.Sprint("guest-", a.tokens), issued: a.now}
 		err = a.enter(g)
@@ -132,7 +143,7 @@ func (a *appointments) openLink(g *modelGuest) {
 	if isRestricted := a.settings[admit.Locked]+a.settings[admit.WaitingRoom] > 0; isRestricted && !a.now.Before(g.mayUntil) {
 		a.fail(g.id + " has entered without consent")
 	}
-	a.report(g.id, nil)
+	a.report(g.peer, nil)
 	g.connected = true
 }
 
@@ -147,9 +158,52 @@ func (a *appointments) enter(g *modelGuest) error {
 	if a.now.Sub(g.issued) > room.InvitedTimeout*time.Second {
 		cfg.Step, cfg.Entry.Returning = admit.Find, true
 	}
-	_, err := a.edit().AddPeer(g.id, cfg)
+	id := g.id
+	if g.subject != "" {
+		a.tokens++
+		id, cfg = fmt.Sprint("peer-", a.tokens), joinToken(g.subject, a.now)
+	}
+
+	peer, err := a.edit().AddPeer(id, cfg)
+	g.peer = peer.ID
 	a.note("%s enters: %v", g.id, err)
 	return err
+}
+
+func joinToken(subject string, issued time.Time) room.PeerConfig {
+	return room.PeerConfig{Identity: room.Identity{Subject: subject}, Issued: issued.UnixMilli(), Step: admit.Connect}
+}
+
+func TestWhoPassesALockAfterLeaving(t *testing.T) {
+	for name, c := range map[string]struct {
+		change    func(*room.PeerConfig)
+		byBackend bool
+		want      error
+	}{
+		"a join token":          {change: func(*room.PeerConfig) {}, want: admit.ErrLocked},
+		"an exempt one":         {change: func(c *room.PeerConfig) { c.Entry.Exempt = true }},
+		"LiveKit's":             {change: func(c *room.PeerConfig) { c.Invited = true }},
+		"a peer of the backend": {change: func(*room.PeerConfig) {}, byBackend: true},
+	} {
+		d := newDesk(room.Config{})
+		cfg := joinToken("ana", d.now)
+		c.change(&cfg)
+		first := cfg
+		if c.byBackend {
+			first = room.PeerConfig{Identity: cfg.Identity}
+		}
+
+		d.connect(t, "first", first)
+		if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}}); err != nil {
+			t.Fatal(err)
+		}
+		d.report("first", room.PeerDisconnected{Reason: room.Left})
+		d.pass(room.InvitedTimeout * time.Second)
+
+		if _, err := d.edit().AddPeer("second", cfg); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
 }
 
 func TestHostKeepsItsSessionAndItsRoomThroughLaterMeetings(t *testing.T) {

@@ -48,6 +48,7 @@ func (e *Edit) AddPeer(peer string, cfg room.PeerConfig) (room.Peer, error) {
 	if !e.Continues(cfg.Life) {
 		return room.Peer{}, room.ErrNotFound
 	}
+	e.endLapsedAdmission(cfg)
 	now, meeting := e.Now.UnixMicro(), e.meeting.State.For(cfg.Invited && cfg.Entry.Exempt)
 	if cfg.Entry.Returning && meeting.Knows(peer, now) {
 		cfg.Step = admit.Connect
@@ -128,19 +129,20 @@ func (e *Edit) newPeer(life Stamp, peer string, cfg room.PeerConfig) Peer {
 
 func (e *Edit) expire(p Peer) {
 	p.Expired = write(e, true)
-	e.commitMeeting(e.sessionAfter(&p), p)
+	e.commitMeeting(e.sessionAfter(e.peers[p.ID]), p)
 }
 
 // sessionAfter is the change that decides whether the client of an expired peer may return.
-func (e *Edit) sessionAfter(p *Peer) admit.Meeting {
+func (e *Edit) sessionAfter(p *PeerState) admit.Meeting {
 	meeting, now := e.meeting.State, e.Now.UnixMicro()
 	visitor := admit.VisitorID(p.ID, p.Identity.Value.Subject)
 	isGuest := p.Invited && p.Identity.Value.Subject == ""
+	hasOwnJoinToken := p.Signed && !p.Invited // LiveKit's clients are invited, and leave at each reload
 
 	switch {
 	case p.Marked(admit.MarkHost) && p.hasConnected(): // closing its tab counts as leaving, and it returns for the recording
 		return meeting.KeepSession(p.ID, now)
-	case isGuest && !p.wasInCall():
+	case (isGuest || hasOwnJoinToken) && !p.wasInCall():
 		return meeting.EndSession(visitor, now)
 	case p.Marked(admit.MarkRevoked):
 		return meeting.KeepSession(p.ID, now)
@@ -155,8 +157,11 @@ func (p *Peer) hasConnected() bool {
 	return p.Presence.Generation != (Stamp{}) || p.DisconnectedAt != 0
 }
 
+// hasConnected includes a connection that has lasted until the restart.
+func (p *PeerState) hasConnected() bool { return new(p.afterRestart()).hasConnected() }
+
 // wasInCall reports whether the peer has connected, and has not left by itself.
-func (p *Peer) wasInCall() bool { return p.hasConnected() && p.Presence.Reason != room.Left }
+func (p *PeerState) wasInCall() bool { return p.hasConnected() && p.Presence.Reason != room.Left }
 
 // RemovePeer removes a peer for good, with any other peer of its identity. room.ErrPeerNotFound.
 func (e *Edit) RemovePeer(peer, reason string) error {

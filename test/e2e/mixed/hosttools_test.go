@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
@@ -67,6 +68,39 @@ func TestHostTools(t *testing.T) {
 		simlab.Subtest(t, mode, func(t *testing.T) {
 			c := startSigningWith(t, 2, mode, func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
 			runMeeting(newAdmissionLab(t, c, `{}`), mode)
+		})
+	}
+}
+
+func TestLeavingEndsTheAdmissionOfAJoinToken(t *testing.T) {
+	for _, mode := range []string{"transparent", "spanning"} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			c := startSigningWith(t, 2, mode, func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
+			l := newAdmissionLab(t, c, `{}`)
+			ana, ben, cem := l.sign("ana", claims{}), l.sign("ben", claims{}), l.sign("cem", claims{})
+			visit := func(token string) {
+				_ = l.enters(l.entry, token, "").Close(websocket.StatusNormalClosure, "")
+				time.Sleep(time.Second)
+			}
+
+			l.enters(l.entry, cem, "")
+			visit(ana)
+			visit(ben)
+			l.hosts(http.MethodPatch, "meeting", `{"locked":true}`)
+			visit(ana) // a reload
+			time.Sleep(31 * time.Second)
+			l.refuses(ana, "", "room is locked")
+
+			for _, n := range l.Nodes {
+				n.Kill(t)
+			}
+			for _, n := range l.Nodes {
+				n.Start()
+			}
+			awaitSigning(t, c, mode)
+			time.Sleep(31 * time.Second)
+			l.refuses(ben, "", "room is locked")
+			l.enters(l.entry, cem, "") // a client that has not left
 		})
 	}
 }
