@@ -1,6 +1,7 @@
 package sfu
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -13,7 +14,8 @@ import (
 type inbox struct {
 	since  time.Time // earlier messages are not for this client
 	cursor messagelog.Cursor
-	moved  bool // both come from the previous node, so the log has what the client has missed
+	heard  time.Time // its client has the earlier messages; zero: unknown
+	moved  bool      // since and cursor come from the previous node, so the log has what the client has missed
 }
 
 func (i *inbox) save() *relay.SavedInbox {
@@ -41,19 +43,15 @@ func (r *Room) replayMessages(s *session) {
 		s.inbox.since = p.sessionlessAt
 	}
 	var missed []messagelog.Entry
-	var complete bool
-	store.Read(func(l *messagelog.Log) { missed, complete = l.Since(r.id, s.inbox.since) })
-	if !complete && !s.moves.arrived {
-		p.log.Warn("the peer may have missed messages: the room has had more than it keeps")
-	}
+	store.Read(func(l *messagelog.Log) { missed = l.Since(r.id, s.inbox.since) })
 	missed = slices.DeleteFunc(missed, func(e messagelog.Entry) bool {
 		if s.moves.arrived && !s.inbox.moved { // see arrival.deliver
 			return true
 		}
 		return !messageOf(e).isFor(p.id)
 	})
-	if r.hasGap(s) {
-		s.post(func() { s.client.Room(dialect.MessagesMissed{}) })
+	if r.noteAbsence(s) || s.lacksEvicted() {
+		s.post(s.reportGap)
 	}
 	if len(missed) > 0 {
 		s.post(func() {
@@ -64,15 +62,59 @@ func (r *Room) replayMessages(s *session) {
 	}
 }
 
-// hasGap reports whether a client that returns may lack messages that the log cannot give it.
-func (r *Room) hasGap(s *session) bool {
-	has := s.join.Messages
-	if has == nil || has.AwayMs == nil || s.moves.arrived {
+// noteAbsence sets inbox.heard, and reports whether a client that returns may lack messages which it will not get.
+func (r *Room) noteAbsence(s *session) (gap bool) {
+	p, has, store := s.peer, s.join.Messages, &r.engine.messageStore
+	switch {
+	case has == nil || s.moves.arrived:
+		return false
+	case has.AwayMs != nil:
+		s.inbox.heard = time.Now().Add(-time.Duration(*has.AwayMs) * time.Millisecond)
+		return s.inbox.heard.Before(p.entered) || !store.Covers(s.inbox.heard)
+	case !p.returns:
 		return false
 	}
 
-	left := time.Now().Add(-time.Duration(*has.AwayMs) * time.Millisecond)
-	return left.Before(s.peer.entered) || !r.engine.messageStore.Covers(r.id, left)
+	// The client remembers nothing of its peer's time in the room, as in a reopened tab.
+	s.inbox.heard = p.entered
+	isWithheld := func(e messagelog.Entry) bool {
+		return e.From == p.id || (messageOf(e).isFor(p.id) && e.At.Before(s.inbox.since))
+	}
+	store.Read(func(l *messagelog.Log) { gap = slices.ContainsFunc(l.Since(r.id, p.entered), isWithheld) })
+	return gap || !store.Covers(p.entered)
+}
+
+// lacksEvicted reports whether a node has dropped messages for space that may have been for the client.
+func (s *session) lacksEvicted() (lacks bool) {
+	r, from := s.peer.room, cmp.Or(s.inbox.heard, s.inbox.since)
+	r.engine.messageStore.Read(func(l *messagelog.Log) { lacks = l.Evicted(r.id, from, s.inbox.cursor) })
+	return lacks
+}
+
+// reportEvictions is for the sessions that have joined before another node's messages came.
+func (r *Room) reportEvictions() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for id := range r.peers {
+		m := r.member(id)
+		if m == nil {
+			continue
+		}
+
+		if s, ok := m.endpoint.(*session); ok {
+			s.postNotice(func() {
+				if s.lacksEvicted() {
+					s.reportGap()
+				}
+			})
+		}
+	}
+}
+
+func (s *session) reportGap() {
+	s.peer.log.Info("the peer may have missed messages that this node does not have")
+	s.client.Room(dialect.MessagesMissed{})
 }
 
 // deliver gives the client a message of the room, unless it has it.

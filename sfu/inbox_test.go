@@ -162,8 +162,52 @@ func TestMessagesOfAnAbsence(t *testing.T) {
 	}
 }
 
+// The client has no cursor, and its peer has entered before message 2.
+func TestMessagesOfAReopenedTab(t *testing.T) {
+	const gap, missed = "messagesMissed ", "message 2"
+	for name, c := range map[string]struct {
+		message sfu.Message
+		away    time.Duration
+		sinceMs int
+		want    []string
+	}{
+		"it asks for all":          {sinceMs: 3600000, want: []string{missed}},
+		"it asks for none":         {want: []string{gap}},
+		"it has missed nothing":    {message: sfu.Message{From: "ana", To: "nobody"}},
+		"it has written":           {message: sfu.Message{From: "ana"}, sinceMs: 3600000, want: []string{gap}},
+		"the log is not that long": {away: 4 * time.Minute, sinceMs: 3600000, want: []string{gap}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			engine := sfupeer.NewLab(t).Engine
+			synctest.Test(t, func(t *testing.T) {
+				room, err := engine.NewRoom(sfu.RoomOptions{ID: "r"})
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer room.Close()
+
+				room.Send(sfu.Message{JSON: []byte("1")})
+				time.Sleep(time.Second)
+				ana := sfu.PeerOptions{ID: "ana", Entered: time.Now()}
+				c.message.JSON = []byte("2")
+				room.Send(c.message)
+				time.Sleep(time.Second + c.away)
+
+				got := messagesOfCursor(t, room, ana, fmt.Sprint(`"sinceMs":`, c.sinceMs))
+				if !slices.Equal(got, c.want) {
+					t.Errorf("it gets %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}
+
 // messagesAtJoin joins a client that asks for the messages of an hour.
 func messagesAtJoin(t *testing.T, room *sfu.Room, o sfu.PeerOptions, fields string) []string {
-	events, _ := joinSignalingAs(t, room, o, `,"fjordMessages":{"sinceMs":3600000`+fields+`}`).take()
+	return messagesOfCursor(t, room, o, `"sinceMs":3600000`+fields)
+}
+
+func messagesOfCursor(t *testing.T, room *sfu.Room, o sfu.PeerOptions, fields string) []string {
+	events, _ := joinSignalingAs(t, room, o, `,"fjordMessages":{`+fields+`}`).take()
 	return slices.DeleteFunc(events, func(e string) bool { return !strings.HasPrefix(e, "message") })
 }

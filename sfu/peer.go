@@ -80,6 +80,7 @@ type Peer struct {
 
 	retired bool      // guarded by room.mu
 	entered time.Time // constant; see PeerOptions.Entered
+	returns bool      // constant; it has entered with an earlier connection
 
 	// of the mailbox's goroutine
 	session       *session  // nil: not connected
@@ -96,7 +97,8 @@ func newPeer(r *Room, o PeerOptions) *Peer {
 	p := &Peer{id: o.ID, room: r, options: o, log: r.log.With("peer_id", o.ID), rules: Rules{Permissions: DefaultPermissions()}, limiter: newByteLimiter()}
 	p.budget = r.engine.Budgets.Client(r.id, o.ID)
 	p.entered, p.sessionlessAt = o.Entered, time.Now()
-	if p.entered.IsZero() || p.entered.After(p.sessionlessAt) { // another node's clock may be ahead
+	p.returns = !o.Entered.IsZero()
+	if !p.returns || p.entered.After(p.sessionlessAt) { // another node's clock may be ahead
 		p.entered = p.sessionlessAt
 	}
 	p.box.Runner, p.box.Name, p.box.Failed = &r.runner, "peer "+o.ID, p.crash

@@ -32,6 +32,7 @@ type relayRoom struct{ *Room }
 func (r relayRoom) Log() *slog.Logger          { return r.log }
 func (r relayRoom) SetRelay(to *relay.Relay)   { r.relay.Store(to) }
 func (r relayRoom) Receive(e messagelog.Entry) { r.receive(messageOf(e)) }
+func (r relayRoom) MissedMessages()            { r.reportEvictions() }
 
 func (r relayRoom) Has(id string) bool {
 	r.mu.Lock()

@@ -20,7 +20,7 @@ func TestMoveForgetsNoField(t *testing.T) {
 		"session": "Snapshot Report",
 		"dialect": "Snapshot.Dialect",
 	}, saved.Transient{
-		"the new node makes its own peer":                "id room log box closed waiting retired entered sessionlessAt arriving",
+		"the new node makes its own peer":                "id room log box closed waiting retired entered returns sessionlessAt arriving",
 		"only a client that cannot move has a successor": "successor",
 		"each websocket has its own first event":         "firstEventLimit firstEventDue",
 		"rate limits start full":                         "limiter budget complaints",

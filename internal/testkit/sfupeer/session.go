@@ -51,6 +51,7 @@ type Session struct {
 	received  int
 	history   History
 	began     time.Time
+	heard     time.Time            // the last event
 	positions map[uint64][2]uint64 // of the last message of each stream
 	pauses    map[string]*Pause
 }
@@ -62,6 +63,7 @@ type History struct {
 	MediaIP        string   // of the first TURN server in the latest offerData
 	Closes         []string // "<code> <reason>" of the websockets that a server has closed
 	Messages       []string // as JSON, of all joins
+	Gaps           int      // how often a server has said that messages may be missing
 	Ended          string   // the close after which it has given up
 }
 
@@ -103,6 +105,9 @@ func (s *Session) Reset() {
 		_ = socket.CloseNow()
 	}
 }
+
+// Prefer makes an address the next one. The session must be paused at Dial.
+func (s *Session) Prefer(address string) { s.addresses = slices.Insert(s.addresses, 0, address) }
 
 // Close ends the session as a crash does: its websocket is dropped, and its packets stop.
 func (s *Session) Close() {
@@ -273,6 +278,10 @@ func (s *Session) deliver(e sessionEvent, text []byte) {
 	if s.resumeID != "" {
 		s.received++
 	}
+	s.heard = time.Now()
+	if e.Type == "messagesMissed" {
+		s.history.Gaps++
+	}
 	if e.Type == "message" {
 		s.history.Messages = append(s.history.Messages, string(e.Data.Message))
 		s.positions[e.Data.Position[0]] = e.Data.Position
@@ -323,7 +332,11 @@ func (s *Session) join(address string) error {
 	s.client, s.ready, s.resumeID, s.sent, s.received = client, true, "", nil, 0
 	s.history.Address = address
 	s.history.Joins++
-	cursor, _ := json.Marshal(map[string]any{"sinceMs": time.Since(s.began).Milliseconds(), "last": slices.Collect(maps.Values(s.positions))}) // only numbers
+	fields := map[string]any{"sinceMs": time.Since(s.began).Milliseconds(), "last": slices.Collect(maps.Values(s.positions))}
+	if !s.heard.IsZero() {
+		fields["awayMs"] = time.Since(s.heard).Milliseconds()
+	}
+	cursor, _ := json.Marshal(fields) // only numbers
 	s.transmit(fmt.Appendf(nil, `{"type":"connect","data":{"metadata":{},"fjordExtensions":true,"fjordResume":true,"fjordMessages":%s}}`, cursor))
 	s.mu.Unlock()
 	for _, source := range sources {

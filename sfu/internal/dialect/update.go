@@ -135,7 +135,7 @@ type Message struct {
 	Cache    *Cache
 }
 
-// MessagesMissed says that the client may not get all messages of the absence that Join.Messages names.
+// MessagesMissed says that the client may not get all messages since its peer entered.
 type MessagesMissed struct{}
 
 // RosterBatch is shared by all clients of a room that have a pool.

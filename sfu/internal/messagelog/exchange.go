@@ -30,6 +30,11 @@ type Packet struct {
 	// Ask requests what follows Have, in all streams.
 	Ask  bool   `json:",omitzero"`
 	Have Cursor `json:",omitzero"`
+	// Evicted has the last positions that the sender has dropped for space, at least EvictedAge ago.
+	Evicted    Cursor        `json:",omitzero"`
+	EvictedAge time.Duration `json:",omitzero"`
+	// Offer says that the sender has messages, for which the receiver is to Ask.
+	Offer bool `json:",omitzero"`
 }
 
 // follower is a node that gets this node's stream.
@@ -46,7 +51,21 @@ type confirmation struct {
 }
 
 // SetNodes names the other nodes that are reachable and have a log, the nearest first.
-func (l *Log) SetNodes(nodes []string) { l.nodes = nodes }
+// When they change, the nearest gets all messages, because their second copy may be gone.
+func (l *Log) SetNodes(nodes []string) {
+	isNew := func(node string) bool { return !slices.Contains(l.nodes, node) }
+	changed := len(nodes) != len(l.nodes) || slices.ContainsFunc(nodes, isNew)
+	l.nodes = nodes
+	if !changed || len(nodes) == 0 {
+		return
+	}
+
+	for _, room := range slices.Sorted(maps.Keys(l.rooms)) {
+		if len(l.rooms[room].entries) > 0 {
+			l.outgoing = append(l.outgoing, Packet{Node: nodes[0], Room: room, Offer: true})
+		}
+	}
+}
 
 // Outgoing takes the packets that are to be sent.
 func (l *Log) Outgoing() []Packet {
@@ -98,7 +117,27 @@ func (l *Log) push(r *roomLog, node string, now time.Time) {
 		f.acked = r.last
 		return
 	}
+	if p.After[1] == 0 {
+		r.describeEvictions(&p, now)
+	}
 	l.outgoing = append(l.outgoing, p)
+}
+
+// describeEvictions is for a packet whose entries may not follow what its receiver has.
+func (r *roomLog) describeEvictions(p *Packet, now time.Time) {
+	if len(r.evicted) > 0 {
+		p.Evicted, p.EvictedAge = slices.Clone(r.evicted), now.Sub(r.evictedAt)
+	}
+}
+
+// takeEvictions reports whether this node learns of messages that it will not get from the sender.
+func (r *roomLog) takeEvictions(p Packet, now time.Time) (missed bool) {
+	for _, last := range p.Evicted {
+		if r.have.lacks(last) {
+			missed = r.noteEviction(last, now.Add(-max(p.EvictedAge, 0))) || missed
+		}
+	}
+	return missed
 }
 
 // retry polls instead of sending entries again, so nothing piles up for a node that is silent.
@@ -159,11 +198,16 @@ func (l *Log) Ask(room string, nodes ...string) {
 	}
 }
 
-// Receive takes a packet, and returns the messages that are new to this node.
-func (l *Log) Receive(p Packet, now time.Time) []Entry {
+// Receive takes a packet, and returns the messages that are new to this node. With missed, the sender
+// has dropped earlier ones; see Evicted.
+func (l *Log) Receive(p Packet, now time.Time) (fresh []Entry, missed bool) {
 	switch r := l.rooms[p.Room]; {
+	case p.Offer:
+		l.Ask(p.Room, p.Node)
 	case !p.Ask && p.Ack[0] == 0:
-		return l.take(l.room(p.Room, now), p, now)
+		r = l.room(p.Room, now)
+		missed = r.takeEvictions(p, now)
+		return l.take(r, p, now), missed
 	case r == nil:
 	case p.Ask:
 		l.respond(r, p, now)
@@ -175,7 +219,7 @@ func (l *Log) Receive(p Packet, now time.Time) []Entry {
 		}
 		l.settle(r, now)
 	}
-	return nil
+	return nil, false
 }
 
 func (l *Log) take(r *roomLog, p Packet, now time.Time) (fresh []Entry) {
@@ -197,12 +241,15 @@ func (l *Log) take(r *roomLog, p Packet, now time.Time) (fresh []Entry) {
 func (l *Log) respond(r *roomLog, ask Packet, now time.Time) {
 	p := Packet{Node: ask.Node, Room: r.id}
 	for _, e := range r.entries {
-		if e.Position[1] > ask.Have.last(e.Position[0]) {
+		if ask.Have.lacks(e.Position) {
 			e.Age = now.Sub(e.At)
 			p.Entries = append(p.Entries, e)
 		}
 	}
-	if p.Entries != nil {
+	if slices.ContainsFunc(r.evicted, ask.Have.lacks) {
+		r.describeEvictions(&p, now)
+	}
+	if p.Entries != nil || p.Evicted != nil {
 		l.outgoing = append(l.outgoing, p)
 	}
 }

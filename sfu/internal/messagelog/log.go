@@ -39,9 +39,11 @@ func (c Cursor) last(stream uint64) uint64 {
 	return 0
 }
 
+func (c Cursor) lacks(p Position) bool { return p[1] > c.last(p[0]) }
+
 // Advance reports whether a position is new.
 func (c *Cursor) Advance(to Position) bool {
-	if to[1] <= c.last(to[0]) {
+	if !c.lacks(to) {
 		return false
 	}
 	others := slices.DeleteFunc(*c, func(p Position) bool { return p[0] == to[0] })
@@ -72,12 +74,14 @@ type Log struct {
 }
 
 type roomLog struct {
-	id        string
-	entries   []Entry
-	bytes     int
-	have      Cursor
-	usedAt    time.Time
-	evictedAt time.Time // Entry.At of the last entry that was dropped for space
+	id      string
+	entries []Entry
+	bytes   int
+	have    Cursor
+	usedAt  time.Time
+	// The last entries that were dropped for space, here or before this node had them, and the latest Entry.At of those.
+	evicted   Cursor
+	evictedAt time.Time
 
 	stream, last uint64 // of this node
 	followers    map[string]*follower
@@ -112,12 +116,20 @@ func (l *Log) excess(r *roomLog, e Entry) []Entry {
 
 func (l *Log) add(r *roomLog, e Entry) {
 	for range l.excess(r, e) {
-		r.evictedAt = r.entries[0].At
+		r.noteEviction(r.entries[0].Position, r.entries[0].At)
 		l.dropOldest(r)
 	}
 	r.entries = append(r.entries, e)
 	r.bytes += e.size()
 	l.bytes += e.size()
+}
+
+// noteEviction reports whether the position is new.
+func (r *roomLog) noteEviction(last Position, at time.Time) bool {
+	if at.After(r.evictedAt) { // entries of several nodes are not in the order of their times
+		r.evictedAt = at
+	}
+	return r.evicted.Advance(last)
 }
 
 func (l *Log) dropOldest(r *roomLog) {
@@ -144,18 +156,24 @@ func (l *Log) Append(room string, e Entry, awaited func(Entry) bool, done func(c
 	return e, true
 }
 
-// Since lists a room's messages from a time on. complete is false if some were dropped for space.
-func (l *Log) Since(room string, since time.Time) (entries []Entry, complete bool) {
+// Since lists a room's messages from a time on.
+func (l *Log) Since(room string, since time.Time) (entries []Entry) {
 	r := l.rooms[room]
 	if r == nil {
-		return nil, true
+		return nil
 	}
 	for _, e := range r.entries {
 		if !e.At.Before(since) {
 			entries = append(entries, e)
 		}
 	}
-	return entries, r.evictedAt.Before(since)
+	return entries
+}
+
+// Evicted reports whether messages from a time on may have been dropped for space that a cursor lacks.
+func (l *Log) Evicted(room string, since time.Time, has Cursor) bool {
+	r := l.rooms[room]
+	return r != nil && !r.evictedAt.Before(since) && slices.ContainsFunc(r.evicted, has.lacks)
 }
 
 // Tick expires and repeats. It is due every RetryPeriod, for as long as it reports true.

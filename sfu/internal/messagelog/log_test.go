@@ -44,8 +44,7 @@ func simulate(t *testing.T, seed uint64) {
 		now := began.Add(time.Duration(step) * 50 * time.Millisecond)
 		if step == rejoin {
 			clientAt, inRoom = 3, []string{"1", "3"}
-			missed, _ := logs[3].Since("r", began)
-			deliver(3, missed...)
+			deliver(3, logs[3].Since("r", began)...)
 			logs[3].Ask("r")
 		}
 		for i, l := range logs {
@@ -60,7 +59,8 @@ func simulate(t *testing.T, seed uint64) {
 				l.Share("r", others(inRoom, i), now)
 			}
 			for _, p := range due[[2]int{step, i}] {
-				deliver(i, l.Receive(p, now)...)
+				fresh, _ := l.Receive(p, now)
+				deliver(i, fresh...)
 			}
 			if step%5 == 0 {
 				l.Tick(now)
@@ -107,10 +107,79 @@ func TestSilentNode(t *testing.T) {
 	if l.Share("r", nil, now); !send() {
 		t.Error("a node that has left the room blocks it")
 	}
-	if _, complete := l.Since("r", now); complete {
+	if !l.Evicted("r", now, nil) {
 		t.Error("the displaced message is not reported")
 	}
 	if l.Tick(now.Add(3*Retention)) || l.bytes != 0 {
 		t.Errorf("%d bytes are left", l.bytes)
+	}
+}
+
+// exchange passes packets between two logs until both are silent, and reports whether one has learnt of a loss.
+func exchange(a, b *Log, now time.Time) (missed bool) {
+	for len(a.outgoing)+len(b.outgoing) > 0 {
+		for _, p := range a.Outgoing() {
+			_, learnt := b.Receive(p, now)
+			missed = missed || learnt
+		}
+		a, b = b, a
+	}
+	return missed
+}
+
+// flooded has dropped the first messages of its room for space.
+func flooded(now time.Time) *Log {
+	l := New(rand.Uint64)
+	for range 200 {
+		l.Append("r", Entry{JSON: make([]byte, 16<<10), At: now}, notAwaited, func(bool) {})
+	}
+	return l
+}
+
+func TestEvictionsReachOtherNodes(t *testing.T) {
+	sent := time.Unix(1, 0)
+	now := sent.Add(time.Minute)
+	for name, copyLog := range map[string]func(from, to *Log){
+		"asked":   func(_, to *Log) { to.Ask("r", "other") },
+		"shared":  func(from, _ *Log) { from.Share("r", []string{"other"}, now) },
+		"offered": func(from, _ *Log) { from.SetNodes([]string{"other"}) },
+	} {
+		from, to := flooded(sent), New(rand.Uint64)
+		last := from.rooms["r"].evicted[0]
+		copyLog(from, to)
+		if !exchange(from, to, now) || !to.Evicted("r", sent, Cursor{{last[0], last[1] - 1}}) {
+			t.Errorf("%s: the loss is not known", name)
+		}
+		if to.Evicted("r", sent.Add(time.Millisecond), nil) || to.Evicted("r", sent, Cursor{last}) {
+			t.Errorf("%s: a client that has lost nothing has a gap", name)
+		}
+		if got, want := len(to.Since("r", sent)), len(from.Since("r", sent)); got != want {
+			t.Errorf("%s: %d messages, want %d", name, got, want)
+		}
+
+		to.Ask("r", "other")
+		if exchange(from, to, now) {
+			t.Errorf("%s: the loss is reported twice", name)
+		}
+	}
+}
+
+func TestMessagesAreOfferedWhenTheNodesChange(t *testing.T) {
+	l := flooded(time.Unix(1, 0))
+	for _, c := range []struct{ nodes, want []string }{
+		{[]string{"a", "b"}, []string{"a"}},
+		{[]string{"b", "a"}, nil},
+		{[]string{"c", "a"}, []string{"c"}},
+		{[]string{"a"}, []string{"a"}},
+		{nil, nil},
+	} {
+		l.SetNodes(c.nodes)
+		var got []string
+		for _, p := range l.Outgoing() {
+			got = append(got, p.Node)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("with %v, offers go to %v", c.nodes, got)
+		}
 	}
 }

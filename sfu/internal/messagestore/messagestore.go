@@ -74,11 +74,10 @@ func (s *Store) Accept(room string, m messagelog.Entry, awaited func(messagelog.
 	return e, ok
 }
 
-// Covers reports whether the log has existed since a time, and has dropped no message of a room from then on.
-func (s *Store) Covers(room string, since time.Time) (covers bool) {
-	s.Read(func(l *messagelog.Log) {
-		_, complete := l.Since(room, since)
-		covers = complete && !since.Before(s.began) && time.Since(since) <= messagelog.Retention
+// Covers reports whether the log has existed since a time, and no message from then on has expired.
+func (s *Store) Covers(since time.Time) (covers bool) {
+	s.Read(func(*messagelog.Log) {
+		covers = !since.Before(s.began) && time.Since(since) <= messagelog.Retention
 	})
 	return covers
 }

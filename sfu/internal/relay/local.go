@@ -30,6 +30,8 @@ type Room interface {
 	Join(dialect.EndpointInfo) Member
 	// Receive takes a message of another node.
 	Receive(messagelog.Entry)
+	// MissedMessages says that another node has dropped messages which this one never had.
+	MissedMessages()
 }
 
 // Member is the place of a shadow in a room, with the methods of sfu.Member.
