@@ -97,10 +97,10 @@ export interface TrackContext<P, T> extends Readonly<WithMetadata<T>>, Emitter<T
   readonly error?: FjordError;
 }
 
-/** Which messages a client has received. It can be stored as JSON. */
+/** Which messages a client has received. It can be stored as JSON. `{since: 0, last: []}` means none. */
 export interface SavedMessageCursor {
   since: number;
-  heard: number;
+  heard?: number;
   last: [stream: number, number: number][];
 }
 

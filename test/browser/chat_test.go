@@ -5,6 +5,7 @@ package browser
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 )
@@ -107,4 +108,43 @@ func TestChatThroughAReload(t *testing.T) {
 	ben.joinChat()
 	ana.write("later")
 	ben.hasChat("seen", "without an id", "missed", "later")
+
+	ben.reopenTab()
+	ben.hasChat("seen", "without an id", "missed", "later")
+	ana.reopenTab() // the server returns no message to its writer
+	ana.hasChat(gapLine, "without an id")
+}
+
+const gapLine = "Some messages may be missing here."
+
+// reopenTab joins again with what the browser has stored, but without what the tab has.
+func (v *visitor) reopenTab() {
+	v.t.Helper()
+	v.run(`addEventListener("pagehide", () => sessionStorage.clear())`)
+	v.do("reload", map[string]any{}, nil)
+	v.joinChat()
+}
+
+func TestStoredChatOpens(t *testing.T) {
+	overlap(t, light)
+	node := callNode(t)
+	v := &visitor{openDashboard(t, node.API+"/call"), "Ana"}
+
+	for format, gap := range map[string][]string{"call-chat-0": nil, "call-chat-1": {gapLine}} {
+		sample, err := os.ReadFile("../../testdata/formats/" + format + "/sessionStorage.json")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_, link := callLink(t, node, "", `{"chat":true}`)
+		invitation := invitationOf(link)
+		keys := strings.NewReplacer("INVITATION", invitation, "LINK_END", invitation[len(invitation)-8:])
+		v.script(fmt.Sprintf("void Object.assign(sessionStorage, %s)", keys.Replace(string(sample))))
+
+		v.load(link)
+		v.joinChat()
+		v.hasChat(append([]string{"Hello", "Hello, Ben", "We begin"}, gap...)...) // its cursor is older than its new peer
+		v.says("#messages", "only to you")
+		v.says("#messages .announcement", "We begin")
+	}
 }

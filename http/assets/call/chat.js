@@ -172,14 +172,27 @@ export function drawChat() {
   setText(byId("chat-note"), allowed ? failure || idle : "Your link does not allow sending messages.");
 }
 
+/**
+ * The format is call-chat-1 of docs/develop/formats.md.
+ * @param {import("./fjord.js").SavedMessageCursor} [cursor]
+ */
+function store(cursor) {
+  const messages = lines.map(({ sender, text, details }) => [sender, text, details]);
+  tabStorage.set(chatKey, JSON.stringify({ messages, cursor }));
+}
+
+function restore() {
+  const stored = JSON.parse(tabStorage.get(chatKey) ?? "[]");
+  const messages = Array.isArray(stored) ? stored : stored.messages; // call-chat-0 is only the list
+  for (const [sender, text, details] of messages) add(sender, text, details);
+
+  // This tab may take over the peer of a closed one, so it asks for all messages since that entered.
+  if (!messages.length && !stored.cursor) store({ since: 0, last: [] });
+}
+
 export function startChat() {
-  const stored = JSON.parse(tabStorage.get(chatKey) ?? "[]"); // release 0.8.0 stored only the list
-  for (const [sender, text, details] of stored.messages ?? stored) add(sender, text, details);
-  addEventListener("pagehide", () => {
-    const messages = lines.map(({ sender, text, details }) => [sender, text, details]);
-    const cursor = messageCursor();
-    tabStorage.set(chatKey, messages.length || cursor ? JSON.stringify({ messages, cursor }) : null);
-  });
+  restore();
+  addEventListener("pagehide", () => store(messageCursor()));
 
   startFollowing();
   call.on("message", receive).on("messagesMissed", markGap);
