@@ -183,3 +183,12 @@ func TestMessagesAreOfferedWhenTheNodesChange(t *testing.T) {
 		}
 	}
 }
+
+func TestNewEvictionBesideAKnownOne(t *testing.T) {
+	l, now := New(rand.Uint64), time.Unix(1, 0)
+	l.Receive(Packet{Room: "r", Evicted: Cursor{{2, 1}}}, now)
+
+	if _, missed := l.Receive(Packet{Room: "r", Evicted: Cursor{{1, 1}, {2, 1}}}, now); !missed {
+		t.Error("the loss in stream 1 is not reported")
+	}
+}
