@@ -174,35 +174,70 @@ func joinToken(subject string, issued time.Time) room.PeerConfig {
 	return room.PeerConfig{Identity: room.Identity{Subject: subject}, Issued: issued.UnixMilli(), Step: admit.Connect}
 }
 
+func (d *desk) lock(t *testing.T) {
+	t.Helper()
+	err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A client returns 30 s after the end of its connection as the peer "first".
 func TestWhoPassesALockAfterLeaving(t *testing.T) {
+	const refused = ""
 	for name, c := range map[string]struct {
-		change    func(*room.PeerConfig)
-		byBackend bool
-		want      error
+		unlocked, exempt, liveKit, byBackend, lost, ticks bool
+		want                                              string
 	}{
-		"a join token":          {change: func(*room.PeerConfig) {}, want: admit.ErrLocked},
-		"an exempt one":         {change: func(c *room.PeerConfig) { c.Entry.Exempt = true }},
-		"LiveKit's":             {change: func(c *room.PeerConfig) { c.Invited = true }},
-		"a peer of the backend": {change: func(*room.PeerConfig) {}, byBackend: true},
+		"a join token":                    {want: refused},
+		"after its timeout":               {ticks: true, want: refused},
+		"without a lock":                  {unlocked: true, want: "first"},
+		"an exempt one":                   {exempt: true, want: "first"},
+		"after a lost connection":         {lost: true, want: "first"},
+		"LiveKit's":                       {liveKit: true, want: "first"},
+		"LiveKit's after its timeout":     {liveKit: true, ticks: true, want: "second"},
+		"the backend's":                   {byBackend: true, want: "first"},
+		"the backend's after its timeout": {byBackend: true, ticks: true, want: "second"},
 	} {
-		d := newDesk(room.Config{})
+		d := newDesk(room.Config{PeerDisconnectedTimeout: new(room.InvitedTimeout)})
 		cfg := joinToken("ana", d.now)
-		c.change(&cfg)
+		cfg.Entry.Exempt, cfg.Invited = c.exempt, c.liveKit
 		first := cfg
 		if c.byBackend {
 			first = room.PeerConfig{Identity: cfg.Identity}
 		}
 
 		d.connect(t, "first", first)
-		if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: 1}}}); err != nil {
-			t.Fatal(err)
+		if !c.unlocked {
+			d.lock(t)
 		}
-		d.report("first", room.PeerDisconnected{Reason: room.Left})
-		d.pass(room.InvitedTimeout * time.Second)
+		end := room.PeerDisconnected{Reason: room.Left}
+		if c.lost {
+			end.Reason = room.NodeLost
+		}
+		d.report("first", end)
+		d.now = d.now.Add(room.InvitedTimeout * time.Second)
+		if c.ticks {
+			d.edit().Tick()
+		}
 
-		if _, err := d.edit().AddPeer("second", cfg); !errors.Is(err, c.want) {
-			t.Errorf("%s: %v, want %v", name, err, c.want)
+		peer, err := d.edit().AddPeer("second", cfg)
+		if peer.ID != c.want || errors.Is(err, admit.ErrLocked) != (c.want == refused) {
+			t.Errorf("%s: peer %q, want %q: %v", name, peer.ID, c.want, err)
 		}
+	}
+}
+
+func TestGuestThatNeverConnectsHasNoAdmission(t *testing.T) {
+	d := newDesk(room.Config{})
+	if _, err := d.edit().AddPeer("guest", invited("guest", false)); err != nil {
+		t.Fatal(err)
+	}
+	d.lock(t)
+	d.pass(room.InvitedTimeout * time.Second)
+
+	if _, err := d.edit().AddPeer("guest", invited("guest", false)); !errors.Is(err, admit.ErrLocked) {
+		t.Errorf("it returns with %v", err)
 	}
 }
 

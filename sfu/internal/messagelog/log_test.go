@@ -192,3 +192,23 @@ func TestNewEvictionBesideAKnownOne(t *testing.T) {
 		t.Error("the loss in stream 1 is not reported")
 	}
 }
+
+func TestAskFetchesWhatALogLacks(t *testing.T) {
+	now := time.Unix(1, 0)
+	from, to := New(rand.Uint64), New(rand.Uint64)
+	from.Append("r", Entry{At: now}, notAwaited, func(bool) {})
+	if to.Evicted("r", now, nil) {
+		t.Error("an unknown room has lost messages")
+	}
+
+	to.Ask("r", "other")
+	if exchange(from, to, now) || len(to.Since("r", now)) != 1 {
+		t.Errorf("it has %v", to.Since("r", now))
+	}
+
+	from.Receive(Packet{Room: "r", Evicted: Cursor{{1, 1}}}, now)
+	to.Ask("r", "other")
+	if !exchange(from, to, now) {
+		t.Error("a loss is not reported without a message")
+	}
+}
