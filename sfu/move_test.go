@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/internal/testkit/nonces"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -220,6 +221,32 @@ func TestMoveKeepsANewMute(t *testing.T) {
 		heard := bob.Received("s").Packets
 		if moreVideo(); bob.Received("s").Packets != heard || bob.Count("trackMuted") == 0 {
 			t.Errorf("the track is not muted: %v", bob.Events())
+		}
+	})
+}
+
+func TestClientLearnsItsMutedSources(t *testing.T) {
+	sfupeer.Simulate(t, func(t *testing.T) {
+		a, b, _ := movingRoom(t)
+		ana, bob := travel(t, a, "ana"), travel(t, b, "bob")
+		publish(t, ana.Client, video("v"))
+		a.Flows(bob.Client, "v", 10)
+
+		var heard atomic.Int32
+		ana.onEvent.Store(new(func(event []byte) {
+			if bytes.Contains(event, []byte(`"mutedSources":["microphone"]`)) {
+				heard.Add(1)
+			}
+		}))
+		rules := sfu.Rules{Permissions: sfu.DefaultPermissions(), Muted: []string{mutes.AllAudio}}
+		ana.move(b, "a", "b", rules)
+		a.Until("the target names the source", ana.Client, func() bool { return heard.Load() == 1 })
+
+		ana.move(a, "b", "a", rules)
+		ana.move(b, "a", "b", sfu.Rules{Permissions: sfu.DefaultPermissions()})
+		a.Until("the mute ends", ana.Client, func() bool { return ana.Count("sourcesMuted") == 2 })
+		if heard.Load() != 1 {
+			t.Errorf("a move has repeated the mute: %v", ana.Events())
 		}
 	})
 }

@@ -69,6 +69,7 @@ func TestChatOfTheCallPage(t *testing.T) {
 
 	ben.write(strings.Repeat("x", 17000))
 	ben.says("#chat-note", "too long")
+	ben.looks("chat-refused")
 	ben.until("the text stays", `document.querySelector("#message").value.length === 17000`)
 
 	ana.do("shoot", map[string]any{"width": 390, "height": 400}, nil)
@@ -87,9 +88,13 @@ func TestChatOfTheCallPage(t *testing.T) {
 //fjord:soak a further test of the call page
 func TestChatThroughAReload(t *testing.T) {
 	overlap(t, light)
+	eachBrowser(t, onlyChromium, chatThroughAReload)
+}
+
+func chatThroughAReload(t *testing.T, browser string) {
 	node := callNode(t)
 	room, link := callLink(t, node, "", `{"chat":true}`)
-	ana := &visitor{openDashboard(t, link), "Ana"}
+	ana := &visitor{openOn(t, browser, nil, link), "Ana"}
 	ana.joinChat()
 	ana.write("earlier")
 	ana.hasChat("earlier")
@@ -113,6 +118,12 @@ func TestChatThroughAReload(t *testing.T) {
 	ben.hasChat("seen", "without an id", "missed", "later")
 	ana.reopenTab() // the server returns no message to its writer
 	ana.hasChat(gapLine, "without an id")
+
+	ana.run(`(` + pageCall + `).sendMessage = () => new Promise(() => {})`)
+	ana.do("fill", map[string]any{"selector": "#message", "text": "unconfirmed"}, nil)
+	ana.pressKey("Send")
+	ana.says("#messages", "sending…")
+	ana.looks("chat-gap")
 }
 
 const gapLine = "Some messages may be missing here."

@@ -136,8 +136,6 @@ const studio = `() => {
 	};
 }`
 
-const pagesCall = `import(new URL("call/session.js", location.href)).then(({ call }) => `
-
 func TestCallPageAssistsItsParticipants(t *testing.T) {
 	overlap(t, heavy)
 	eachBrowser(t, onlyChromium, func(t *testing.T, browser string) {
@@ -185,7 +183,10 @@ func chatFitsAboveAKeyboard(ben *visitor) {
 }
 
 func devicesReportTheirTrouble(ben *visitor, browser string) {
-	ben.until("the working microphone stays", pagesCall+`call.microphone.start("busy").catch(({ code }) => code === "device-busy" && call.microphone.track.readyState === "live"))`)
+	ben.until("the working microphone stays", `(async () => {
+		const { microphone } = `+pageCall+`;
+		return microphone.start("busy").catch(({ code }) => code === "device-busy" && microphone.track.readyState === "live");
+	})()`)
 
 	ben.script(`captured.findLast(({ kind }) => kind === "video").onended()`)
 	ben.says("#status", "The camera was disconnected")

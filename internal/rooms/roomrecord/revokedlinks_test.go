@@ -112,3 +112,16 @@ func TestSampleOfRevokedLinks(t *testing.T) {
 		t.Errorf("it reads as %+v", s)
 	}
 }
+
+func TestRevocationSparesAGuestWhoWasConnectedAtARestart(t *testing.T) {
+	d := newDesk(room.Config{})
+	if _, err := d.edit().AddPeer("guest", invited("guest", false)); err != nil {
+		t.Fatal(err)
+	}
+	d.peers["guest"].suspended = true
+
+	d.revoke(t, d.meeting.State.NextEdition(d.now.UnixMicro()))
+	if !d.peers["guest"].Visible() {
+		t.Error("the guest is removed")
+	}
+}

@@ -147,13 +147,7 @@ func (l admissionLab) firstPeer() string {
 	return "/room/" + l.room + "/peer/" + r.Peers[0].ID
 }
 
-// invite returns the body of POST /call/join.
-func (l admissionLab) invite() string {
-	var made struct{ URL string }
-	l.owner.Request(http.MethodPost, "/room/"+l.room+"/invitation", "", &made)
-	_, invitation, _ := strings.Cut(made.URL, "#")
-	return `{"invitation":"` + invitation + `"}`
-}
+func (l admissionLab) invite() string { return l.linkWith("") }
 
 // arrive has each guest make one attempt, 0.2 to 0.6 s after it has got its token.
 func (l admissionLab) arrive(guests int, period time.Duration) []error {
