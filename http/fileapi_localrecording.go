@@ -72,7 +72,7 @@ func (a *fileAPI) listLocalRecordings(c *gin.Context) {
 		return
 	}
 
-	page := a.Archive.List(c.Request.Context(), id, offset, limit)
+	page := a.Archive.List(c.Request.Context(), id, c.Query("search"), offset, limit)
 	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
 	for _, r := range page.Recordings {
 		list.Recordings = append(list.Recordings, describeRecording(r))

@@ -8,22 +8,29 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/history"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
-// Measurements are what all nodes have measured.
+// Measurements are what all nodes have measured. Each method also names the nodes that have not contributed.
 type Measurements interface {
 	// History has the last half hour of each node, or what came after a time.
-	History(ctx context.Context, after time.Time) []history.Report
+	History(ctx context.Context, after time.Time) ([]history.Report, []nodes.Missing)
 	// Peers gives limit peers from offset on, those with the worst connection first, and
 	// how many there are in all.
-	Peers(ctx context.Context, offset, limit int) overview.PeerList
+	Peers(ctx context.Context, offset, limit int) (overview.PeerList, []nodes.Missing)
 }
 
 type historyJSON struct {
-	Step  int              `json:"step"` // seconds between two values
-	Nodes []history.Report `json:"nodes"`
+	Step         int              `json:"step"` // seconds between two values
+	Nodes        []history.Report `json:"nodes"`
+	MissingNodes []nodes.Missing  `json:"missingNodes"`
+}
+
+type peerPageJSON struct {
+	overview.PeerList
+	MissingNodes []nodes.Missing `json:"missingNodes"`
 }
 
 // showHistory is GET /cluster/history.
@@ -36,8 +43,8 @@ func (a *operatorAPI) showHistory(c *gin.Context) {
 			return
 		}
 	}
-	nodes := a.Measurements.History(c.Request.Context(), after)
-	writeJSON(c.Writer, http.StatusOK, data{historyJSON{int(history.Step / time.Second), nodes}})
+	reports, missing := a.Measurements.History(c.Request.Context(), after)
+	writeJSON(c.Writer, http.StatusOK, data{historyJSON{int(history.Step / time.Second), reports, missing}})
 }
 
 // showPeerPage is GET /cluster/peers.
@@ -47,7 +54,8 @@ func (a *operatorAPI) showPeerPage(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{a.Measurements.Peers(c.Request.Context(), offset, limit)})
+	page, missing := a.Measurements.Peers(c.Request.Context(), offset, limit)
+	writeJSON(c.Writer, http.StatusOK, data{peerPageJSON{page, missing}})
 }
 
 // measurementRoutes adds what this file serves.

@@ -19,6 +19,8 @@ import (
 // pictured is a cluster in which one node misses another, and which has the rooms 0 to 999.
 type pictured struct{}
 
+var silentNodes = []clusternodes.Missing{{Node: "b@h", Code: clusternodes.CodeUnreachable, Reason: "the node does not respond"}}
+
 func (pictured) Overview(context.Context) overview.View {
 	since := time.Now()
 	return overview.Merge([]overview.Report{{
@@ -30,10 +32,10 @@ func (pictured) Overview(context.Context) overview.View {
 }
 
 func (pictured) retryWebhooks(context.Context, string) httpapi.WebhookRetry {
-	return httpapi.WebhookRetry{Waiting: 1, MissingNodes: []clusternodes.Missing{{Node: "b@h", Code: clusternodes.CodeUnreachable, Reason: "the node does not respond"}}}
+	return httpapi.WebhookRetry{Waiting: 1, MissingNodes: silentNodes}
 }
 
-func (pictured) RoomPage(_ context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom) {
+func (pictured) RoomPage(_ context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom, []clusternodes.Missing) {
 	var found []httpapi.NodeRoom
 	for i := range 1000 {
 		if id := fmt.Sprintf("%03d", i); strings.Contains(id, search) {
@@ -41,22 +43,22 @@ func (pictured) RoomPage(_ context.Context, search string, offset, limit int) (i
 		}
 	}
 	from := min(offset, len(found))
-	return len(found), found[from:min(from+limit, len(found))]
+	return len(found), found[from:min(from+limit, len(found))], silentNodes
 }
 
-func (pictured) History(_ context.Context, after time.Time) []history.Report {
+func (pictured) History(_ context.Context, after time.Time) ([]history.Report, []clusternodes.Missing) {
 	h := history.New("peers", "cpu")
 	h.Mark("started")
 	h.Record(time.Now(), map[string]float64{"peers": 3})
-	return []history.Report{h.After(after)}
+	return []history.Report{h.After(after)}, silentNodes
 }
 
-func (pictured) Peers(_ context.Context, offset, limit int) overview.PeerList {
+func (pictured) Peers(_ context.Context, offset, limit int) (overview.PeerList, []clusternodes.Missing) {
 	loss := 0.2
 	bad, silent := overview.Peer{Peer: "a", LossIn: &loss, Path: "tcp", Layers: map[string]int{"h": 1}}, overview.Peer{Peer: "b", NoMedia: true}
 	bad.Judge()
 	silent.Judge()
-	return overview.PeerPage([]overview.PeerList{{Total: 1, Peers: []overview.Peer{bad}}, {Total: 1, Peers: []overview.Peer{silent}}}, offset, limit)
+	return overview.PeerPage([]overview.PeerList{{Total: 1, Peers: []overview.Peer{bad}}, {Total: 1, Peers: []overview.Peer{silent}}}, offset, limit), silentNodes
 }
 
 // TestRoomPages: which part of the rooms is asked for, and what cannot be.

@@ -9,13 +9,14 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // RoomPager finds rooms on all nodes, a page at a time.
 type RoomPager interface {
 	// RoomPage gives limit rooms from offset on, by id, of those whose id contains search,
-	// and how many there are in all. Rooms of nodes that do not answer are missing.
-	RoomPage(ctx context.Context, search string, offset, limit int) (total int, rooms []NodeRoom)
+	// how many there are in all, and the nodes whose rooms are not among them.
+	RoomPage(ctx context.Context, search string, offset, limit int) (total int, rooms []NodeRoom, missing []nodes.Missing)
 }
 
 // NodeRoom is a room and where it is.
@@ -34,8 +35,9 @@ const (
 
 type (
 	roomPageJSON struct {
-		Total int            `json:"total"`
-		Rooms []nodeRoomJSON `json:"rooms"`
+		Total        int             `json:"total"`
+		Rooms        []nodeRoomJSON  `json:"rooms"`
+		MissingNodes []nodes.Missing `json:"missingNodes"`
 	}
 	nodeRoomJSON struct {
 		Node    string   `json:"node"`
@@ -52,8 +54,8 @@ func (a *operatorAPI) showRoomPage(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	total, rooms := a.RoomPages.RoomPage(c.Request.Context(), c.Query("search"), offset, limit)
-	page := roomPageJSON{Total: total, Rooms: make([]nodeRoomJSON, 0, len(rooms))}
+	total, rooms, missing := a.RoomPages.RoomPage(c.Request.Context(), c.Query("search"), offset, limit)
+	page := roomPageJSON{Total: total, Rooms: make([]nodeRoomJSON, 0, len(rooms)), MissingNodes: missing}
 	for _, r := range rooms {
 		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room), entryOf(r.Room)})
 	}

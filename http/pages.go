@@ -48,8 +48,8 @@ func pages() []page {
 		list = append(list, page{"/dashboard/" + sheet + ".css", "dashboard/" + sheet + ".css", style})
 	}
 	for _, module := range []string{
-		"app", "backlogs", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "localrecordings", "nodes", "older",
-		"pager", "paths", "peers", "peertable", "poll", "rates", "recordings", "reports", "roomcard", "rooms", "session", "tabs", "testpeers", "trunks", "verdict", "view",
+		"app", "backlogs", "chart", "cluster", "components", "events", "format", "graphs", "history", "invite", "links", "localrecordings", "nodes",
+		"pager", "paths", "peers", "peertable", "poll", "rates", "recordings", "reports", "roomcard", "rooms", "search", "session", "tabs", "testpeers", "trunks", "verdict", "view",
 	} {
 		list = append(list, page{"/dashboard/" + module + ".js", "dashboard/" + module + ".js", script})
 	}
@@ -106,16 +106,33 @@ func (a *api) pageRoutes(r gin.IRoutes) {
 
 // frontPage shows browsers at / where to go. Other clients get Fishjam's 404.
 func (a *api) frontPage(c *gin.Context) {
-	c.Header("Vary", "Accept")
+	a.pageOrNotFound(c, http.StatusOK, "index.html")
+}
+
+// noRoute explains a damaged invitation to browsers: mail programs and messengers escape its # or drop it.
+func (a *api) noRoute(c *gin.Context) {
+	if c.Request.Method == http.MethodGet && strings.HasPrefix(c.Request.URL.Path, "/call") {
+		a.pageOrNotFound(c, http.StatusNotFound, "damaged.html")
+		return
+	}
+	notFound(c)
+}
+
+// pageOrNotFound responds to a browser with a page, and to other clients with the API's 404.
+func (a *api) pageOrNotFound(c *gin.Context, status int, file string) {
+	c.Writer.Header().Add("Vary", "Accept")
 	accept := strings.ToLower(strings.Join(c.Request.Header.Values("Accept"), ","))
 	if !strings.Contains(accept, "text/html") || strings.Contains(accept, "application/json") {
 		notFound(c)
 		return
 	}
-	p := page{"/", "index.html", "text/html; charset=utf-8"}
-	if err := p.serve(c, pagePolicy, nil, func() ([]byte, error) { return assets.Read(p.file) }); err != nil {
+
+	content, err := assets.Read(file)
+	if err != nil {
 		a.errors.internalError(c, err)
+		return
 	}
+	writePage(c, status, "text/html; charset=utf-8", pagePolicy, content)
 }
 
 // openAPI is the OpenAPI document with this node's version in place of the file's 0.0.0.
@@ -132,7 +149,7 @@ func openAPI(release string) ([]byte, error) {
 func (p page) packed() bool { return strings.HasSuffix(p.file, ".gz") }
 
 func (p page) serve(c *gin.Context, policy string, packed, plain func() ([]byte, error)) error {
-	if asked, query, _ := strings.Cut(c.Request.RequestURI, "?"); strings.HasSuffix(asked, "/") && p.path != "/" {
+	if asked, query, _ := strings.Cut(c.Request.RequestURI, "?"); strings.HasSuffix(asked, "/") {
 		// A page's addresses are relative, to work below any path of a proxy.
 		to := url.URL{Path: ".." + p.path, RawQuery: query}
 		c.Header("Location", to.String())
@@ -154,11 +171,15 @@ func (p page) serve(c *gin.Context, policy string, packed, plain func() ([]byte,
 	if p.path == "/call" {
 		c.Header("Referrer-Policy", "no-referrer")
 	}
+	writePage(c, http.StatusOK, p.kind, policy, content)
+	return nil
+}
+
+func writePage(c *gin.Context, status int, kind, policy string, content []byte) {
 	c.Header("Content-Security-Policy", policy)
 	c.Header("X-Content-Type-Options", "nosniff")
 	c.Header("Cache-Control", "no-cache")
-	c.Data(http.StatusOK, p.kind, content)
-	return nil
+	c.Data(status, kind, content)
 }
 
 func unzip(packed func() ([]byte, error)) ([]byte, error) {

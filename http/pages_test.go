@@ -128,3 +128,26 @@ func TestOnlyTheCallPageCanBeFramed(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedLink(t *testing.T) {
+	api := newTestAPI(nil)
+	ask := func(method, path, accept string) *httptest.ResponseRecorder {
+		w, request := httptest.NewRecorder(), httptest.NewRequest(method, path, nil)
+		request.Header.Set("Accept", accept)
+		api.ServeHTTP(w, request)
+		return w
+	}
+	unknown := ask(http.MethodGet, "/nothing", "text/html").Body.String()
+
+	for _, path := range []string{"/call%23SECRET", "/callSECRET", "/call/SECRET", "/call%2523SECRET/"} {
+		page := ask(http.MethodGet, path, "text/html,*/*;q=0.8")
+		if text := page.Body.String(); page.Code != http.StatusNotFound || !strings.Contains(text, "link is damaged") || strings.Contains(text, "SECRET") {
+			t.Errorf("%s: %d %s", path, page.Code, text)
+		}
+		for _, w := range []*httptest.ResponseRecorder{ask(http.MethodGet, path, "*/*"), ask(http.MethodPost, path, "text/html")} {
+			if w.Code != http.StatusNotFound || w.Body.String() != unknown {
+				t.Errorf("%s, not from a browser: %d %s", path, w.Code, w.Body)
+			}
+		}
+	}
+}

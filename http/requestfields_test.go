@@ -76,7 +76,7 @@ func TestUnreadFieldsAreRefused(t *testing.T) {
 		{"POST /room/r/invitation", form, `{"validSeconds":60,"viewer":true}`, "the body is ignored"},
 		{"POST /room/r/invitation", form, `viewer=true&viewer=false`, "Expected viewer to be true or false"},
 		{"POST /room/r/invitation?viewer=true&viewer=false", "", "", "several values of 'viewer'"},
-		{"GET /local-recording", jsonContent, `{"roomId":"mine"}`, "send limit, offset, room, roomId in the query"},
+		{"GET /local-recording", jsonContent, `{"roomId":"mine"}`, "send limit, offset, room, roomId, search in the query"},
 		{"DELETE /room/r?peer=p", "", "", "unknown field 'peer'"},
 	} {
 		w, warning := warned(api, c.request, c.contentType, c.body)

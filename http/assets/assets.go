@@ -6,7 +6,7 @@ import (
 	"io/fs"
 )
 
-//go:embed openapi.json index.html docs.html start.js swagger hls qr client dashboard call
+//go:embed openapi.json index.html damaged.html docs.html start.js swagger hls qr client dashboard call
 var files embed.FS
 
 // Read is a file's content. Files whose names end in .gz are compressed with

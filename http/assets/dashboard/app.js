@@ -4,6 +4,7 @@ import { $, guardClicks, onSubmit } from "./dom.js";
 import { linked, note } from "./events.js";
 import { refreshGraphs, startGraphs } from "./graphs.js";
 import { refreshLocalRecordings } from "./localrecordings.js";
+import { startNodes } from "./nodes.js";
 import { refreshPeers, startPeers } from "./peers.js";
 import { poll } from "./poll.js";
 import { watch } from "./rates.js";
@@ -28,7 +29,7 @@ const tolerant = (refresh, trouble) => async () => {
   let said = "";
   const least = await refresh().catch((e) => {
     if (!e.silent && !e.status) throw e; // a fault of this page
-    if (e.status) said = e.message;
+    if (e.status) said = `This list may be out of date. ${e.message}`;
   });
   $(trouble).textContent = said;
   return least;
@@ -43,9 +44,10 @@ function choose(part) {
 function open() {
   $("login").hidden = true;
   $("board").hidden = $("out").hidden = $("link").hidden = false;
+  startNodes();
   startGraphs();
   startPeers();
-  startRooms(join);
+  startRooms(join, () => Promise.all(polls.map((p) => p.run())));
   startReports();
   startTestPeers();
   const cluster = poll(refreshCluster, 5000);
@@ -68,4 +70,7 @@ onSubmit($("login"), async () => {
 $("out").onclick = () => signOut();
 $("message-close").onclick = () => ($("message").hidden = true);
 $("fault").textContent = lastWords();
+$("loading").hidden = true;
+$("login").hidden = false;
 if (signedIn()) open();
+else $("token").focus();

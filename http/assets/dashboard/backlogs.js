@@ -21,7 +21,7 @@ function backlog({ receiver, nodes, waiting, setAside, oldestSeconds, lastError,
 function retryButton(receiver, refresh) {
   const button = action(`retry ${receiver}`, "Retry now", () => guarded(async () => {
     const { waiting, missingNodes } = await request("POST", "/webhooks/retry", { receiver });
-    say([`Retrying ${count(waiting, "webhook")} to ${receiver}.`, ...missingNodes.map((m) => `Not on ${m.node}: ${m.reason}.`)].join(" "));
+    say([`Retrying ${count(waiting, "webhook")} to ${receiver}.`, ...missingNodes.map((m) => `Not on ${m.node}: ${m.reason}. Press the button again when it is back.`)].join(" "));
     await refresh();
   }), "small");
   button.ariaLabel = `Retry now: ${receiver}`;

@@ -59,7 +59,11 @@ export function addComponent(add) {
 let library; // promise of hls.js
 
 const load = () => (library ??= new Promise((done, failed) => {
-  document.head.append(el("script", { src: here("/dashboard/hls.js"), onload: () => done(globalThis.Hls), onerror: () => failed(new Error("The player can't be loaded.")) }));
+  const onerror = () => {
+    library = undefined;
+    failed(new Error("The player has not loaded. Check your connection, and try again."));
+  };
+  document.head.append(el("script", { src: here("/dashboard/hls.js"), onload: () => done(globalThis.Hls), onerror }));
 }));
 
 // play shows the live or stored stream in a folder of this page's node. It prefers the address
@@ -75,7 +79,7 @@ export const play = (title, folder) => guarded(async () => {
   $("player").showModal();
   const hls = new Hls({ enableWorker: false });
   hls.on(Hls.Events.ERROR, (_, e) => {
-    if (e.fatal) $("player-fault").textContent = e.response?.code === 404 ? "The stream is over." : `It doesn't play: ${e.details}`;
+    if (e.fatal) $("player-fault").textContent = e.response?.code === 404 ? "The stream is over. If it was kept, play it under “Stored streams”." : `It doesn't play: ${e.details}. Open it again, or try the link below in another player.`;
   });
   hls.loadSource(here(path));
   hls.attachMedia(video);

@@ -3,7 +3,7 @@ import { chart, steps } from "./chart.js";
 import { $, el } from "./dom.js";
 import { clock, figure, whole } from "./format.js";
 import { names, picture, renew } from "./history.js";
-import { fill } from "./view.js";
+import { fill, showMissing } from "./view.js";
 
 // Each graph: its title and unit, what a value is multiplied by, the least top of its axis,
 // and its lines, by the name of the series and the word that tells them apart.
@@ -20,7 +20,7 @@ const height = 150; // px
 let drawn = []; // {chart, show}, to point at one time in all
 
 export async function refreshGraphs() {
-  await renew();
+  showMissing("graphs-missing", "Figures", await renew());
   draw();
 }
 

@@ -15,6 +15,7 @@ const slotOf = (time) => Math.round(Date.parse(time) / 1000 / step);
 const newest = () => Math.max(...Array.from(nodes.values(), (n) => n.last));
 
 // renew asks for what is new, and for everything when a node has come or come back.
+// It returns the nodes that have not responded.
 export async function renew() {
   const after = nodes.size ? new Date((newest() * step - overlap) * 1000).toISOString() : "";
   let answer = await request("GET", `/cluster/history${after && `?after=${after}`}`);
@@ -23,6 +24,7 @@ export async function renew() {
   for (const n of nodes.values()) n.fresh = false;
   answer.nodes.forEach(keep);
   for (const [name, n] of nodes) if (n.last < newest() - length / step) nodes.delete(name);
+  return answer.missingNodes;
 }
 
 function keep({ node, start, series, marks }) {

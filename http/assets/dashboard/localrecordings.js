@@ -4,19 +4,27 @@ import { $, el } from "./dom.js";
 import { bytes, dateTime } from "./format.js";
 import { pager } from "./pager.js";
 import { deleteRecording } from "./recordings.js";
+import { find } from "./search.js";
 import { request } from "./session.js";
-import { action, fill, guarded, mark } from "./view.js";
+import { action, fill, guarded, mark, showMissing } from "./view.js";
 
 // A page costs a node about 0.04 ms for each of its recordings, so this keeps it near 1 % of a core.
 const waitPerRecording = 3; // ms
 
 const pages = pager("local-recordings-pages", 12, () => guarded(refreshLocalRecordings));
 const marks = { recording: "good", uploading: "warn", finished: "dim" };
+let searched = ""; // the text for which pages has its place
 
 export async function refreshLocalRecordings() {
-  const { total, recordings, missingNodes } = await request("GET", `/local-recording?limit=${pages.limit}&offset=${pages.offset}`);
-  $("local-recordings-section").hidden = !total;
-  $("local-recordings-missing").textContent = missingNodes.map(({ node, reason }) => `Recordings of ${node || "this node"} are not listed: ${reason}.`).join(" ");
+  if (searched !== $("search").value) pages.offset = 0;
+  searched = $("search").value;
+  const list = (search) => request("GET", `/local-recording?limit=${pages.limit}&offset=${pages.offset}&search=${encodeURIComponent(search)}`);
+  const found = await find($("search"), list, ({ total }) => !total);
+  if (!found) return;
+
+  const { total, recordings, missingNodes } = found;
+  $("local-recordings-section").hidden = !total && !missingNodes.length;
+  showMissing("local-recordings-missing", "Recordings", missingNodes);
   pages.show(total);
   fill($("local-recordings"), recordings.map(card));
   return waitPerRecording * total;

@@ -2,9 +2,21 @@
 import { $, el } from "./dom.js";
 import { count, span } from "./format.js";
 import { request } from "./session.js";
-import { action, fill, guarded, mark, say, unfold } from "./view.js";
+import { action, fill, guarded, mark, say, unfold, withCommands } from "./view.js";
 
-const kinds = { up: "good", draining: "warn", drained: "dim", left: "dim", down: "bad" };
+const kinds = { up: "good", draining: "warn", drained: "dim", left: "dim", down: "bad", silent: "bad" };
+
+const drainCommands = [
+  "Run these on the node's machine. A draining node takes no new rooms.",
+  "Where rooms span nodes, move its calls and stop it: `fjord drain --move --wait`",
+  "Wait until its calls have ended, and keep it running: `fjord drain --stay --wait`",
+  "Remove it for good, and copy its recordings to other nodes: `fjord drain --remove --copy`",
+  "Cancel a drain: `fjord drain --undo`",
+];
+
+export function startNodes() {
+  fill($("drain-commands"), drainCommands.map((text, i) => el("li", {}, ...withCommands(text, `drain ${i}`))));
+}
 
 export function showNodes({ nodes, links }, refresh) {
   fill($("nodes"), nodes.map((n) => node(n, links.filter((l) => l.to === n.node && l.detail), refresh)));
@@ -37,6 +49,7 @@ function cordonButton({ node, kind, state, cordoned }, refresh) {
 }
 
 function load({ state, rooms, peers, forwardedTracks, moves }) {
+  if (state === "silent") return "does not respond, load unknown";
   if (moves) return `${count(moves.moved, "peer")} moved, ${moves.left} left${moves.failed ? `, ${count(moves.failed, "failed attempt")}` : ""}`;
   const known = [[rooms, "room"], [peers, "peer"], [forwardedTracks, "forwarded track"]].filter(([n]) => (n ?? null) !== null);
   return known.map(([n, what]) => count(n, what)).join(", ") || (state === "up" ? "load unknown" : "");

@@ -3,7 +3,7 @@ import { $, el } from "./dom.js";
 import { delay, rate, share, short, unknown } from "./format.js";
 import { pager } from "./pager.js";
 import { request } from "./session.js";
-import { fill, mark, peerName } from "./view.js";
+import { fill, mark, peerName, showMissing } from "./view.js";
 
 const kinds = { good: "good", fair: "warn", bad: "bad" };
 const sizes = { l: "small", m: "medium", h: "large" };
@@ -32,8 +32,10 @@ function layers(counts) {
 const pages = pager("peers-pages", 25, refreshPeers);
 
 export async function refreshPeers() {
-  const { total, peers } = await request("GET", `/cluster/peers?limit=${pages.limit}&offset=${pages.offset}`);
+  const { total, peers, missingNodes } = await request("GET", `/cluster/peers?limit=${pages.limit}&offset=${pages.offset}`);
   pages.show(total);
+  showMissing("peers-missing", "Peers", missingNodes);
+  $("peers-none").textContent = `${missingNodes.length ? "The remaining nodes have no peers." : "No peers."} New ones appear within 20 seconds.`;
   $("peers-none").hidden = total > 0;
   $("peers-table").hidden = !total;
   // With explicit roles it stays a table for screen readers where it is shown as cards.

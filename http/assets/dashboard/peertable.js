@@ -22,7 +22,7 @@ export function peerTable(id, headings) {
     const last = Math.max(0, Math.ceil(found.length / limit) - 1);
     page = Math.max(0, Math.min(wanted, last));
     const shown = found.slice(page * limit, (page + 1) * limit);
-    range.textContent = found.length ? `${whole(page * limit + 1)} to ${whole(page * limit + shown.length)} of ${whole(found.length)}` : "No peer matches.";
+    range.textContent = found.length ? `${whole(page * limit + 1)} to ${whole(page * limit + shown.length)} of ${whole(found.length)}` : "No peer matches. Clear the search to see all.";
     previous.ariaDisabled = String(page === 0); // a disabled button would lose the focus
     next.ariaDisabled = String(page === last);
     fill(body, shown.map(({ cells }) => el("tr", { role: "row" }, ...cells().map((cell) => el("td", { role: "cell" }, ...cell)))));

@@ -1,8 +1,10 @@
 // Call reports: the rooms that had calls in the last day, and the calls of one of them.
+import { clusterView } from "./cluster.js";
 import { $, el } from "./dom.js";
 import { clock, count, dateTime, delay, figure, share, short } from "./format.js";
+import { find, nothingFound } from "./search.js";
 import { request } from "./session.js";
-import { action, fill, guarded, mark, peerName, unfold } from "./view.js";
+import { action, fill, guarded, mark, peerName, showMissing, unfold } from "./view.js";
 
 const listed = 20; // rooms; the search finds the others
 let chosen; // room id
@@ -11,16 +13,25 @@ const unknown = () => el("span", { className: "dim" }, "unknown");
 const known = (value, show) => (value === null ? unknown() : show(value));
 const seconds = (ms) => `${figure(ms / 1000)} s`;
 const lines = (first, second) => el("div", {}, first, el("div", { className: "dim" }, second));
-const part = (ms, playedMs) => lines(seconds(ms), share(ms / playedMs));
+const loss = (value) => judged(value, "loss", share(value));
+const part = (ms, playedMs) => lines(seconds(ms), loss(ms / playedMs));
+const roundTrip = (ms) => judged(ms / 1000, "roundTrip", delay(ms / 1000));
+
+// judged marks a figure by the limits with which the node judges its peers.
+function judged(value, kind, text) {
+  const { fair, bad } = clusterView().qualityLimits?.[kind] ?? {};
+  if (value >= bad) return mark("bad", `${text}, bad`);
+  return value >= fair ? mark("warn", `${text}, fair`) : text;
+}
 
 const columns = [
   ["Participant", participant],
   ["Joins and leaves", (p) => el("div", {}, ...p.connections.slice(0, 3).map(stay), more(p))],
   ["First media", (p) => known(p.quality.timeToFirstMediaMs, (ms) => delay(ms / 1000))],
   ["Transport", (p) => known(p.quality.transport, (name) => name.toUpperCase())],
-  ["Uplink loss", (p) => known(p.quality.uplink, (link) => share(link.loss))],
-  ["Downlink loss", (p) => known(p.quality.downlink, (link) => share(link.loss))],
-  ["RTT", (p) => known(p.quality.roundTrip, (rtt) => lines(delay(rtt.meanMs / 1000), `max ${delay(rtt.maxMs / 1000)}`))],
+  ["Uplink loss", (p) => known(p.quality.uplink, (link) => loss(link.loss))],
+  ["Downlink loss", (p) => known(p.quality.downlink, (link) => loss(link.loss))],
+  ["RTT", (p) => known(p.quality.roundTrip, (rtt) => lines(roundTrip(rtt.meanMs), `max ${delay(rtt.maxMs / 1000)}`))],
   ["Concealed audio", (p) => known(p.quality.audio, (audio) => part(audio.concealedMs, audio.playedMs))],
   ["Frozen video", (p) => known(p.quality.video, (video) => part(video.frozenMs, video.playedMs))],
 ];
@@ -60,33 +71,47 @@ function roomItem({ roomId, endedAt }) {
   return el("li", {}, button, " ", endedAt ? el("span", { className: "dim" }, `until ${dateTime(endedAt)}`) : mark("good", "in a call"));
 }
 
-function choose(roomId) {
+async function choose(roomId) {
   chosen = roomId;
-  return refreshReports();
+  await refreshReports();
+  if (roomId !== chosen) return;
+  $("report-title").focus({ preventScroll: true });
+  $("report-title").scrollIntoView();
 }
 
-const gapsText = ({ missingNodes, evictedUntil }) => [
-  ...missingNodes.map(({ node, reason }) => `Reports of ${node} may be missing: ${reason}.`),
-  evictedUntil ? `Some reports up to ${dateTime(evictedUntil)} were evicted; see FJ_REPORT_MEMORY.` : "",
-].join(" ").trim();
+function closeReport() {
+  chosen = undefined;
+  $("report-title").hidden = true;
+  fill($("report"), []);
+}
+
+function showRooms({ rooms, more, missingNodes, evictedUntil }) {
+  const none = nothingFound($("reports-search"), missingNodes, "No calls in the last day. A room is listed as soon as someone joins it.");
+  const evicted = evictedUntil && `Some reports up to ${dateTime(evictedUntil)} were evicted. To keep more, raise FJ_REPORT_MEMORY.`;
+  fill($("reports-rooms"), rooms.map(roomItem));
+  $("reports-note").textContent = more ? "Search to find older rooms." : rooms.length ? "" : none;
+  showMissing("reports-gaps", "Reports", missingNodes, evicted);
+}
 
 export async function refreshReports() {
-  const search = $("reports-search").value.trim();
-  const list = await request("GET", `/report?limit=${listed}&search=${encodeURIComponent(search)}`);
-  if (search !== $("reports-search").value.trim()) return; // a later request is under way
+  const list = await find($("reports-search"), (search) => request("GET", `/report?limit=${listed}&search=${encodeURIComponent(search)}`), ({ rooms }) => !rooms.length);
+  if (!list) return; // a later request is under way
+
   chosen ??= list.rooms[0]?.roomId;
   const roomId = chosen;
-  fill($("reports-rooms"), list.rooms.map(roomItem));
-  $("reports-note").textContent = list.more ? "Search to find older rooms." : list.rooms.length ? "" : "No calls in the last day.";
-  $("reports-gaps").textContent = gapsText(list);
+  showRooms(list);
   if (roomId === undefined) return;
+
   const report = await request("GET", `/room/${encodeURIComponent(roomId)}/report`);
   if (roomId !== chosen) return;
   $("report-title").hidden = false;
   $("report-title").textContent = `Calls in ${roomId}`;
-  fill($("report"), report.calls.map(callSection));
+  fill($("report"), report.calls.length ? report.calls.map(callSection) : [el("p", { className: "dim" }, "Its calls have expired, or are on a missing node. Choose another room.")]);
 }
 
 export function startReports() {
-  $("reports-search").oninput = () => guarded(refreshReports);
+  $("reports-search").oninput = () => {
+    closeReport();
+    return guarded(refreshReports);
+  };
 }

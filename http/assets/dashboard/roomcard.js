@@ -51,7 +51,7 @@ export function roomCard(place, room, { join, invite, streamKey, add, watch, cha
   ].filter(Boolean);
   if (peers.length > most) return largeCard(`${place} ${room.id}`, room.id, above, peers, below);
   const item = ([name, tracks, more, remove]) => el("li", {}, el("div", { className: "row" }, ...name, ...remove), ...tracks, ...more);
-  return el("li", {}, ...above, peers.length ? list(peers.map(({ cells }) => item(cells()))) : el("p", { className: "dim" }, "No peers."), ...below);
+  return el("li", {}, ...above, peers.length ? list(peers.map(({ cells }) => item(cells()))) : el("p", { className: "dim" }, "No peers. Press “Invite” for a link."), ...below);
 }
 
 // Permissions: the name in REST, the default, and the label.

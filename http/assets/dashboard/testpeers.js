@@ -55,7 +55,7 @@ function show(room, call, label, end) {
     end();
     card.remove();
     tidy(room.id);
-    say(`${label}: ${error?.cause ?? error ?? "closed"}`, error ? "bad" : "");
+    say(`${label}: ${String(error?.cause ?? error ?? "closed").replace(/\.?$/, ".")}${error ? " To try again, press “Add a peer here” on a room." : ""}`, error ? "bad" : "");
   });
 }
 

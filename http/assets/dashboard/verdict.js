@@ -1,7 +1,7 @@
 // How the cluster is, in words, and what is wrong with it.
-import { $, copy, el } from "./dom.js";
+import { $, el } from "./dom.js";
 import { span } from "./format.js";
-import { action, fill, mark, say } from "./view.js";
+import { fill, mark, withCommands } from "./view.js";
 
 const signs = { good: "✓", warning: "!", bad: "✗" };
 
@@ -24,15 +24,4 @@ function problem({ severity, text, fix, since }, i) {
     el("div", {},
       el("p", {}, text, since && el("span", { className: "dim" }, ` For ${span(since)}.`)),
       fix && el("p", { className: "fix" }, ...withCommands(fix, `fix ${i}`))));
-}
-
-// withCommands gives what stands between backticks a button that copies it.
-function withCommands(text, key) {
-  return text.split("`").flatMap((part, i) => (i % 2 ? [
-    el("code", {}, part),
-    action(`${key} ${i}`, "Copy", async () => {
-      await copy(part, document.body);
-      say("Copied.");
-    }, "small"),
-  ] : [part]));
 }

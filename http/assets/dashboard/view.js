@@ -1,5 +1,5 @@
 // What the sections of the dashboard are built with.
-import { $, el, isBusy, onPress } from "./dom.js";
+import { $, copy, el, isBusy, onPress } from "./dom.js";
 
 // fill replaces what is new among the children of an element. The others stay as they are,
 // with the reader's selection in them; the focus and what is unfolded stay in any case.
@@ -29,6 +29,24 @@ export function unfold(key, summary, ...content) {
   const d = el("details", {}, el("summary", {}, summary), ...content);
   d.dataset.key = key;
   return d;
+}
+
+// withCommands gives the text between backticks a button that copies it.
+export function withCommands(text, key) {
+  const copier = (command, i) => {
+    const button = action(`${key} ${i}`, "Copy", () => guarded(() => copy(command, document.body).then(() => say("Copied."))), "small");
+    button.ariaLabel = `Copy ${command}`;
+    return button;
+  };
+  return text.split("`").flatMap((part, i) => (i % 2 ? [el("code", {}, part), copier(part, i)] : [part]));
+}
+
+// showMissing says above a list which nodes have not contributed to it. Those that only run Fishjam need no repair.
+export function showMissing(id, what, missingNodes, ...more) {
+  const notes = missingNodes.map(({ node, reason }) => `${what} of ${node || "this node"} may be missing: ${reason}.`);
+  const failed = missingNodes.some(({ code }) => code !== "unsupported");
+  const text = [...notes, failed && "See the problems under “Cluster”.", ...more].filter(Boolean).join(" ");
+  if ($(id).textContent !== text) $(id).textContent = text; // the reader may have selected it
 }
 
 // mark says a state in a word with a colour and a shape: good, warn, bad or dim.

@@ -37,10 +37,10 @@ func (v overviews) Overview(ctx context.Context) overview.View {
 		answers []cluster.Answer
 		names   map[string][]string
 	)
-	sent := time.Now()
+	sent, connected := time.Now(), v.s.in.Cluster().Nodes()
 	g.Go(func() error { own = v.own(ctx, true); return nil })
 	g.Go(func() error { answers = v.s.in.Cluster().Ask(ctx, questionOverview, nil); return nil })
-	g.Go(func() error { names = v.s.in.Cluster().Neighbours(ctx, v.s.in.Cluster().Nodes()); return nil })
+	g.Go(func() error { names = v.s.in.Cluster().Neighbours(ctx, connected); return nil })
 	_ = g.Wait() // never fails
 	reports := []overview.Report{own}
 	for _, a := range answers {
@@ -51,7 +51,21 @@ func (v overviews) Overview(ctx context.Context) overview.View {
 		}
 	}
 	reports[0].Problems = slices.Concat(own.Problems, clockProblems(reports[1:], sent, time.Now()))
-	return overview.Merge(append(reports, namesOnly(names)...))
+	reports = append(reports, namesOnly(names)...)
+	reports[0].Unanswered = unanswered(connected, v.s.in.Cluster().SilentNodes(), reports)
+
+	view := overview.Merge(reports)
+	view.OwnStreamsOnly = v.s.in.Config.RoomRouting == config.RoutingOff
+	return view
+}
+
+// unanswered are the connected nodes without a report. Names alone do not count for a node that Ask has skipped.
+func unanswered(connected, skipped []string, reports []overview.Report) []string {
+	return slices.DeleteFunc(slices.Clone(connected), func(name string) bool {
+		return slices.ContainsFunc(reports, func(r overview.Report) bool {
+			return r.Node.Node == name && (!r.NamesOnly || !slices.Contains(skipped, name))
+		})
+	})
 }
 
 // namesOnly are the reports of nodes that tell whom they are linked with and no more.
@@ -72,6 +86,7 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	r.Settings = settingMarks(v.s.in.Config)
 	r.OwnRoomsOnly = v.s.in.Config.RoomRouting == config.RoutingOff && !v.s.in.Config.FeatureRequestRouting
 	nodes := v.s.in.Cluster().Report(ctx, ask)
+	r.Full = reached(*r.Node.Rooms, v.s.in.Config.MaxRooms) || reached(*r.Node.ForwardedTracks, v.s.in.Config.MaxForwardedTracks)
 	r.Cordons = v.s.in.Cluster().Cordoned()
 	r.Paths = v.s.paths.measure(&v.s.in)
 	r.Backlogs = reportedBacklogs(v.s.in.Webhooks.Backlogs())
@@ -94,6 +109,8 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	}
 	return r
 }
+
+func reached(n, limit int) bool { return limit > 0 && n >= limit }
 
 func (v overviews) drained(ctx context.Context) bool {
 	rooms, _ := v.s.in.Cluster().Remaining(ctx)

@@ -9,6 +9,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -44,7 +45,7 @@ func idsOf(rooms []room.Room) []string {
 
 // RoomPage implements httpapi.RoomPager. Fjord nodes tell the ids that can be on the page, and
 // then the rooms that are. Others tell all their rooms.
-func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom) {
+func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom, []nodes.Missing) {
 	q := overview.RoomQuery{Search: search, First: offset + limit}
 	lists, whole := v.others(ctx, q)
 	total, refs := overview.Page(append(lists, v.own(ctx, q)), offset, limit)
@@ -68,7 +69,12 @@ func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit in
 			rooms = append(rooms, *r)
 		}
 	}
-	return total, rooms
+
+	var answered []string
+	for _, l := range lists {
+		answered = append(answered, l.Node)
+	}
+	return total, rooms, v.s.missingNodes(ctx, answered, false)
 }
 
 // roomsAtOnce is how many rooms of other nodes are asked for at once.
@@ -99,7 +105,9 @@ func (v roomPages) others(ctx context.Context, q overview.RoomQuery) (lists []ov
 	whole = map[overview.RoomRef]httpapi.NodeRoom{}
 	if len(unable) > 0 {
 		for _, n := range v.s.in.Cluster().RoomsOf(ctx, unable) {
-			lists = append(lists, take(n, q, whole))
+			if n.Err == nil {
+				lists = append(lists, take(n, q, whole))
+			}
 		}
 	}
 	return lists, whole

@@ -134,7 +134,7 @@ func expect(t *testing.T, what string, got, want error) {
 func TestSilentNodesAreMissingButFishjamNodesAreNot(t *testing.T) {
 	archive, _, b, c, _ := threeNodes(t)
 	b.err, c.err = nodes.ErrFishjam, nodes.ErrSilent
-	if got := archive.List(t.Context(), "", 0, 9).Missing; !slices.Equal(got, []Failure{{"c", nodes.ErrSilent}}) {
+	if got := archive.List(t.Context(), "", "", 0, 9).Missing; !slices.Equal(got, []Failure{{"c", nodes.ErrSilent}}) {
 		t.Errorf("missing: %v", got)
 	}
 	_, err := archive.StreamAddress(t.Context(), "r")
@@ -155,7 +155,7 @@ func TestListMergesNodes(t *testing.T) {
 		want          string
 		total         int
 	}{{"", 0, 9, "b4 b3 b2 a1", 4}, {"", 1, 2, "b3 b2", 4}, {"r", 0, 2, "b4 b2", 3}, {"", 7, 1, "", 4}} {
-		page := archive.List(t.Context(), q.room, q.offset, q.limit)
+		page := archive.List(t.Context(), q.room, "", q.offset, q.limit)
 		var got []string
 		for _, r := range page.Recordings {
 			got = append(got, r.Node+r.Part)
@@ -291,7 +291,7 @@ func TestRelaysAreBounded(t *testing.T) {
 func TestListNamesNodesThatAreDown(t *testing.T) {
 	archive, _, b, _, _ := threeNodes(t)
 	b.err, archive.Down = errors.New("timeout"), func() []string { return []string{b.Name, "down"} }
-	if missing := archive.List(t.Context(), "", 0, 1).Missing; len(missing) != 2 || missing[1].Node != "down" {
+	if missing := archive.List(t.Context(), "", "", 0, 1).Missing; len(missing) != 2 || missing[1].Node != "down" {
 		t.Errorf("missing: %v", missing)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"strings"
 )
 
 // listing is the newest recordings of a node, and how many it has.
@@ -25,6 +26,8 @@ func (n *Node) listFrom(r request, offset int) (listing, error) {
 		return listing{}, err
 	}
 	all := n.whole(continued, r.Part, directories)
+	search := strings.ToLower(r.Search)
+	all = slices.DeleteFunc(all, func(found Recording) bool { return !strings.Contains(strings.ToLower(found.Room), search) })
 	slices.SortFunc(all, newestFirst)
 	l := listing{Recordings: []Recording{}, Total: len(all)}
 	for i, found := range all {

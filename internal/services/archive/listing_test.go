@@ -28,18 +28,22 @@ func TestRequestsReadOnlyTheirRecordings(t *testing.T) {
 	expect(t, "delete", archive.Delete(ctx, "room1", "a7", false), nil)
 	reads("delete", 0, 5)
 
-	if page := archive.List(ctx, "small", 0, 10); page.Total != 1 || page.Recordings[0].State != Uploading {
+	if page := archive.List(ctx, "small", "", 0, 10); page.Total != 1 || page.Recordings[0].State != Uploading {
 		t.Errorf("a room's list: %+v", page)
 	}
 	reads("a room's list", 1, 1)
 
-	if page := archive.List(ctx, "", 0, 3); page.Total != 200 || len(page.Recordings) != 3 {
+	if page := archive.List(ctx, "", "", 0, 3); page.Total != 200 || len(page.Recordings) != 3 {
 		t.Errorf("the first page: %+v", page)
 	}
 	reads("the first page", 200, 6)
 
-	if page := archive.List(ctx, "room0", 48, 5); len(page.Recordings) != 2 || page.Recordings[1].Part != "a0" {
+	if page := archive.List(ctx, "room0", "", 48, 5); len(page.Recordings) != 2 || page.Recordings[1].Part != "a0" {
 		t.Errorf("the last page: %+v", page)
 	}
 	reads("the last page", 50, 2)
+
+	if page := archive.List(ctx, "", "MAL", 0, 10); page.Total != 1 || page.Recordings[0].Room != "small" {
+		t.Errorf("the search finds %+v", page)
+	}
 }

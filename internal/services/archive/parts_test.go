@@ -22,7 +22,7 @@ func TestPartsAreOneRecording(t *testing.T) {
 	b.record("r", "4", 4, Finished)
 	a.record("r", "other", 2, Finished)
 	ctx := t.Context()
-	page := archive.List(ctx, "", 1, 5)
+	page := archive.List(ctx, "", "", 1, 5)
 	if page.Total != 2 || len(page.Recordings) != 1 || len(page.Recordings[0].Parts) != 4 {
 		t.Errorf("%+v", page)
 	}
@@ -45,7 +45,7 @@ func TestPartsAreOneRecording(t *testing.T) {
 	archive.Nodes = testPeers{b, c}
 	expect(t, "with c", archive.Delete(ctx, "r", "1", false), nil)
 	expect(t, "again", archive.Delete(ctx, "r", "1", false), fs.ErrNotExist)
-	if page := archive.List(ctx, "", 0, 5); page.Total != 1 {
+	if page := archive.List(ctx, "", "", 0, 5); page.Total != 1 {
 		t.Errorf("%+v", page)
 	}
 }

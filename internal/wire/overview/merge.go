@@ -10,12 +10,12 @@ import (
 // that makes it.
 func Merge(reports []Report) View {
 	c := gather(reports)
-	v := View{Problems: c.problems(), Nodes: c.nodes(), Links: c.links(), Backlogs: c.backlogs()}
+	v := View{Problems: c.problems(), Nodes: c.nodes(), Links: c.links(), Backlogs: c.backlogs(), Limits: limits}
 	for _, r := range reports {
 		v.Trunks = append(v.Trunks, r.Trunks...)
 		v.Paths = append(v.Paths, r.Paths...)
 	}
-	v.Verdict = verdict(v.Nodes, v.Problems, len(c.lost())+c.unnamed())
+	v.Verdict = verdict(v.Nodes, v.Problems, len(c.lost())+len(c.silentNodes())+c.unnamed())
 	return v
 }
 
@@ -71,7 +71,7 @@ func (c cluster) nodes() []Node {
 }
 
 func stateRank(state string) int {
-	return slices.Index([]string{NodeDown, NodeUnknown, NodeDraining, NodeDrained, NodeUp, NodeLeft, NodeGone}, state)
+	return slices.Index([]string{NodeDown, NodeSilent, NodeUnknown, NodeDraining, NodeDrained, NodeUp, NodeLeft, NodeGone}, state)
 }
 
 // node is what is known of one: what it says itself, or else what the others say.
@@ -88,6 +88,9 @@ func (c cluster) node(name string) Node {
 	}
 	if r := c.told[name]; r != nil && !r.NamesOnly {
 		n = r.Node
+	}
+	if c.silent(name) {
+		n.State, n.Since = NodeSilent, nil // the age of its link says nothing about its silence
 	}
 	n.Detail, n.Cordoned = c.detail(name, n), c.cordoned(name)
 	return n

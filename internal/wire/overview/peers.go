@@ -34,13 +34,22 @@ const (
 	PeerBad  = "bad"
 )
 
-// Limits between qualities. Retransmissions make up for 3 % of loss without a trace, and
-// people begin to talk at the same time at a quarter of a second.
-const (
-	fairLoss, badLoss           = 0.03, 0.1
-	fairRoundTrip, badRoundTrip = 0.25, 0.6
-	fairJitter, badJitter       = 0.05, 0.15
-)
+// Limit has the values from which a figure is fair, and bad.
+type Limit struct {
+	Fair float64 `json:"fair"`
+	Bad  float64 `json:"bad"`
+}
+
+// QualityLimits are the limits between qualities. The dashboard applies them to call reports too.
+type QualityLimits struct {
+	Loss      Limit `json:"loss"`
+	RoundTrip Limit `json:"roundTrip"`
+	Jitter    Limit `json:"jitter"`
+}
+
+// Retransmissions make up for 3 % of loss without a trace, and people begin to talk at the
+// same time at a quarter of a second.
+var limits = QualityLimits{Loss: Limit{0.03, 0.1}, RoundTrip: Limit{0.25, 0.6}, Jitter: Limit{0.05, 0.15}}
 
 // Judge sets Quality and Why.
 func (p *Peer) Judge() {
@@ -50,20 +59,20 @@ func (p *Peer) Judge() {
 		return
 	}
 	for _, c := range []struct {
-		value     *float64
-		fair, bad float64
-		text      string
-		factor    float64
+		value *float64
+		Limit
+		text   string
+		factor float64
 	}{
-		{p.LossIn, fairLoss, badLoss, "%.0f %% of what it sends is lost.", 100},
-		{p.LossOut, fairLoss, badLoss, "%.0f %% of what it is sent is lost.", 100},
-		{p.RoundTrip, fairRoundTrip, badRoundTrip, "The round-trip time is %.0f ms.", 1000},
-		{p.Jitter, fairJitter, badJitter, "Jitter is %.0f ms.", 1000},
+		{p.LossIn, limits.Loss, "%.0f %% of what it sends is lost.", 100},
+		{p.LossOut, limits.Loss, "%.0f %% of what it is sent is lost.", 100},
+		{p.RoundTrip, limits.RoundTrip, "The round-trip time is %.0f ms.", 1000},
+		{p.Jitter, limits.Jitter, "Jitter is %.0f ms.", 1000},
 	} {
 		quality := PeerGood
 		switch {
-		case c.value == nil || *c.value < c.fair:
-		case *c.value < c.bad:
+		case c.value == nil || *c.value < c.Fair:
+		case *c.value < c.Bad:
 			quality = PeerFair
 		default:
 			quality = PeerBad

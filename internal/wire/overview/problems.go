@@ -21,7 +21,8 @@ func (c cluster) problems() []Problem {
 	for _, name := range c.names {
 		all = append(all, c.reach(name)...)
 	}
-	all = append(append(all, c.allCordoned()...), c.differentSettings()...)
+	all = append(append(all, c.noNewRooms()...), c.differentSettings()...)
+	all = append(all, c.silenceProblems()...)
 	all = append(all, c.backlogProblems()...)
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
 }
@@ -187,7 +188,7 @@ func severityRank(severity string) int {
 // first, words of later releases last.
 func kindRank(kind string) int {
 	order := []string{
-		KindMissingNode, KindLink, KindCookie, KindCordon, KindNoMedia, KindExampleSecret, KindDisk, KindCertificate, KindNameServer, KindOverload,
+		KindMissingNode, KindSilent, KindLink, KindCookie, KindCordon, KindDrain, KindNoMedia, KindExampleSecret, KindDisk, KindCertificate, KindNameServer, KindOverload,
 		KindWebhook, KindReplication, KindOneWay, KindBadLine, KindOldSecret, KindConfiguration,
 	}
 	if i := slices.Index(order, kind); i >= 0 {

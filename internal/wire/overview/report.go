@@ -20,6 +20,8 @@ type Report struct {
 	// Expected is how many media servers the cluster should have (FJ_DIST_EXPECTED_NODES);
 	// 0: not known.
 	Expected int `json:"expected"`
+	// Full says that the node has reached FJ_MAX_ROOMS or FJ_MAX_FORWARDED_TRACKS.
+	Full bool `json:"full,omitempty"`
 	// NamesOnly says that the node has told no more than the names of the nodes that it is
 	// linked with, as BEAM nodes do.
 	NamesOnly bool `json:"-"`
@@ -27,6 +29,8 @@ type Report struct {
 	Clock time.Time `json:"clock,omitzero"`
 	// OwnRoomsOnly is set in the report of the node that makes the View if it forwards no requests to other nodes.
 	OwnRoomsOnly bool `json:"-"`
+	// Unanswered is set in that report too. It names the nodes that have not responded to the request for theirs.
+	Unanswered []string `json:"-"`
 }
 
 // Sighting is another node as one node sees it.
@@ -66,6 +70,10 @@ type View struct {
 	Paths    []Path    `json:"paths,omitempty"`
 	Trunks   []Trunk   `json:"trunks,omitempty"`
 	Backlogs []Backlog `json:"backlogs,omitempty"` // oldest first
+
+	// OwnStreamsOnly says that the node that has made the View lists only the stored streams on its own disk.
+	OwnStreamsOnly bool          `json:"ownStreamsOnly"`
+	Limits         QualityLimits `json:"qualityLimits"`
 }
 
 // Trunk is what one node says of its media connection to another, where rooms span nodes.
@@ -119,6 +127,8 @@ const (
 	KindOneWay        = "one_way"
 	KindCookie        = "cookie"
 	KindMissingNode   = "missing_node"
+	KindSilent        = "silent"
+	KindDrain         = "drain"
 	KindDisk          = "disk"
 	KindState         = "state"
 	KindFolder        = "folder"
@@ -180,6 +190,7 @@ type Moves struct {
 const (
 	NodeUp       = "up"
 	NodeDown     = "down"
+	NodeSilent   = "silent"   // connected, but does not respond
 	NodeDraining = "draining" // takes no new rooms and has some left
 	NodeDrained  = "drained"  // has none left
 	NodeLeft     = "left"     // ended in order
