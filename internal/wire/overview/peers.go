@@ -47,7 +47,7 @@ type QualityLimits struct {
 	Jitter    Limit `json:"jitter"`
 }
 
-// Retransmissions make up for 3 % of loss without a trace, and people begin to talk at the
+// Retransmissions make up for 3 % of loss without a trace, and participants begin to talk at the
 // same time at a quarter of a second.
 var limits = QualityLimits{Loss: Limit{0.03, 0.1}, RoundTrip: Limit{0.25, 0.6}, Jitter: Limit{0.05, 0.15}}
 
