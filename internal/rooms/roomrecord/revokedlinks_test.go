@@ -118,7 +118,7 @@ func TestRevocationSparesAGuestWhoWasConnectedAtARestart(t *testing.T) {
 	if _, err := d.edit().AddPeer("guest", invited("guest", false)); err != nil {
 		t.Fatal(err)
 	}
-	d.peers["guest"].suspended = true
+	d.peers["guest"].restoredAt = d.now
 
 	d.revoke(t, d.meeting.State.NextEdition(d.now.UnixMicro()))
 	if !d.peers["guest"].Visible() {
