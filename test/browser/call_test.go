@@ -112,14 +112,7 @@ func call(t *testing.T, browser string) {
 		}
 	})
 	t.Run("screen", func(*testing.T) {
-		if browser == firefox.browser { // without a display it has no screen to share
-			ana.do("evaluate", map[string]any{"code": `navigator.mediaDevices.getDisplayMedia = async () => {
-				const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 360 });
-				const pen = canvas.getContext("2d");
-				setInterval(() => pen.fillText(performance.now(), Math.random() * 640, Math.random() * 360), 100);
-				return canvas.captureStream();
-			}`}, nil)
-		}
+		ana.provideScreen(browser)
 		ana.click("Share screen")
 		ben.sees("Ana’s screen")
 		ben.shoot("call-screen-phone", 390, 844, "light")

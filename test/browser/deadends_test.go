@@ -63,7 +63,7 @@ func TestCallPageNamesTheNextStep(t *testing.T) {
 		vic.close()
 
 		proxy, failing := failOnce(t, node)
-		failing.Store("/call/stage.js")
+		failing.Store("/call/app.js") // Firefox may never end its navigation if an imported module fails
 		ben := ana.visit("Ben", proxy+guestLink[strings.Index(guestLink, "/call#"):], 800, 600)
 		ben.says("#closed-reason", "has not loaded")
 		ben.looks("not-loaded")
@@ -158,6 +158,7 @@ func TestCallPageAssistsItsParticipants(t *testing.T) {
 		ben.until("Ana is silent for Ben", `document.querySelector("#audio [data-peer='" + `+tile("Ana")+`.dataset.peer + "']").volume === 0`)
 		ben.pressKey("Close the panel")
 
+		ana.provideScreen(browser)
 		screenStaysLarge(ana, ben)
 		chatFitsAboveAKeyboard(ben)
 		devicesReportTheirTrouble(ben, browser)

@@ -38,7 +38,7 @@ func TestPageShowsTheHostsDecisions(t *testing.T) {
 		hostLink, guestLink, viewerLink := linksOf(t, callNode(t), "class")
 		ana := (&visitor{openOn(t, browser, nil, hostLink), "Ana"}).listens()
 		ben := ana.visit("Ben", guestLink, 800, 600)
-		mutesOutlastAReload(ana, ben)
+		mutesOutlastAReload(ana, ben, browser)
 
 		ana.script(`document.querySelector("#host-joinMuted").click()`)
 		ana.until("joining muted is on", `import(new URL("call/invitation.js", location.href)).then((m) => m.request("meeting")).then((m) => m.joinMuted)`)
@@ -51,7 +51,7 @@ func TestPageShowsTheHostsDecisions(t *testing.T) {
 	})
 }
 
-func mutesOutlastAReload(ana, ben *visitor) {
+func mutesOutlastAReload(ana, ben *visitor, browser string) {
 	ben.join("synthetic")
 	ana.pressKey("Participants")
 	ana.pressKey("Mute Ben")
@@ -61,6 +61,7 @@ func mutesOutlastAReload(ana, ben *visitor) {
 	ben.reload().says("#lobby-microphone", "Mute") // the host's decision has not become Ben's choice
 	ben.listens().says("#status", "The host has muted you")
 	ben.looks("muted-guest")
+	ben.provideScreen(browser)
 	ben.pressKey("Share screen")
 	ana.pressKey("Hide screen of Ben")
 	ben.says("#screen", "Share screen")

@@ -154,3 +154,18 @@ func (v *visitor) looks(state string) {
 		v.shoot("state-"+state+"-desktop-"+scheme, 1100, 664, scheme)
 	}
 }
+
+// provideScreen gives Firefox a canvas to share, because it has no screen without a display.
+func (v *visitor) provideScreen(browser string) {
+	v.t.Helper()
+	if browser != firefox.browser {
+		return
+	}
+
+	v.do("evaluate", map[string]any{"code": `navigator.mediaDevices.getDisplayMedia = async () => {
+		const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 360 });
+		const pen = canvas.getContext("2d");
+		setInterval(() => pen.fillText(performance.now(), Math.random() * 640, Math.random() * 360), 100);
+		return canvas.captureStream();
+	}`}, nil)
+}
