@@ -40,7 +40,7 @@ func TestRandomMeeting(t *testing.T) {
 		browsers[name] = startBridge(t, name, "bridge.mjs", host)
 		t.Cleanup(browsers[name].close)
 	}
-	for _, seed := range meetingSeeds(t) {
+	for _, seed := range meetingSeeds(t, 50, 2, firstLiveKitSeed) { // 2 has all other clients, and stops and kills nodes
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Logf("replay with FJORD_SEED=%d", seed)
 			m := &randomMeeting{meeting: &meeting{t: t, node: cluster.Nodes[0].Fjord}, cluster: cluster, random: rand.New(rand.NewPCG(seed, 0))}
@@ -71,8 +71,8 @@ func TestRandomMeeting(t *testing.T) {
 	}
 }
 
-// meetingSeeds are those in FJORD_SEED, new ones in make soak, and otherwise fixed.
-func meetingSeeds(t *testing.T) (seeds []uint64) {
+// meetingSeeds are those in FJORD_SEED, so many new ones in make soak, and otherwise the fixed ones.
+func meetingSeeds(t *testing.T, inSoak int, fixed ...uint64) (seeds []uint64) {
 	for text := range strings.FieldsSeq(os.Getenv("FJORD_SEED")) {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
@@ -84,9 +84,9 @@ func meetingSeeds(t *testing.T) (seeds []uint64) {
 	case seeds != nil:
 		return seeds
 	case !soak():
-		return []uint64{2, firstLiveKitSeed} // 2 has all other clients, and stops and kills nodes
+		return fixed
 	}
-	for range 50 {
+	for range inSoak {
 		seeds = append(seeds, uint64(rand.Uint32()))
 	}
 	return seeds
