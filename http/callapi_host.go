@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -31,6 +32,31 @@ func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
 		a.errors.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
 	}
 	return a.Tokens.ReadInvitation(text, time.Now())
+}
+
+// joinToken returns the field invitation, and reports whether that is a join token.
+func (a *callAPI) joinToken(c *gin.Context) (string, bool) {
+	text, _ := paramsOf(c.Request).body["invitation"].(string)
+	return text, a.Admission != nil && token.IsJoin(text)
+}
+
+// readJoinToken responds if it refuses the token or the request's other fields.
+func (a *callAPI) readJoinToken(c *gin.Context, text string) (joinRequest, bool) {
+	request, err := a.Admission.read(text)
+	if err != nil {
+		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
+		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
+		if !wrong || !a.refuseWrongLink(c) {
+			a.joinFailed(c, err)
+		}
+		return request, false
+	}
+
+	err = checkCallFields(c)
+	if err != nil {
+		a.joinFailed(c, err)
+	}
+	return request, err == nil
 }
 
 // linkAtAnyTime is the invitation of a request, even if it has expired.

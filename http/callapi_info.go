@@ -3,13 +3,11 @@ package httpapi
 import (
 	"cmp"
 	"errors"
-	"log/slog"
 	"net/http"
 	"slices"
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
@@ -36,8 +34,7 @@ type callInfoJSON struct {
 
 // callInfo is POST /call/info: what a visitor needs to know before joining.
 func (a *callAPI) callInfo(c *gin.Context) {
-	text, _ := paramsOf(c.Request).body["invitation"].(string)
-	if a.Admission != nil && token.IsJoin(text) {
+	if text, isJoinToken := a.joinToken(c); isJoinToken {
 		a.joinTokenInfo(c, text)
 		return
 	}
@@ -72,19 +69,8 @@ func (a *callAPI) callInfo(c *gin.Context) {
 
 // joinTokenInfo is callInfo for a link with a join token. It creates neither the room nor the peer.
 func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
-	request, err := a.Admission.read(text)
-	if err != nil {
-		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
-		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
-		if !wrong || !a.refuseWrongLink(c) {
-			a.joinFailed(c, err)
-		}
-		return
-	}
-
-	err = checkCallFields(c)
-	if err != nil {
-		a.joinFailed(c, err)
+	request, ok := a.readJoinToken(c, text)
+	if !ok {
 		return
 	}
 

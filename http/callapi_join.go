@@ -71,6 +71,11 @@ func (a *callAPI) joinCall(c *gin.Context) {
 // stopWaiting is POST /call/stop_waiting. The guest denies its own token, which takes it off the hosts' list.
 // A guest that is in the call stays there.
 func (a *callAPI) stopWaiting(c *gin.Context) {
+	if text, isJoinToken := a.joinToken(c); isJoinToken {
+		a.withdrawIdentity(c, text)
+		return
+	}
+
 	invited, r, err := a.caller(c)
 	if err != nil {
 		a.refuseLink(c, err)
@@ -87,6 +92,21 @@ func (a *callAPI) stopWaiting(c *gin.Context) {
 		err = a.Rooms.Moderate(c.Request.Context(), r.ID, room.HostAction{Command: admit.Command{Tool: admit.Deny, Target: peer.Peer}})
 	}
 	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+	noContent(c)
+}
+
+// withdrawIdentity is stopWaiting for a join token, which must stay usable.
+func (a *callAPI) withdrawIdentity(c *gin.Context, text string) {
+	request, ok := a.readJoinToken(c, text)
+	if !ok {
+		return
+	}
+
+	command := admit.Command{Tool: admit.Withdraw, Target: request.peer.Identity.Subject}
+	if err := a.Admission.Rooms().Moderate(c.Request.Context(), request.room, room.HostAction{Command: command}); err != nil {
 		a.joinFailed(c, err)
 		return
 	}

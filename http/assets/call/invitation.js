@@ -187,7 +187,6 @@ export function forgetPeer() {
 
 /** The token has the guest's name, so the next attempt gets a new one. A beacon outlasts the tab. */
 export function stopWaiting() {
-  if (personal) return;
   const body = JSON.stringify({ invitation, token: ownPeer()?.token });
   navigator.sendBeacon(here("/call/stop_waiting"), new Blob([body], { type: "application/json" }));
   forgetPeer();

@@ -179,3 +179,27 @@ func runMeeting(l admissionLab, mode string) {
 	l.hosts(http.MethodPost, "unmute_all", "")
 	listener.Sees("new")
 }
+
+func TestIdentityThatStopsWaitingCanAskAgain(t *testing.T) {
+	for _, mode := range []string{"off", "transparent", "spanning"} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			l := newAdmissionLab(t, startSigningWith(t, 2, mode, func(*spanlab.Node) {}), `{}`)
+			l.hosts(http.MethodPatch, "meeting", `{"waitingRoom":true}`)
+			ana := l.sign("ana", claims{})
+			stop := func() { l.entry.Request(http.MethodPost, "/call/stop_waiting", `{"invitation":"`+ana+`"}`, nil) }
+
+			l.refuses(ana, "client", "waiting for the host")
+			l.waiting(1)
+			stop()
+			testkit.Within(t, time.Second, "no visitor waits", func() bool {
+				_, body, _ := l.backend().Do(http.MethodGet, "/room/"+l.room+"/meeting", "")
+				return strings.Contains(body, `"waiting":[]`)
+			})
+
+			l.refuses(ana, "client", "waiting for the host")
+			l.hosts(http.MethodPost, "waiting/"+l.waiting(1)+"/admit", "")
+			stop() // too late to undo the admission
+			l.enters(l.entry, ana, "client")
+		})
+	}
+}
