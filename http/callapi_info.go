@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -27,7 +28,7 @@ type callInfoJSON struct {
 	Expired          bool     `json:"expired,omitempty"` // only its session is valid
 	RecordingAdvice  string   `json:"recordingAdvice,omitempty"`
 	Revoked          bool     `json:"revoked,omitempty"` // which is why it has Expired
-	Ended            bool     `json:"ended,omitempty"`   // while this guest was waiting
+	LastEnd          int64    `json:"lastEnd"`           // in Unix milliseconds; it tells one meeting of the room from the next
 	Hosts            []string `json:"hosts,omitempty"`   // the ids of those in the call, for a visitor who has a peer
 	entryJSON
 }
@@ -46,12 +47,12 @@ func (a *callAPI) callInfo(c *gin.Context) {
 	info := callInfoJSON{
 		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
 		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), Expired: invited.Until.IsZero(), entryJSON: entryOf(r),
+		LastEnd: lastEndOf(r),
 	}
 	if link, err := a.linkAtAnyTime(c); err == nil {
 		info.Revoked = r.Meeting.Revokes(link.Edition)
 	}
 	if guest, isGuest := a.guestToken(c); isGuest && guest.Room == invited.Room {
-		info.Ended = r.Meeting.EndedWhileWaiting(guest.Peer)
 		info.addPeer(r, guest.Peer)
 	}
 
@@ -89,6 +90,7 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
 		Viewer:    request.peer.Identity.Hidden,
 		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), entryJSON: entryOf(r),
+		LastEnd: lastEndOf(r),
 	}
 	info.addPeer(r, request.peer.Identity.Subject)
 	writeJSON(c.Writer, http.StatusOK, data{info})
@@ -108,3 +110,5 @@ func (info *callInfoJSON) addPeer(r room.Room, name string) {
 		}
 	}
 }
+
+func lastEndOf(r room.Room) int64 { return time.UnixMicro(r.Meeting.LastEnd()).UnixMilli() }

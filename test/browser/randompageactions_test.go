@@ -388,6 +388,7 @@ func endCall(m *pageMeeting, _ *person) string {
 	m.host.press("End for everyone", "host")
 	for _, p := range m.people {
 		p.losePeer()
+		clear(p.chat)
 	}
 	return "has the call ended"
 }

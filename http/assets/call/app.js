@@ -8,7 +8,7 @@ import { guardClicks } from "./dom.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
-import { info, invited, loadInfo, roomName } from "./invitation.js";
+import { dropRole, info, invited, loadInfo, roomName } from "./invitation.js";
 import { drawLobby, showLeft, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
@@ -16,7 +16,7 @@ import { confirmRemoval, drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
 import { drawRecordings, hasNewRecording, refreshRecordings, startRecordings } from "./recordings.js";
-import { call, endReason } from "./session.js";
+import { call, endReason, watchMeeting } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
 import { startWakeLock } from "./wakelock.js";
@@ -56,28 +56,45 @@ async function refreshInfo() {
   const inLobby = !byId("lobby").hidden && !over;
   const inCall = call.state.status === "connected" && (info.host || !byId("participants").hidden);
   if (document.hidden || !(inLobby || inCall)) return;
-  await loadInfo().then(draw, ({ status }) => (over = status === 404 || status === 410));
+
+  await loadInfo().catch(({ status }) => {
+    over = status === 404 || status === 410;
+    if (status === 410) dropRole();
+  });
+  draw();
 }
 
 function joined() {
   over = false;
   show("call");
   showHint("");
-  resumeChat();
   draw();
   byId("microphone").focus();
 }
 
-function left() {
-  if (byId("call").hidden) return; // the lobby reports a join that failed
+function explainLeaving() {
   const reason = endReason();
   showLeft(reason ? explain(reason) : "", hasNewRecording() ? "The recording is listed below." : "");
+}
+
+/** A participant who was cut off at the end of the call has missed that reason. */
+async function refreshReason() {
+  const known = endReason();
+  await refreshInfo();
+
+  const isUntouched = call.state.status === "disconnected" && !byId("lobby").hidden;
+  if (isUntouched && known && endReason() !== known) explainLeaving();
+}
+
+function left() {
+  if (byId("call").hidden) return; // the lobby reports a join that failed
+  explainLeaving();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   openPanel();
   show("lobby");
   draw();
   byId("enter").focus();
-  void refreshInfo();
+  void refreshReason();
   refreshRecordings();
 }
 
@@ -94,6 +111,7 @@ async function start() {
   startControls();
   startPanels(draw);
   startChat();
+  watchMeeting(resumeChat);
   startConnectionIndicator(draw);
   startShortcuts();
   startHost(draw, confirmRemoval);

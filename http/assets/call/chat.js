@@ -2,12 +2,12 @@
 // The chat. A message is {chat: text, id, name}; the backend's announcements are plain strings.
 import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { chatKey } from "./invitation.js";
+import { chatKey, hasEndedSince, info } from "./invitation.js";
 import { withLinks } from "./links.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { FjordError } from "./fjord.js";
-import { call, messageCursor } from "./session.js";
+import { call, isInOwnMeeting, joinedAt, messageCursor, voidCursor } from "./session.js";
 import { tabStorage } from "./storage.js";
 
 /**
@@ -27,6 +27,8 @@ const MAX_ID_LENGTH = 64;
 const RETRY_MS = 1000;
 const STALE_MS = 2 * 60 * 1000; // a later visit may be another meeting
 
+const allSinceEntering = { since: 0, last: [] };
+
 const log = byId("messages");
 const input = find("message", HTMLTextAreaElement);
 let unread = 0;
@@ -35,6 +37,8 @@ let following = true; // the log keeps its end in view
 let sending = false;
 /** @type {Line[]} What the log shows. The tab keeps it across a reload. */
 const lines = [];
+/** @type {number | undefined} That of /call/info, for the meeting to which the lines belong. */
+let lastEnd;
 
 function follow() {
   if (following) log.scrollTop = log.scrollHeight;
@@ -124,7 +128,7 @@ function takeBack(line, error) {
 /** Sends one message at a time, which keeps their order through a repetition. */
 async function sendPending() {
   const line = lines.find(({ details }) => details.pending);
-  if (!line || sending || byId("call").hidden) return;
+  if (!line || sending || !isInOwnMeeting) return;
 
   sending = true;
   try {
@@ -139,9 +143,27 @@ async function sendPending() {
   void sendPending();
 }
 
-/** Continues with what a reload or the end of the last visit has left pending. */
+/** The next meeting may have other participants, also in this tab, so neither it nor they get the chat of the last. */
+function followMeeting() {
+  const hasEnded = hasEndedSince(lastEnd);
+  if (hasEnded || lastEnd === undefined) lastEnd = info.lastEnd;
+  if (!hasEnded) return;
+
+  const hasJoined = call.state.status === "connected"; // before this page knew of the end
+  const isCurrent = (/** @type {Line} */ { details }) => hasJoined && details.at >= joinedAt;
+  lines.splice(0, Infinity, ...lines.filter(isCurrent));
+  log.replaceChildren(...lines.map(({ row }) => row));
+  [unread, failure, input.value] = [lines.length, "", ""];
+
+  if (hasJoined) return;
+  voidCursor();
+  store(allSinceEntering);
+}
+
+/** Continues with what a reload, an outage or the last visit has left pending. */
 export function resumeChat() {
-  const stale = lines.filter(({ details }) => details.pending && Date.now() - details.at > STALE_MS);
+  followMeeting();
+  const stale = lines.filter(({ details }) => details.pending && details.at < joinedAt - STALE_MS);
   for (const line of stale) settle(line, " · may not have been sent");
   void sendPending();
 }
@@ -158,6 +180,7 @@ function send() {
 }
 
 export function drawChat() {
+  followMeeting();
   const button = byId("show-chat");
   const allowed = call.permissions.sendMessages;
   if (!byId("chat").hidden) unread = 0;
@@ -178,16 +201,18 @@ export function drawChat() {
  */
 function store(cursor) {
   const messages = lines.map(({ sender, text, details }) => [sender, text, details]);
-  tabStorage.set(chatKey, JSON.stringify({ messages, cursor }));
+  tabStorage.set(chatKey, JSON.stringify({ messages, cursor, lastEnd }));
 }
 
 function restore() {
   const stored = JSON.parse(tabStorage.get(chatKey) ?? "[]");
   const messages = Array.isArray(stored) ? stored : stored.messages; // call-chat-0 is only the list
-  for (const [sender, text, details] of messages) add(sender, text, details);
+  lastEnd = stored.lastEnd;
+  for (const [sender, text, details] of hasEndedSince(lastEnd) ? [] : messages) add(sender, text, details);
+  followMeeting();
 
   // This tab may take over the peer of a closed one, so it asks for all messages since that entered.
-  if (!messages.length && !stored.cursor) store({ since: 0, last: [] });
+  if (!messages.length && !stored.cursor) store(allSinceEntering);
 }
 
 export function startChat() {

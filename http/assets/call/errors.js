@@ -1,7 +1,7 @@
 // @ts-check
 // Errors in words for a guest. The console gets the technical cause, for the operator.
 import { FjordError } from "./fjord.js";
-import { info } from "./invitation.js";
+import { info, personal } from "./invitation.js";
 
 const ENDED = "Peer removed: the host has ended the call"; // the close reason of "End for everyone"
 const unreachable = "The call cannot be reached. Check your internet connection, or tell your host.";
@@ -29,6 +29,8 @@ const texts = {
   "too-many-messages": "You are sending messages too fast. Wait a moment.",
 };
 
+export const endedText = () => `The host has ended the call for everyone. ${info.host ? "Press “Join” to begin the next one." : "You can close this tab."}`;
+
 /** No setting of the guest helps if the page is in a frame that may not use a device. Only Chromium reports that. */
 function frameForbidsDevices() {
   const { featurePolicy } = /** @type {{featurePolicy?: {allowsFeature(name: string): boolean}}} */ (document);
@@ -39,6 +41,7 @@ function frameForbidsDevices() {
 function textOf(error) {
   const forbidden = error.code === "device-denied" && frameForbidsDevices().find((name) => error.message.includes(name));
   if (forbidden) return `The site that embeds this call does not let it use the ${forbidden}. Tell your host.`;
+  if (error.code === "bad-token" && personal) return "This link is no longer valid. Ask for a new one.";
   if (error.code === "removed") return `${error.message.replace(/[^.!?]$/, "$&.")} Contact the host if you think that is a mistake.`;
   return texts[error.code] ?? String(error);
 }
@@ -50,7 +53,7 @@ export function explain(error) {
   if (!(error instanceof Error)) return String(error);
   const { silent, status = 0 } = /** @type {{silent?: boolean, status?: number}} */ (error);
   let text = error.message;
-  if (error instanceof FjordError && error.cause === ENDED) return "The host has ended the call for everyone. You can close this tab.";
+  if (error instanceof FjordError && error.cause === ENDED) return endedText();
   if (error instanceof FjordError) text = textOf(error);
   else if (silent || status === 500 || /^Status \d+$/.test(text)) text = unreachable;
   if (!String(error).includes(text) && !logged.has(error)) console.warn(`Fjord: ${error}`);

@@ -25,7 +25,7 @@ let raised = [];
 // A response is outdated if a later request has begun, or while a change is in flight.
 let [requests, changing] = [0, 0];
 let changed = () => {};
-/** @type {(peer: {id: string, name: string}) => Promise<void>} */
+/** @type {(peer: {id: string, name: string, verified: boolean}) => Promise<void>} */
 let confirmRemoval;
 
 export const waitingCount = () => (byId("call").hidden ? 0 : meeting.waiting.length);
@@ -77,7 +77,7 @@ function makeRow({ id, name, identity, verified }, actions) {
   const buttons = actions.map(({ text, label, path }) => {
     const press = () => {
       byId("host-title").focus({ preventScroll: true }); // the row is about to go
-      return path ? change(path.replace("%", encodeURIComponent(id))) : confirmRemoval({ id, name: who }).then(refresh);
+      return path ? change(path.replace("%", encodeURIComponent(id))) : confirmRemoval({ id, name: who, verified: Boolean(identity || verified) }).then(refresh);
     };
     return onPress(make("button", { type: "button", ariaLabel: label.replace("%", () => who) }, text), press);
   });

@@ -18,6 +18,7 @@ import { chatKeyOf, dropLastPeer, findVisit, forgetRoom, hostInvitationOf, remem
  * @property {boolean} [viewer]
  * @property {boolean} [expired] also if it was revoked
  * @property {boolean} [revoked]
+ * @property {number} [lastEnd] when a host last ended the call
  * @property {string[]} [hosts] ids of peers
  * @property {boolean} [locked]
  * @property {boolean} [waitingRoom]
@@ -125,6 +126,17 @@ export async function loadInfo() {
   else if (lastVisit()?.room === "") keep({});
 }
 
+/** The server has refused the link and its session, so they give no role any more. */
+export function dropRole() {
+  info = { ...info, host: false };
+}
+
+/**
+ * Whether the last response shows that a host has ended the call since an earlier one.
+ * @param {number} [lastEnd] of that earlier one
+ */
+export const hasEndedSince = (lastEnd) => (info.lastEnd ?? 0) > (lastEnd ?? Infinity);
+
 /** Resolves to whether the host has got new links. */
 export async function revokeLinks() {
   const { hostInvitation } = await request("revoke_invitations");
@@ -178,7 +190,12 @@ export async function credentials(name = "") {
   if (personal) return { token: invitation, url: [here("/")] };
   const [own, last] = [ownPeer(), lastPeer()];
   if (own) return use(own);
-  return last && (await claim(last)) ? use(last) : newCredentials(name);
+  if (last && (await claim(last))) return use(last);
+
+  return newCredentials(name).catch((error) => {
+    const isLockedOut = last && error.status === 423;
+    throw isLockedOut ? new Error("This call is locked, and another tab of this browser has your place in it. Close that tab, and then join here.") : error;
+  });
 }
 
 export function forgetPeer() {

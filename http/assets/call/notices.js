@@ -57,9 +57,10 @@ function announceArrival(names) {
 }
 
 function drawStatus() {
-  const { status, error } = call.state;
+  const { status, error, waiting, text } = call.state;
   const lasting = error?.code === "unsupported" && !hint ? noWebRTC : "";
-  const trouble = status !== "reconnecting" ? lasting : error ? explain(error) : "Connection lost. Reconnecting…";
+  const outage = waiting ? text : "Connection lost. Reconnecting…";
+  const trouble = status !== "reconnecting" ? lasting : error ? explain(error) : outage;
   setText(byId("status"), trouble || hint || restriction() || (alone ? aloneText() : ""));
   byId("status").className = trouble ? "bad" : hint.includes(location.origin) ? "selectable" : ""; // a link that could not be copied
 }

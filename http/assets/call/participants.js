@@ -13,12 +13,13 @@ import { call, PAGE_SIZE } from "./session.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
-/** @param {{id: string, name: string}} peer a participant or a viewer */
-export async function confirmRemoval({ id, name }) {
+/** @param {{id: string, name: string, verified: boolean}} peer a participant or a viewer */
+export async function confirmRemoval({ id, name, verified }) {
   const [revoke, waitingRoom] = [find("removal-revoke", HTMLInputElement), find("removal-waiting", HTMLInputElement)];
   revoke.checked = waitingRoom.checked = byId("removal-options").hidden = false;
   revoke.disabled = Boolean(info.revoked);
-  byId("removal-note").hidden = !revoke.disabled;
+  byId("removal-links").hidden = verified; // the backend has let them in, not a link
+  byId("removal-note").hidden = verified || !revoke.disabled;
   const removes = await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?");
   byId("removal-options").hidden = true;
   if (!removes) return;

@@ -1,17 +1,37 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
-import { chatKey, credentials, forgetPeer, newCredentials, personal, request } from "./invitation.js";
+import { endedText } from "./errors.js";
+import { chatKey, credentials, forgetPeer, hasEndedSince, info, loadInfo, newCredentials, personal } from "./invitation.js";
 import { followWebsocket } from "./node.js";
 import { tabStorage } from "./storage.js";
 
 /** @type {unknown} Why the server has issued no new token. */
 let refusal;
 
+/** @type {number | undefined} The `lastEnd` of the meeting that this participant has joined. */
+let joinedMeeting;
+
+/** This connection is known to lead to that meeting, and not to the room's next one. */
+export let isInOwnMeeting = false;
+
+/** When the user last pressed "Join". */
+export let joinedAt = 0;
+
+let cursorIsVoid = false;
+
+const RETRY_MS = 1000;
+
+/** A link that the server refuses tells nothing, and the session may outlast it. */
+const loadInfoIfValid = () => loadInfo().catch((error) => (error.status < 500 ? undefined : Promise.reject(error)));
+
 /** Replaces a token that has expired, or that another tab uses. */
 async function renewToken() {
   if (personal) return null; // only the backend can sign another
   try {
+    // Only the user may enter the room's next meeting.
+    if (joinedMeeting !== undefined) await loadInfoIfValid();
+    if (hasEndedSince(joinedMeeting)) return null;
     return await newCredentials(self.name);
   } catch (error) {
     const { status = 500 } = /** @type {{status?: number}} */ (error);
@@ -35,31 +55,62 @@ followWebsocket(call);
 export const self = { name: "" };
 
 /** The chat stores it with its messages, so a reload neither loses nor repeats one. */
-export const messageCursor = () => call.getMessageCursor() ?? JSON.parse(tabStorage.get(chatKey) ?? "null")?.cursor;
+export const messageCursor = () => (cursorIsVoid ? undefined : call.getMessageCursor()) ?? JSON.parse(tabStorage.get(chatKey) ?? "null")?.cursor;
+
+/** The client's cursor is of a meeting that has ended. */
+export function voidCursor() {
+  cursorIsVoid = true;
+}
 
 /** @param {string} name */
 export async function join(name) {
-  refusal = undefined;
+  [refusal, joinedMeeting, joinedAt] = [undefined, undefined, Date.now()];
   Object.assign(self, { name, hand: undefined, connection: undefined });
+  const { lastEnd } = info;
   const { url, token } = await credentials(name);
-  await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() }).catch(async (error) => {
-    throw refusal ?? (await causeOf(error, token));
-  });
+
+  try {
+    await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() });
+  } catch (error) {
+    // The end of a call denies those who wait, although no host has decided about them.
+    const isDenied = /** @type {{code?: string}} */ (error).code === "entry-denied";
+    if (isDenied) await loadInfo().catch(() => {});
+    throw isDenied && hasEndedSince(lastEnd) ? new Error("The host has ended the call. You can join again when the next one begins.") : (refusal ?? error);
+  }
 }
 
 /**
- * The end of a call denies those who wait, although no host has decided about them.
- * @param {{code?: string}} error of a join
- * @param {string} token
+ * A token can outlast its meeting, so a client that has missed the end may reconnect to the next one. It then leaves.
+ * @param {() => void} confirmed is called after each connection to the participant's own meeting
  */
-async function causeOf(error, token) {
-  if (error.code !== "entry-denied") return error;
-  const { ended } = await request("info", { token }).catch(() => ({}));
-  return ended ? new Error("The host has ended the call. You can join again when the next one begins.") : error;
+export function watchMeeting(confirmed) {
+  let connections = 0;
+
+  const check = async (/** @type {number} */ connection) => {
+    const loaded = await loadInfoIfValid().then(
+      () => true,
+      () => false,
+    );
+    if (connection !== connections) return;
+    if (!loaded) return void setTimeout(check, RETRY_MS, connection);
+
+    joinedMeeting ??= info.lastEnd;
+    if (hasEndedSince(joinedMeeting)) return call.leave();
+    isInOwnMeeting = true;
+    confirmed();
+  };
+
+  call.on("stateChanged", ({ status }) => {
+    isInOwnMeeting = false;
+    connections++;
+    if (status !== "connected") return;
+    cursorIsVoid = false;
+    void check(connections);
+  });
 }
 
 /** Why the call has ended; undefined if this participant has left. */
-export const endReason = () => refusal ?? call.state.error;
+export const endReason = () => (hasEndedSince(joinedMeeting) ? endedText() : (refusal ?? call.state.error));
 
 /** @param {boolean} raised */
 export function setHand(raised) {

@@ -34,8 +34,5 @@ func (m Meeting) For(host bool) Meeting {
 	return m
 }
 
-// EndedWhileWaiting reports whether the end of the meeting has denied a visitor, and not a host's decision about it.
-func (m Meeting) EndedWhileWaiting(id string) bool {
-	v := m.Visitors[id]
-	return v.Status == denied && v.At == m.Settings[lastEnd].At
-}
+// LastEnd is when a host last ended the meeting, or 0. It only grows.
+func (m Meeting) LastEnd() int64 { return m.Settings[lastEnd].At }

@@ -1,0 +1,86 @@
+//go:build e2e
+
+package browser
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// unplugged lets a test cut a page's requests and websockets with setOffline, as a lost network does.
+const unplugged = `() => {
+	const [sockets, send] = [[], fetch];
+	let offline = false;
+	globalThis.fetch = (...request) => (offline ? Promise.reject(new TypeError("offline")) : send(...request));
+	globalThis.WebSocket = class extends WebSocket {
+		constructor(url) {
+			super(offline ? new URL("/nowhere", url) : url);
+			sockets.push(this);
+		}
+	};
+	globalThis.setOffline = (value) => {
+		offline = value;
+		for (const socket of offline ? sockets : []) socket.close(4000);
+	};
+}`
+
+// Lena's peer and token have expired at the end, so her page could get new ones. Otto's peer is removed by the end.
+// The session of the host Dan outlasts it.
+func TestNothingOfOneMeetingReachesTheNext(t *testing.T) {
+	overlap(t, light)
+	provokes(t, unreported, offerLost, sessionLost, mediaFailed, networkLost)
+	node := callNode(t)
+	room, hostLink := callLink(t, node, `{"peerDisconnectedTimeout":15}`, `{"host":true}`)
+	var guests struct{ Data struct{ URL string } }
+	post(t, node, "/room/"+room+"/invitation", `{"chat":true}`, &guests)
+
+	ana := (&visitor{openDashboard(t, hostLink), "Ana"}).listens()
+	arrive := func(name, link string) *visitor {
+		v := &visitor{ana.bridge.openWith(t, map[string]any{"url": link, "width": 800, "height": 600, "script": unplugged}), name}
+		v.listens().click("Chat")
+		return v
+	}
+	lena, otto, dan := arrive("Lena", guests.Data.URL), arrive("Otto", guests.Data.URL), arrive("Dan", hostLink)
+	otto.write("my result")
+	lena.hasChat("my result")
+
+	cutOff := func(v *visitor) {
+		v.script("setOffline(true)")
+		v.says("#status", "Connection lost")
+		v.write("unsent, of " + v.name)
+	}
+	cutOff(lena)
+	cutOff(dan)
+	testkit.Within(t, time.Minute, "their peers expire", paced(func() bool { return len(peers(t, node, room)) == 2 }))
+	cutOff(otto)
+
+	ana.click("Host tools")
+	ana.click("End for everyone")
+	ana.click("End the call")
+	ana.says("#trouble", "begin the next one")
+	ana.listens().click("Chat")
+	ana.hasChat()
+
+	for _, v := range []*visitor{lena, otto, dan} {
+		v.script("setOffline(false)")
+	}
+	for _, v := range []*visitor{lena, otto, dan} {
+		v.says("#trouble", "The host has ended the call")
+	}
+	if added := len(node.Matches(`Added peer`)); added > 6 { // four, and the next peers of the two hosts
+		t.Errorf("%d peers were added, so a guest has entered the next meeting", added)
+	}
+
+	lena.listens().click("Chat")
+	otto.reload().listens().click("Chat")
+	dan.listens().click("Chat")
+	for _, v := range []*visitor{lena, otto, dan} {
+		v.write("hello from " + v.name)
+		ana.says("#messages", "hello from "+v.name)
+	}
+	for _, v := range []*visitor{ana, lena, otto, dan} {
+		v.hasChat("hello from Lena", "hello from Otto", "hello from Dan")
+	}
+}
