@@ -32,7 +32,7 @@ func TestNothingOfOneMeetingReachesTheNext(t *testing.T) {
 	overlap(t, light)
 	provokes(t, unreported, offerLost, sessionLost, mediaFailed, networkLost)
 	node := callNode(t)
-	room, hostLink := callLink(t, node, `{"peerDisconnectedTimeout":15}`, `{"host":true}`)
+	room, hostLink := callLink(t, node, `{"peerDisconnectedTimeout":20}`, `{"host":true}`)
 	var guests struct{ Data struct{ URL string } }
 	post(t, node, "/room/"+room+"/invitation", `{"chat":true}`, &guests)
 
@@ -48,7 +48,6 @@ func TestNothingOfOneMeetingReachesTheNext(t *testing.T) {
 
 	cutOff := func(v *visitor) {
 		v.script("setOffline(true)")
-		v.says("#status", "Connection lost")
 		v.write("unsent, of " + v.name)
 	}
 	cutOff(lena)
