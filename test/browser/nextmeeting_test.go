@@ -23,6 +23,7 @@ const unplugged = `() => {
 	globalThis.setOffline = (value) => {
 		offline = value;
 		for (const socket of offline ? sockets : []) socket.close(4000);
+		if (!offline) dispatchEvent(new Event("online"));
 	};
 }`
 

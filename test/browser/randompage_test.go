@@ -50,8 +50,8 @@ func TestRandomMeetingOnThePage(t *testing.T) {
 // pageMeeting is the run of one seed.
 type pageMeeting struct {
 	*randomMeeting
-	people   []*person
-	host     *person
+	people   []*pageUser
+	host     *pageUser
 	settings map[string]bool
 	messages int
 	lostNode bool
@@ -74,7 +74,7 @@ func newPageMeeting(t *testing.T, cluster *spanlab.Cluster, browser *bridge, see
 }
 
 // invite opens an invitation on localhost, where a page has the rights of HTTPS.
-func (m *pageMeeting) invite(browser *bridge, name, options string) *person {
+func (m *pageMeeting) invite(browser *bridge, name, options string) *pageUser {
 	t, clients := m.t, m.cluster.Clients
 	script, err := os.ReadFile("random/callpage.js")
 	if err != nil {
@@ -85,7 +85,7 @@ func (m *pageMeeting) invite(browser *bridge, name, options string) *person {
 		t.Fatal(err)
 	}
 
-	p := &person{firstName: name, screen: inLobby, chat: map[string]delivery{}, devices: []*pageDevice{
+	p := &pageUser{firstName: name, screen: inLobby, chat: map[string]delivery{}, devices: []*pageDevice{
 		{track: "audio", stop: "Mute", start: "Unmute", mute: "Mute %s", allow: "Let %s unmute", notice: "muted you", chosen: true},
 		{track: "video", stop: "Stop video", start: "Start video", mute: "Stop video of %s", allow: "Let %s start video", notice: "stopped your video", chosen: true},
 	}}
@@ -114,7 +114,7 @@ func (m *pageMeeting) step() {
 }
 
 // perform waits only for each page's own state, on which the next step depends. The rest may still be in flight then.
-func (m *pageMeeting) perform(do func(*pageMeeting, *person) string, p *person) bool {
+func (m *pageMeeting) perform(do func(*pageMeeting, *pageUser) string, p *pageUser) bool {
 	m.dropAbsent()
 	what := do(m, p)
 	if what == "" {
@@ -122,12 +122,12 @@ func (m *pageMeeting) perform(do func(*pageMeeting, *person) string, p *person) 
 	}
 
 	m.t.Logf("%s %s %s", time.Now().UTC().Format("15:04:05.000"), p.name, what)
-	m.agree((*person).judgeOwn)
+	m.agree((*pageUser).judgeOwn)
 	return true
 }
 
 // agree waits until no page has a problem.
-func (m *pageMeeting) agree(judge func(*person) []string) {
+func (m *pageMeeting) agree(judge func(*pageUser) []string) {
 	m.t.Helper()
 	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		var problems []string
@@ -148,7 +148,7 @@ func (m *pageMeeting) agree(judge func(*person) []string) {
 
 func (m *pageMeeting) check() {
 	began := time.Now()
-	m.agree(func(p *person) []string {
+	m.agree(func(p *pageUser) []string {
 		m.dropAbsent()
 		return append(p.judgeOwn(), m.judge(p)...)
 	})

@@ -15,7 +15,7 @@ import (
 // pageAction is an action of TestRandomMeetingOnThePage, with the rules of the type action.
 type pageAction struct {
 	weight int
-	do     func(m *pageMeeting, p *person) string
+	do     func(m *pageMeeting, p *pageUser) string
 }
 
 var pageActions = []pageAction{
@@ -39,8 +39,8 @@ var pageActions = []pageAction{
 	{1, byHost(endCall)},
 }
 
-func inTheCall(do func(*pageMeeting, *person) string) func(*pageMeeting, *person) string {
-	return func(m *pageMeeting, p *person) string {
+func inTheCall(do func(*pageMeeting, *pageUser) string) func(*pageMeeting, *pageUser) string {
+	return func(m *pageMeeting, p *pageUser) string {
 		if p.screen != inCall {
 			return ""
 		}
@@ -50,8 +50,8 @@ func inTheCall(do func(*pageMeeting, *person) string) func(*pageMeeting, *person
 }
 
 // byHost passes on whom the host acts.
-func byHost(do func(*pageMeeting, *person) string) func(*pageMeeting, *person) string {
-	return func(m *pageMeeting, p *person) string {
+func byHost(do func(*pageMeeting, *pageUser) string) func(*pageMeeting, *pageUser) string {
+	return func(m *pageMeeting, p *pageUser) string {
 		if m.host.screen != inCall || p == m.host {
 			return ""
 		}
@@ -60,12 +60,12 @@ func byHost(do func(*pageMeeting, *person) string) func(*pageMeeting, *person) s
 	}
 }
 
-func (p *person) awaitConnection() { p.until("is connected", "user.isConnected()") }
+func (p *pageUser) awaitConnection() { p.until("is connected", "user.isConnected()") }
 
-func (p *person) awaitLobby() { p.until("the lobby is shown", `user.screen() === "lobby"`) }
+func (p *pageUser) awaitLobby() { p.until("the lobby is shown", `user.screen() === "lobby"`) }
 
 // press waits for a button, which is in a panel unless that is "".
-func (p *person) press(label, panel string) {
+func (p *pageUser) press(label, panel string) {
 	p.t.Helper()
 	p.until("there is "+label, fmt.Sprintf("user.press(%q, %q)", label, panel))
 }
@@ -86,7 +86,7 @@ func (m *pageMeeting) dropAbsent() {
 	}
 }
 
-func joinPage(m *pageMeeting, p *person) string {
+func joinPage(m *pageMeeting, p *pageUser) string {
 	if p.screen != inLobby {
 		return ""
 	}
@@ -112,7 +112,7 @@ func joinPage(m *pageMeeting, p *person) string {
 }
 
 // knock presses a button of the lobby.
-func (m *pageMeeting) knock(p *person, button string) string {
+func (m *pageMeeting) knock(p *pageUser, button string) string {
 	if p.peer == "" {
 		p.peers++
 		p.name = fmt.Sprint(p.firstName, p.peers)
@@ -136,22 +136,22 @@ func (m *pageMeeting) knock(p *person, button string) string {
 	return "enters with " + button
 }
 
-func (p *person) leave() {
+func (p *pageUser) leave() {
 	if p.screen == inCall {
 		p.leftAt = time.Now()
 	}
 	p.screen = inLobby
 }
 
-func leavePage(_ *pageMeeting, p *person) string {
+func leavePage(_ *pageMeeting, p *pageUser) string {
 	p.press("Leave", "")
 	p.leave()
 	return "leaves"
 }
 
-func reloadPage(m *pageMeeting, p *person) string { return "reloads" + m.loadAgain(p, "reload") }
+func reloadPage(m *pageMeeting, p *pageUser) string { return "reloads" + m.loadAgain(p, "reload") }
 
-func reopenTab(m *pageMeeting, p *person) string {
+func reopenTab(m *pageMeeting, p *pageUser) string {
 	if p.screen == inWaitingRoom { // a closed tab may stay listed for 90 s
 		return ""
 	}
@@ -163,7 +163,7 @@ func reopenTab(m *pageMeeting, p *person) string {
 	return "reopens the tab" + m.loadAgain(p, "reopen")
 }
 
-func (p *person) load(operation string) {
+func (p *pageUser) load(operation string) {
 	if p.screen == inCall {
 		p.awaitConnection()
 	}
@@ -173,7 +173,7 @@ func (p *person) load(operation string) {
 }
 
 // loadAgain sometimes joins at once.
-func (m *pageMeeting) loadAgain(p *person, operation string) string {
+func (m *pageMeeting) loadAgain(p *pageUser, operation string) string {
 	p.load(operation)
 	if m.random.IntN(2) == 0 {
 		return ""
@@ -182,7 +182,7 @@ func (m *pageMeeting) loadAgain(p *person, operation string) string {
 }
 
 // knockAsRestored keeps the devices that a new page has started.
-func (m *pageMeeting) knockAsRestored(p *person) string {
+func (m *pageMeeting) knockAsRestored(p *pageUser) string {
 	for _, d := range p.devices {
 		d.on = d.chosen && !p.isViewer
 	}
@@ -190,7 +190,7 @@ func (m *pageMeeting) knockAsRestored(p *person) string {
 }
 
 // toggleDevice also tries to start a device that the host has muted.
-func toggleDevice(m *pageMeeting, p *person) string {
+func toggleDevice(m *pageMeeting, p *pageUser) string {
 	if p.isViewer {
 		return ""
 	}
@@ -205,7 +205,7 @@ func toggleDevice(m *pageMeeting, p *person) string {
 	return "presses " + button
 }
 
-func toggleHand(_ *pageMeeting, p *person) string {
+func toggleHand(_ *pageMeeting, p *pageUser) string {
 	button := p.handButton()
 	p.press(button, "")
 	p.hand = !p.hand
@@ -213,7 +213,7 @@ func toggleHand(_ *pageMeeting, p *person) string {
 }
 
 // writeMessage waits for the server's confirmation, so that the model knows who had entered by then.
-func writeMessage(m *pageMeeting, p *person) string {
+func writeMessage(m *pageMeeting, p *pageUser) string {
 	m.messages++
 	text := fmt.Sprint("message ", m.messages)
 	what := "writes " + text
@@ -244,7 +244,7 @@ func writeMessage(m *pageMeeting, p *person) string {
 	return what
 }
 
-func cutPageLink(_ *pageMeeting, p *person) string {
+func cutPageLink(_ *pageMeeting, p *pageUser) string {
 	p.run("globalThis.cutSockets = user.openSockets()")
 	p.link.cut()
 	p.until("the websocket closes", "cutSockets.every(({ readyState }) => readyState === WebSocket.CLOSED)")
@@ -252,7 +252,7 @@ func cutPageLink(_ *pageMeeting, p *person) string {
 }
 
 // stopNode waits until requests succeed again, because a user would have to repeat one that fails. It does not wait for the pages.
-func stopNode(m *pageMeeting, _ *person) string {
+func stopNode(m *pageMeeting, _ *pageUser) string {
 	what := restartNode(m.randomMeeting, nil)
 	if what == "" {
 		return ""
@@ -267,7 +267,7 @@ func stopNode(m *pageMeeting, _ *person) string {
 
 func (d *pageDevice) silence() { d.mutedByHost, d.on = true, false }
 
-func muteThroughREST(m *pageMeeting, p *person) string {
+func muteThroughREST(m *pageMeeting, p *pageUser) string {
 	d := pick(m.random, p.devices)
 	if p == m.host || !d.on {
 		return ""
@@ -302,7 +302,7 @@ func (m *pageMeeting) trackOf(peer, kind string) string {
 	return ""
 }
 
-func moderateDevice(m *pageMeeting, p *person) string {
+func moderateDevice(m *pageMeeting, p *pageUser) string {
 	d := pick(m.random, p.devices)
 	button := p.hostButton(d)
 	if p.screen != inCall || button == "" {
@@ -314,7 +314,7 @@ func moderateDevice(m *pageMeeting, p *person) string {
 	return "gets the host's " + button
 }
 
-func muteEveryone(m *pageMeeting, _ *person) string {
+func muteEveryone(m *pageMeeting, _ *pageUser) string {
 	m.host.press("Mute everyone", "host")
 	for _, p := range m.people {
 		if p != m.host && p.peer != "" && !p.isViewer {
@@ -324,7 +324,7 @@ func muteEveryone(m *pageMeeting, _ *person) string {
 	return "is muted with everyone"
 }
 
-func letEveryoneUnmute(m *pageMeeting, _ *person) string {
+func letEveryoneUnmute(m *pageMeeting, _ *pageUser) string {
 	m.host.press("Let everyone unmute", "host")
 	for _, p := range m.people {
 		p.devices[0].mutedByHost = false
@@ -332,7 +332,7 @@ func letEveryoneUnmute(m *pageMeeting, _ *person) string {
 	return "may unmute with everyone"
 }
 
-func toggleSetting(m *pageMeeting, _ *person) string {
+func toggleSetting(m *pageMeeting, _ *pageUser) string {
 	setting := pick(m.random, []string{"joinMuted", "joinMuted", "waitingRoom", "waitingRoom", "locked"})
 	on := !m.settings[setting]
 	m.host.until("the box is switched", fmt.Sprintf(`((box) => box.checked !== %t && !box.click())(document.querySelector("#host-%s"))`, on, setting))
@@ -350,7 +350,7 @@ func toggleSetting(m *pageMeeting, _ *person) string {
 	return fmt.Sprintf("gets %s: %t", setting, on)
 }
 
-func admitGuest(m *pageMeeting, p *person) string {
+func admitGuest(m *pageMeeting, p *pageUser) string {
 	if p.screen != inWaitingRoom {
 		return ""
 	}
@@ -359,7 +359,7 @@ func admitGuest(m *pageMeeting, p *person) string {
 	return "is admitted"
 }
 
-func promoteViewer(m *pageMeeting, p *person) string {
+func promoteViewer(m *pageMeeting, p *pageUser) string {
 	if p.screen != inCall || !p.isViewer {
 		return ""
 	}
@@ -370,7 +370,7 @@ func promoteViewer(m *pageMeeting, p *person) string {
 	return "is promoted"
 }
 
-func removeGuest(m *pageMeeting, p *person) string {
+func removeGuest(m *pageMeeting, p *pageUser) string {
 	if p.screen != inCall {
 		return ""
 	}
@@ -384,7 +384,7 @@ func removeGuest(m *pageMeeting, p *person) string {
 	return "is removed"
 }
 
-func endCall(m *pageMeeting, _ *person) string {
+func endCall(m *pageMeeting, _ *pageUser) string {
 	m.host.press("End for everyone", "host")
 	for _, p := range m.people {
 		p.losePeer()

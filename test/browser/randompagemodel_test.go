@@ -37,9 +37,9 @@ const (
 	possible          // its peer has gone before a check
 )
 
-// person is a call page, and the model of its state. Its name has a number that counts its peers,
+// pageUser is a call page, and the model of its state. Its name has a number that counts its peers,
 // so that a host never presses the button of an earlier one.
-type person struct {
+type pageUser struct {
 	*visitor
 	link          *link
 	firstName     string
@@ -60,7 +60,7 @@ type person struct {
 }
 
 // enter is the model of a join that succeeds.
-func (m *pageMeeting) enter(p *person) {
+func (m *pageMeeting) enter(p *pageUser) {
 	if p.peer == "" && p != m.host && !p.isViewer {
 		p.devices[0].mutedByHost = m.settings["joinMuted"]
 	}
@@ -72,7 +72,7 @@ func (m *pageMeeting) enter(p *person) {
 }
 
 // losePeer is the model of a removal.
-func (p *person) losePeer() {
+func (p *pageUser) losePeer() {
 	p.mayHaveGap = p.mayHaveGap || p.peer != ""
 	p.screen, p.peer, p.isViewer = inLobby, "", p.hasViewerLink
 	p.received, p.hasWritten = nil, false
@@ -94,7 +94,7 @@ func (d *pageDevice) button() string {
 	return d.start
 }
 
-func (p *person) handButton() string {
+func (p *pageUser) handButton() string {
 	if p.hand {
 		return "Lower hand"
 	}
@@ -102,7 +102,7 @@ func (p *person) handButton() string {
 }
 
 // hostButton is "" if the host has none for the device.
-func (p *person) hostButton(d *pageDevice) string {
+func (p *pageUser) hostButton(d *pageDevice) string {
 	switch {
 	case d.mutedByHost:
 		return fmt.Sprintf(d.allow, p.name)
@@ -113,7 +113,7 @@ func (p *person) hostButton(d *pageDevice) string {
 }
 
 // judgeOwn compares the screen, the controls and the peer. It learns the id of a new peer.
-func (p *person) judgeOwn() []string {
+func (p *pageUser) judgeOwn() []string {
 	var got, want struct{ Screen, Controls, Peer string }
 	p.do("evaluate", map[string]any{"code": "user.own()"}, &got)
 
@@ -140,7 +140,7 @@ type pageView struct {
 }
 
 // judge returns what is wrong with a page so far.
-func (m *pageMeeting) judge(p *person) (problems []string) {
+func (m *pageMeeting) judge(p *pageUser) (problems []string) {
 	var got pageView
 	p.do("evaluate", map[string]any{"code": "user.observe()"}, &got)
 	compare := func(what string, got, want []string) {
@@ -155,7 +155,7 @@ func (m *pageMeeting) judge(p *person) (problems []string) {
 	return append(problems, m.judgeChat(p, got)...)
 }
 
-func (m *pageMeeting) rosterOf(p *person) (names []string) {
+func (m *pageMeeting) rosterOf(p *pageUser) (names []string) {
 	for _, other := range m.people {
 		if p.screen == inCall && other.screen == inCall && (other == p || !other.isViewer) {
 			names = append(names, other.name)
@@ -165,7 +165,7 @@ func (m *pageMeeting) rosterOf(p *person) (names []string) {
 }
 
 // noticeOf is the first sentence of the status line.
-func (m *pageMeeting) noticeOf(p *person) string {
+func (m *pageMeeting) noticeOf(p *pageUser) string {
 	muted := slices.IndexFunc(p.devices, func(d *pageDevice) bool { return d.mutedByHost })
 	switch {
 	case p.screen != inCall:
@@ -180,7 +180,7 @@ func (m *pageMeeting) noticeOf(p *person) string {
 	return ""
 }
 
-func (m *pageMeeting) lobbyOf(p *person) string {
+func (m *pageMeeting) lobbyOf(p *pageUser) string {
 	var role, restriction string
 	if p == m.host {
 		role = "You are a host"
@@ -197,7 +197,7 @@ func (m *pageMeeting) lobbyOf(p *person) string {
 }
 
 // buttonsOf has the buttons in a host's lists, and the ids of the boxes that are ticked.
-func (m *pageMeeting) buttonsOf(p *person) (buttons []string) {
+func (m *pageMeeting) buttonsOf(p *pageUser) (buttons []string) {
 	if p != m.host || p.screen != inCall {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (m *pageMeeting) buttonsOf(p *person) (buttons []string) {
 }
 
 // judgeChat lets a message be missing only if a node has stopped, and the page marks a gap.
-func (m *pageMeeting) judgeChat(p *person, got pageView) (problems []string) {
+func (m *pageMeeting) judgeChat(p *pageUser, got pageView) (problems []string) {
 	for i, text := range got.Chat {
 		switch {
 		case p.chat[text] == 0:

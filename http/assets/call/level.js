@@ -8,7 +8,7 @@ const PERIOD_MS = 80;
 // Speech is loud for most of a second. A key or a cough is shorter.
 const SPEECH_PERCENT = 55;
 const [SPEECH_SAMPLES, LOUD_SAMPLES] = [14, 9];
-const HINT_PAUSE_MS = 60_000; // someone may be talking to somebody beside them
+const HINT_PAUSE_MS = 60_000; // the speech may not be meant for the call
 
 /**
  * Returns a function that sets the track to measure, or null for none.

@@ -86,7 +86,7 @@
       };
     },
 
-    // press returns false while there is no such button. Otherwise it confirms a question, and waits for the request.
+    // press returns false while there is no such button. Otherwise it confirms a dialog, and waits for the request.
     async press(label, panel) {
       show(panel);
       const button = all("button").find((b) => labelOf(b) === label && !b.closest("[hidden], dialog") && !b.ariaDisabled);
