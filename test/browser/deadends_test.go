@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -48,7 +49,7 @@ func (v *visitor) tryAgain() {
 func TestCallPageNamesTheNextStep(t *testing.T) {
 	overlap(t, heavy)
 	eachBrowser(t, onlyChromium, func(t *testing.T, browser string) {
-		node := callNode(t, "FJ_CHECK_ORIGIN", "false")
+		node := callNode(t, "FJ_CHECK_ORIGIN", "false", "FJ_RESOURCES_BASE_PATH", t.TempDir(), "FJ_MIN_FREE_DISK", "0")
 		hostLink, guestLink, viewerLink := linksOf(t, node, "clinic")
 		ana := (&visitor{openOn(t, browser, nil, hostLink), "Ana"}).listens()
 		ana.reload().says("#lobby-microphone", "Unmute") // as "Join to listen" has left it
@@ -95,6 +96,11 @@ func waitingHasItsAdvice(ana, ben *visitor) {
 	ben.until("a key stops the waiting", `document.activeElement.id === "stop-waiting"`)
 	ben.looks("waiting")
 	ana.says("#waiting-list", "Ben")
+	ana.pressKey("Record") // its notice widens the header
+	ana.says("#recorded", "being recorded")
+	for _, width := range []int{820, 1000} {
+		ana.shoot(fmt.Sprint("call-header-", width), width, 600, "light")
+	}
 	ben.reload()
 	ana.until("a guest who has closed the page is unlisted", `document.querySelector("#host-waiting").hidden`)
 

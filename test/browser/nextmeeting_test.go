@@ -60,6 +60,7 @@ func TestNothingOfOneMeetingReachesTheNext(t *testing.T) {
 	ana.click("End for everyone")
 	ana.click("End the call")
 	ana.says("#trouble", "begin the next one")
+	ana.looks("ended-host")
 	ana.listens().click("Chat")
 	ana.hasChat()
 
