@@ -116,7 +116,7 @@ func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
 	wantAsVisitor(t, enabled, "info", host, http.StatusOK, `"chat":false,"host":true,"recordable":true`)
 	wantAsVisitor(t, enabled, "recording/start", host, http.StatusServiceUnavailable, "no space left")
 	wantAsVisitor(t, enabled, "recording/stop", host, http.StatusNoContent, "")
-	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, h264, ""), http.StatusOK, `"host":false,"recordable":false,"recording":false,"streaming":false}`)
+	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, h264, ""), http.StatusOK, `"host":false,"recordable":false,"recording":false,"streaming":false,"lastEnd":0}`)
 }
 
 func TestInvitationOptionsAreRefused(t *testing.T) {
