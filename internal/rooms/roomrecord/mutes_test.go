@@ -91,3 +91,16 @@ func TestUnmuteMicrophonesLiftsSingleMutesToo(t *testing.T) {
 		t.Errorf("%q and %q are left", d.Entry("ben").Muted.Value, gone.Muted.Value)
 	}
 }
+
+// Another node has lifted the mute between two requests to this one.
+func TestRepeatedMuteWinsOverAnEarlierUnmute(t *testing.T) {
+	d := newDesk(room.Config{})
+	d.connect(t, "ben", invited("ben", false))
+	d.must(t, sourceTool(admit.Mute, "ben", mutes.Camera))
+	elsewhere := d.Entry("ben").Peer
+	elsewhere.muteSource(mutes.Camera, write(d.edit(), false))
+
+	d.must(t, sourceTool(admit.Mute, "ben", mutes.Camera))
+	d.Entry("ben").Merge(elsewhere)
+	d.wantMuted(t, "ben", "camera")
+}

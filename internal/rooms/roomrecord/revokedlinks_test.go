@@ -125,3 +125,16 @@ func TestRevocationSparesAGuestWhoWasConnectedAtARestart(t *testing.T) {
 		t.Error("the guest is removed")
 	}
 }
+
+func TestRevocationSparesAnUnusedGuestWithAStreamKey(t *testing.T) {
+	d := newDesk(room.Config{})
+	if _, err := d.edit().AddPeer("encoder", invited("encoder", false)); err != nil {
+		t.Fatal(err)
+	}
+	d.peers["encoder"].Keyed = true
+
+	d.revoke(t, d.meeting.State.NextEdition(d.now.UnixMicro()))
+	if !d.peers["encoder"].Visible() {
+		t.Error("the peer is removed, and its key with it")
+	}
+}

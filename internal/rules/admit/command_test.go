@@ -68,3 +68,24 @@ func TestCommandsAffectOnlyTheirTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestMuteNeedsAKnownSource(t *testing.T) {
+	for _, tool := range []Tool{Mute, Unmute} {
+		if !(Command{Tool: tool, Source: "camera"}).Valid() || (Command{Tool: tool, Source: "mic"}).Valid() {
+			t.Errorf("%s does not check its source", tool)
+		}
+	}
+}
+
+func TestWithdrawalKeepsAHostsDecision(t *testing.T) {
+	const now = 10 * second
+	id := VisitorID("", "ana")
+	for status, stays := range map[Status]bool{waiting: false, admitted: true, denied: true} {
+		m := changeOf(id, Visitor{Status: status, At: now - 1, Seen: now, Identity: "ana"})
+		plan, _ := m.Plan(Command{Tool: Withdraw, Target: "ana"}, nil, now)
+
+		if m, _ = m.Merge(plan.Change, now); m.Knows(id, now) != stays {
+			t.Errorf("a visitor that was %s is now %+v", status, m.Visitors[id])
+		}
+	}
+}
