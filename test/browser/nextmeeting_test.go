@@ -31,13 +31,17 @@ const unplugged = `() => {
 // The session of the host Dan outlasts it.
 func TestNothingOfOneMeetingReachesTheNext(t *testing.T) {
 	overlap(t, light)
+	eachBrowser(t, onlyChromium, twoMeetings)
+}
+
+func twoMeetings(t *testing.T, browser string) {
 	provokes(t, unreported, offerLost, sessionLost, mediaFailed, networkLost)
 	node := callNode(t)
 	room, hostLink := callLink(t, node, `{"peerDisconnectedTimeout":20}`, `{"host":true}`)
 	var guests struct{ Data struct{ URL string } }
 	post(t, node, "/room/"+room+"/invitation", `{"chat":true}`, &guests)
 
-	ana := (&visitor{openDashboard(t, hostLink), "Ana"}).listens()
+	ana := (&visitor{openOn(t, browser, nil, hostLink), "Ana"}).listens()
 	arrive := func(name, link string) *visitor {
 		v := &visitor{ana.bridge.openWith(t, map[string]any{"url": link, "width": 800, "height": 600, "script": unplugged}), name}
 		v.listens().click("Chat")
