@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/room"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // callInfoJSON is the response to POST /call/info.
@@ -44,11 +42,10 @@ func (a *callAPI) callInfo(c *gin.Context) {
 		a.refuseLink(c, err)
 		return
 	}
-	info := callInfoJSON{
-		Room: invited.Room, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Recordable: invited.Host && a.recordable(r),
-		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), Expired: invited.Until.IsZero(), entryJSON: entryOf(r),
-		LastEnd: lastEndOf(r),
-	}
+
+	info := infoOf(r)
+	info.Room, info.Chat, info.Host, info.Viewer = invited.Room, invited.Chat, invited.Host, invited.Viewer
+	info.Recordable, info.Expired = invited.Host && a.recordable(r), invited.Until.IsZero()
 	if link, err := a.linkAtAnyTime(c); err == nil {
 		info.Revoked = r.Meeting.Revokes(link.Edition)
 	}
@@ -85,20 +82,19 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 		a.joinFailed(c, err)
 		return
 	}
-	name, _ := request.peer.Identity.Attributes.Map()["name"].(string)
-	info := callInfoJSON{
-		Room: string(request.room), Name: cmp.Or(name, request.peer.Identity.Subject), Chat: request.peer.Permissions.Effective().SendMessages,
-		Viewer:    request.peer.Identity.Hidden,
-		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), entryJSON: entryOf(r),
-		LastEnd: lastEndOf(r),
-	}
-	info.addPeer(r, request.peer.Identity.Subject)
+
+	identity := request.peer.Identity
+	name, _ := identity.Attributes.Map()["name"].(string)
+	info := infoOf(r)
+	info.Room, info.Name = string(request.room), cmp.Or(name, identity.Subject)
+	info.Chat, info.Viewer = request.peer.Permissions.Effective().SendMessages, identity.Hidden
+	info.addPeer(r, identity.Subject)
 	writeJSON(c.Writer, http.StatusOK, data{info})
 }
 
 // addPeer lets the record of a visitor's peer replace what its link says. name is the peer's id or identity.
 func (info *callInfoJSON) addPeer(r room.Room, name string) {
-	own := slices.IndexFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) })
+	own := indexOfPeer(r, name)
 	if own < 0 || r.Peers[own].Waiting {
 		return
 	}
@@ -111,4 +107,10 @@ func (info *callInfoJSON) addPeer(r room.Room, name string) {
 	}
 }
 
-func lastEndOf(r room.Room) int64 { return time.UnixMicro(r.Meeting.LastEnd()).UnixMilli() }
+// infoOf has the fields that are the same for every link to a room.
+func infoOf(r room.Room) callInfoJSON {
+	return callInfoJSON{
+		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), entryJSON: entryOf(r),
+		LastEnd: time.UnixMicro(r.Meeting.LastEnd()).UnixMilli(),
+	}
+}

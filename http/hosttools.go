@@ -85,6 +85,11 @@ func readSettings(p params) (map[string]int, error) {
 	return settings, nil
 }
 
+// indexOfPeer finds a peer by its id or its identity, or returns -1.
+func indexOfPeer(r room.Room, name string) int {
+	return slices.IndexFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) })
+}
+
 // readExcept also takes a single id.
 func readExcept(p params) (ids []string, _ error) {
 	given, _ := p.get("except")

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -50,8 +49,7 @@ func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 	}
 
 	for i, name := range except {
-		present := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return admit.Attendee{ID: p.ID, Identity: p.Identity.Subject}.Is(name) })
-		if !present {
+		if indexOfPeer(r, name) < 0 {
 			writeError(c.Writer, http.StatusBadRequest, fmt.Sprintf("except[%d] is neither the id nor the identity of a peer in this room", i))
 			return true
 		}
