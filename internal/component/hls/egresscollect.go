@@ -106,7 +106,8 @@ func (e *egress) addLate(s entry, from manifest) {
 		e.state.Zero, e.state.Timed = from.Zero, from.Timed
 	}
 
-	if isNext := len(e.list) == 0 || !s.collides(e.list.last()); isNext && !e.hasBegun {
+	isNext := len(e.list) == 0 || !s.collides(e.list.last())
+	if isNext && !e.hasBegun {
 		e.list = append(e.list, s)
 	} else {
 		s.skipped = true
