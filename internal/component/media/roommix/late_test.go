@@ -153,6 +153,19 @@ func TestFirstBurstKeepsItsPlace(t *testing.T) {
 	}
 }
 
+// stallWithLoss delivers the first kept packets at the end of a stall, and loses the others before resumed.
+func stallWithLoss(stall time.Duration, kept, resumed int) func(n int) time.Duration {
+	return func(n int) time.Duration {
+		switch {
+		case n < kept:
+			return stall - time.Duration(n)*Paced
+		case n < resumed:
+			return lost
+		}
+		return 0
+	}
+}
+
 // A track begins with a few packets that a stall has kept. The rest of the stall is lost, and the output ends
 // while the speech after it waits for that.
 func TestSpeechBehindTheGapOfAStallIsMixed(t *testing.T) {
@@ -161,15 +174,7 @@ func TestSpeechBehindTheGapOfAStallIsMixed(t *testing.T) {
 	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Deferred)} {
 		simulate(t, func(l *lab) {
 			r := l.listen("output", output)
-			l.speak("ana", packets, func(n int) time.Duration {
-				switch {
-				case n < kept:
-					return stall - time.Duration(n)*Paced
-				case n < resumed:
-					return lost
-				}
-				return 0
-			})
+			l.speak("ana", packets, stallWithLoss(stall, kept, resumed))
 			time.Sleep(stall + 600*ms)
 			l.checkComplete(name, r, len(packets)-resumed)
 		})
@@ -183,15 +188,7 @@ func TestLastDrainReadsPastAGap(t *testing.T) {
 	for name, output := range map[string]Output{"file": File(), "broadcast": Broadcast(Deferred)} {
 		simulate(t, func(l *lab) {
 			r := l.listen("output", output)
-			l.speak("ana", packets, func(n int) time.Duration {
-				switch {
-				case n < kept:
-					return stall - time.Duration(n)*Paced
-				case n < resumed:
-					return lost
-				}
-				return 0
-			})
+			l.speak("ana", packets, stallWithLoss(stall, kept, resumed))
 			time.Sleep(resumed*Paced + 600*ms)
 
 			isKept := func(n sounds.Note) bool { return n.Sample < 4*r.rate }
