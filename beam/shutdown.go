@@ -16,7 +16,7 @@ const atomShutdown = etf.Atom("shutdown")
 // Shutdown finishes the work that has arrived, and then does what Stop does, which can take 5 s more.
 // The services handle their waiting messages with a live context, and may call each other meanwhile.
 // Shutdown also waits for the replies that follow ErrLater, and for the running functions of Handle.
-// Later calls from other nodes are not handled: they exit with the reason shutdown.
+// Later calls from other nodes are not handled: they exit at once with the reason shutdown.
 //
 // If ctx ends first, Shutdown drops the remaining messages, cancels the handlers' context, and returns
 // an error that wraps ctx's. Their callers get an exit too. So do not pass a context that a signal has
@@ -37,6 +37,9 @@ func (n *Node) beginShutdown() []*Service {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.shuttingDown.Store(true)
+	for s := range n.services {
+		s.box.RefuseCalls(atomShutdown)
+	}
 	return slices.DeleteFunc(inStartOrder(n.services), func(s *Service) bool { return !s.box.Alive() })
 }
 
@@ -44,7 +47,7 @@ func (n *Node) beginShutdown() []*Service {
 func (n *Node) finishWork(ctx context.Context, services []*Service) error {
 	backlogs := make([]<-chan struct{}, len(services))
 	for i, s := range services {
-		backlogs[i] = s.refuseCallsAfterBacklog()
+		backlogs[i] = s.afterBacklog()
 	}
 
 	for i, s := range services {
@@ -85,11 +88,10 @@ func (s *Service) queue(step shutdownStep) {
 	}
 }
 
-// refuseCallsAfterBacklog returns a channel that is closed when the waiting messages are handled.
-func (s *Service) refuseCallsAfterBacklog() <-chan struct{} {
+// afterBacklog returns a channel that is closed when the waiting messages are handled.
+func (s *Service) afterBacklog() <-chan struct{} {
 	handled := make(chan struct{})
 	s.queue(func() (etf.Term, bool) {
-		s.refusesCalls = true
 		close(handled)
 		return nil, false
 	})

@@ -78,7 +78,7 @@ func TestShutdownAwaitsDeferredRepliesAndFunctions(t *testing.T) {
 			}
 
 			n.Handle("Shop", "work", 0, func(ctx context.Context, _ node.Caller, _ []etf.Term) (etf.Term, error) { return work(ctx) })
-			s, err := n.Serve("Shop", OnCallAtom("work", func(ctx context.Context) (int, error) {
+			_, err := n.Serve("Shop", OnCallAtom("work", func(ctx context.Context) (int, error) {
 				go func() {
 					value, err := work(ctx)
 					if err != nil {
@@ -100,26 +100,19 @@ func TestShutdownAwaitsDeferredRepliesAndFunctions(t *testing.T) {
 			wait.Receive(t, "the work begins", running)
 			result := shutDown(t.Context(), t, n)
 
-			// The late call must arrive after the service has begun to refuse, and before the early one ends.
-			wait.For(t, "the service refuses calls", func() bool {
-				refuses := make(chan bool)
-				s.queue(func() (etf.Term, bool) { refuses <- s.refusesCalls; return nil, false })
-				return <-refuses
-			})
-			var late <-chan error
-			if kind == "Handle" {
-				err := call(new(int))
-				late = inBackground(func() error { return err })
-			} else {
-				late = inBackground(func() error { return call(new(int)) })
-				must(t, node.Flush(t.Context(), caller.Node))
+			// The late call ends while the early one still runs.
+			wait.For(t, "the node refuses calls", n.isEnding)
+			late := call(new(int))
+			exit, ok := errors.AsType[*node.RemoteError](late)
+			if !ok || exit.Reason != etf.Term(atomShutdown) {
+				t.Errorf("the late call got %v", late)
 			}
 
 			close(release)
 			must(t, wait.Receive(t, "the early call", early))
 			must(t, wait.Receive(t, "the result", result))
-			if err := wait.Receive(t, "the late call", late); got != 7 || err == nil || len(running) > 0 {
-				t.Errorf("the early call got %d, the late one %v, and %d more ran", got, err, len(running))
+			if got != 7 || len(running) > 0 {
+				t.Errorf("the early call got %d, and %d more ran", got, len(running))
 			}
 		})
 	}

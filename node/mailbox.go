@@ -50,6 +50,8 @@ type Mailbox struct {
 	bytes int // of all that wait
 	limit int // MaxMailboxBytes, but in tests
 	full  bool
+
+	refusal etf.Term // see RefuseCalls; nil: calls are queued
 }
 
 type queued struct {
@@ -77,34 +79,78 @@ func (n *Node) Mailbox(name string, size int) (*Mailbox, error) {
 	return m, nil
 }
 
+// RefuseCalls makes each gen_server call that arrives from another node from now on exit with a reason,
+// however much waits in the queue. That tells the caller that nothing was done. Calls that wait stay.
+func (m *Mailbox) RefuseCalls(reason etf.Term) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refusal = reason
+}
+
 // put queues a signal, whose size is that of its term.
 func (m *Mailbox) put(item any, term etf.Term) {
 	size, err := etf.EncodedSize(term)
 	if err != nil {
 		size = 0 // of this node's own, with something in it that is no term
 	}
-	if !m.push(queued{item, size}) {
+
+	refused, full := m.push(queued{item, size})
+	switch {
+	case refused != nil:
+		m.exitCall(refused)
+	case full:
 		m.Terminate(etf.Atom("mailbox_full"))
-		return
+	default:
+		m.signal()
 	}
-	m.signal()
 }
 
-// push reports false once the mailbox is full. It reuses the room of signals that were taken,
-// before it lets the queue grow.
-func (m *Mailbox) push(q queued) bool {
+// refusedCall is a call that RefuseCalls keeps out of the queue.
+type refusedCall struct {
+	GenRequest
+	reason etf.Term
+}
+
+// refuse is nil for a signal that is queued. Call with mu held, so that no call is queued once
+// RefuseCalls has returned.
+func (m *Mailbox) refuse(item any) *refusedCall {
+	msg, isMessage := item.(Message)
+	if m.refusal == nil || !isMessage {
+		return nil
+	}
+
+	call, ok := ParseGen(msg.Term)
+	if !ok || call.Cast || call.From.Node == m.node.ids.node {
+		return nil
+	}
+	return &refusedCall{call, m.refusal}
+}
+
+// exitCall does nothing without a link, because the caller knows of that.
+func (m *Mailbox) exitCall(call *refusedCall) {
+	if l, err := m.node.present(call.From.Node); err == nil {
+		l.exitCall(call.Tag, call.reason)
+	}
+}
+
+// push reuses the room of signals that were taken, before it lets the queue grow.
+func (m *Mailbox) push(q queued) (refused *refusedCall, full bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if refused = m.refuse(q.item); refused != nil {
+		return refused, false
+	}
+
 	m.full = m.full || m.bytes+q.size > m.limit
 	if m.full {
-		return false
+		return nil, true
 	}
 	if len(m.queue) == cap(m.queue) && m.head > len(m.queue)/2 {
 		m.queue, m.head = slices.Delete(m.queue, 0, m.head), 0
 	}
 	m.queue = append(m.queue, q)
 	m.bytes += q.size
-	return true
+	return nil, false
 }
 
 func (m *Mailbox) signal() {
