@@ -9,6 +9,8 @@ func AsAtom(t Term) (Atom, bool) {
 		return v, true
 	case bool:
 		return Bool(v), true
+	case *Raw:
+		return v.atomAt(v.from)
 	}
 	return "", false
 }
@@ -82,6 +84,9 @@ func AsText(t Term) (string, bool) {
 
 // AsTuple gives a tuple of n elements; n < 0 takes any size.
 func AsTuple(t Term, n int) (Tuple, bool) {
+	if raw, ok := t.(*Raw); ok {
+		return raw.tuple(n, nil)
+	}
 	v, ok := t.(Tuple)
 	return v, ok && (n < 0 || len(v) == n)
 }
@@ -89,6 +94,9 @@ func AsTuple(t Term, n int) (Tuple, bool) {
 // AsTagged gives the tuple whose first element is the atom tag and that has n
 // elements with it; n < 0 takes any size.
 func AsTagged(t Term, tag Atom, n int) (Tuple, bool) {
+	if raw, ok := t.(*Raw); ok {
+		return raw.tuple(n, &tag)
+	}
 	v, ok := AsTuple(t, n)
 	if !ok || len(v) == 0 {
 		return nil, false
@@ -108,6 +116,8 @@ func AsList(t Term) (List, bool) {
 			l[i] = s
 		}
 		return l, true
+	case *Raw:
+		return v.list()
 	}
 	return nil, false
 }

@@ -52,14 +52,19 @@ func (r *reader) rareTerm(tag byte) (Term, error) {
 		return r.record()
 	case tagLocal:
 		return r.local()
-	default:
-		r.off--
-		return nil, r.fail(ErrTag)
 	}
+
+	r.off--
+	if tag == tagHeld && r.raw != nil {
+		r.off += heldSize
+		return r.raw.heldAt(r.off - heldSize), nil
+	}
+	return nil, r.fail(ErrTag)
 }
 
 // binary reads BINARY_EXT.
 func (r *reader) binary() (Term, error) {
+	start := r.off - 1
 	n, ok := r.uint32()
 	if !ok {
 		return nil, r.fail(ErrTruncated)
@@ -67,6 +72,9 @@ func (r *reader) binary() (Term, error) {
 	p, ok := r.take(uint64(n))
 	if !ok {
 		return nil, r.fail(ErrTruncated)
+	}
+	if r.raw != nil {
+		return r.raw.binaryTerm(start, p), nil
 	}
 	return r.own(p), nil
 }

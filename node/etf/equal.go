@@ -55,6 +55,8 @@ func plain(t Term) Term {
 		return plain(uint64(v))
 	case ImproperList:
 		return flatten(v)
+	case *Raw:
+		return plain(v.Term())
 	}
 	if n, ok := smallInt(t); ok {
 		return n

@@ -3,27 +3,51 @@ package etf
 import (
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"unicode"
 )
 
 // shape is how a struct type stands for a term: see FromGo.
 type shape struct {
-	name     Atom // of an Elixir struct, or the first element of a tuple; "" when there is none
-	nameTerm Term // name, allocated once
-	tuple    bool
-	fields   []shapeField
-	err      error
+	name   Atom       // of an Elixir struct, or the first element of a tuple; "" when there is none
+	tag    hashedAtom // name
+	tuple  bool
+	fields []shapeField
+	keys   map[string]shapeKey
+	err    error
 }
 
 type shapeField struct {
-	key     Atom
-	alias   Atom // a second key that ToGo accepts, or ""
-	index   []int
-	keyTerm Term // key, allocated once
-	typ     *goType
-	form    form
+	key   hashedAtom
+	alias Atom // a second key that ToGo accepts
+	index []int
+	typ   *goType
+	form  form
+	twin  int // the nearest earlier field with the same key, or noTwin
+}
+
+const noTwin = -1
+
+// shapeKey is what a key of a map means in a struct. The zero value is that of an unknown key.
+type shapeKey struct {
+	field  int // the last one with that key
+	rank   keyRank
+	isName bool // the key is __struct__
+}
+
+// keyRank orders the keys that name one field.
+type keyRank uint8
+
+const (
+	noKey keyRank = iota
+	aliasKey
+	exactKey
+)
+
+// asText is the meaning of the key if it is a binary.
+func (k shapeKey) asText() shapeKey {
+	k.isName = false
+	return k
 }
 
 func (s *shape) read(t reflect.Type) error {
@@ -47,15 +71,33 @@ func (s *shape) read(t reflect.Type) error {
 		if err != nil {
 			return &ValueError{Err: fmt.Errorf("%w: field %s of %s %w in its tag", ErrType, f.Name, t, err)}
 		}
-		s.fields = append(s.fields, shapeField{key: Atom(name), alias: Atom(alias), keyTerm: Atom(name), index: f.Index, typ: goTypeOf(f.Type), form: form})
+		s.fields = append(s.fields, shapeField{key: hashed(Atom(name)), alias: Atom(alias), index: f.Index, typ: goTypeOf(f.Type), form: form})
 	}
-	s.nameTerm = s.name
+	s.tag = hashed(s.name)
+	s.indexKeys()
+	return nil
+}
+
+func (s *shape) indexKeys() {
+	s.keys = map[string]shapeKey{}
+	for i := range s.fields {
+		f := &s.fields[i]
+		f.twin = noTwin
+		if earlier, ok := s.keys[string(f.key.atom)]; ok && !s.tuple {
+			f.twin = earlier.field
+		}
+		s.keys[string(f.key.atom)] = shapeKey{field: i, rank: exactKey}
+	}
+
 	for i, f := range s.fields {
-		if slices.ContainsFunc(s.fields, func(other shapeField) bool { return other.key == f.alias }) {
-			s.fields[i].alias = ""
+		if _, taken := s.keys[string(f.alias)]; !taken {
+			s.keys[string(f.alias)] = shapeKey{field: i, rank: aliasKey}
 		}
 	}
-	return nil
+
+	name := s.keys[string(structKey)]
+	name.isName = true
+	s.keys[string(structKey)] = name
 }
 
 // whole reads the tag of a blank field.

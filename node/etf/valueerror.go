@@ -1,0 +1,110 @@
+package etf
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"reflect"
+)
+
+// ValueError says where in a value something does not fit, and why.
+type ValueError struct {
+	Path string // such as items[3].price; "" for the whole
+	Err  error
+}
+
+// Error has both.
+func (e *ValueError) Error() string {
+	if e.Path == "" {
+		return e.Err.Error()
+	}
+	return e.Path + ": " + e.Err.Error()
+}
+
+// Unwrap gives the reason.
+func (e *ValueError) Unwrap() error { return e.Err }
+
+// within puts a step in front of the path of err: a field's name or [index].
+func within(step string, err error) error {
+	var at *ValueError
+	switch {
+	case !errors.As(err, &at):
+		return &ValueError{Path: step, Err: err}
+	case at.Path != "" && at.Path[0] != '[':
+		step += "."
+	}
+	return &ValueError{Path: step + at.Path, Err: at.Err}
+}
+
+// withinIndex is within for an element of a list or tuple.
+func withinIndex(i int, err error) error { return within(fmt.Sprintf("[%d]", i), err) }
+
+// keyText is a key in the path of an error.
+func keyText(key Term) string {
+	key = Decoded(key)
+	text, ok := AsString(key)
+	if a, is := AsAtom(key); is {
+		text, ok = string(a), true
+	}
+	if ok && len(text) < maxDescribed {
+		return text
+	}
+	return "[" + Abbreviate(key, maxDescribed) + "]"
+}
+
+// maxDescribed is how many bytes of a term are in an error.
+const maxDescribed = 60
+
+func wrongCount(got, want int) error {
+	return &ValueError{Err: fmt.Errorf("%d elements, want %d", got, want)}
+}
+
+func otherName(t Term, want *shape) error {
+	return &ValueError{Err: &mismatchError{got: t, shape: want}}
+}
+
+// mismatch says what a term is and what was wanted. errors.Is finds ErrType.
+func mismatch(t Term, v reflect.Value) error {
+	return &ValueError{Err: &mismatchError{got: t, want: v.Type()}}
+}
+
+// mismatchError makes its text on demand, because a service tries one type after the other.
+type mismatchError struct {
+	got   Term
+	want  reflect.Type
+	shape *shape // in place of want, if the name of a struct or the tag of a tuple differs
+}
+
+func (e *mismatchError) Error() string {
+	switch {
+	case e.shape == nil:
+		return describe(e.got) + ", want " + e.want.String()
+	case e.shape.tuple:
+		return describe(e.got) + ", want {" + String(e.shape.name) + ", …}"
+	}
+	return describe(e.got) + ", want the struct " + InspectAtom(e.shape.name)
+}
+
+func (e *mismatchError) Is(err error) bool { return err == ErrType }
+
+// describe names the kind of a term, and small ones.
+func describe(t Term) string {
+	t, kind := Decoded(t), "term"
+	switch plain(t).(type) {
+	case Atom:
+		return "the atom " + Abbreviate(t, maxDescribed)
+	case int64, *big.Int:
+		kind = "integer"
+	case float64:
+		kind = "float"
+	case []byte:
+		kind = "binary"
+	case List:
+		kind = "list"
+	case Tuple:
+		kind = "tuple"
+	case Map:
+		kind = "map"
+	}
+	return kind + " " + Abbreviate(t, maxDescribed)
+}
