@@ -21,7 +21,7 @@
 //	})
 //
 // [Node.Supervise] restarts the server after a crash, and [Node.Shutdown] finishes its work before
-// the program exits. [Node.Handle] serves a function for :erpc.call.
+// the program exits. [Node.HandleFunc] serves a function for :erpc.call.
 //
 // Requests and replies are ordinary Go values: etf.FromGo says which is which term. A struct is sent
 // as a map, so write a keyword list as etf.L(etf.T(etf.Atom("limit"), 5)). What is
@@ -231,10 +231,9 @@ func (n *Node) CallFunction(ctx context.Context, peer, module, function string, 
 }
 
 func (n *Node) apply(ctx context.Context, peer, module, function string, args []any) (etf.Term, error) {
-	terms, err := etf.FromGo(args)
+	terms, err := etf.Marshal(args)
 	if err != nil {
 		return nil, fmt.Errorf("arguments of %s.%s: %w", module, function, err)
 	}
-	list, _ := terms.(etf.List)
-	return n.Call(ctx, peer, string(etf.Module(module)), function, list...)
+	return node.ApplyRaw(ctx, n.Node, peer, string(etf.Module(module)), function, terms)
 }

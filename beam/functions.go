@@ -2,6 +2,8 @@ package beam
 
 import (
 	"context"
+	"fmt"
+	"reflect"
 
 	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
@@ -19,6 +21,46 @@ func (n Node) Handle(module, function string, arity int, fn func(ctx context.Con
 // HandleQuick is [node.Node.HandleQuick] with the results of Handle.
 func (n Node) HandleQuick(module, function string, arity int, fn func(ctx context.Context, c node.Caller, args []etf.Term) (etf.Term, error)) {
 	n.Node.HandleQuick(module, function, arity, n.adapt(module, function, fn))
+}
+
+// HandleFunc is Handle for a function with Go types, such as
+//
+//	func(ctx context.Context, sku string, count int) (Item, error)
+//
+// The arity is the number of its parameters after ctx, which get their values as from etf.ToGo. If one
+// does not fit, the caller gets the error {:badarg, text}. HandleFunc fails if fn has another form.
+func (n *Node) HandleFunc(module, function string, fn any) error {
+	f := reflect.ValueOf(fn)
+	if f.Kind() != reflect.Func || f.IsNil() || !isServable(f.Type()) {
+		return fmt.Errorf("serve %s.%s: %T is no func(context.Context, arguments) (result, error)", module, function, fn)
+	}
+
+	call := func(ctx context.Context, _ node.Caller, args []etf.Term) (etf.Term, error) {
+		return callTyped(ctx, f, args)
+	}
+	node.HandleRaw(n.Node, module, function, f.Type().NumIn()-1, n.adapt(module, function, call))
+	return nil
+}
+
+func isServable(t reflect.Type) bool {
+	takesContext := t.NumIn() > 0 && t.In(0) == reflect.TypeFor[context.Context]()
+	returnsError := t.NumOut() == 2 && t.Out(1) == reflect.TypeFor[error]()
+	return takesContext && returnsError && !t.IsVariadic()
+}
+
+func callTyped(ctx context.Context, f reflect.Value, args []etf.Term) (any, error) {
+	in := append(make([]reflect.Value, 0, 1+len(args)), reflect.ValueOf(ctx))
+	for i, arg := range args {
+		value := reflect.New(f.Type().In(i + 1))
+		if err := etf.ToGo(arg, value.Interface()); err != nil {
+			return nil, node.Error(etf.Tuple{etf.Atom("badarg"), fmt.Appendf(nil, "argument %d: %v", i+1, err)})
+		}
+		in = append(in, value.Elem())
+	}
+
+	out := f.Call(in)
+	err, _ := out[1].Interface().(error)
+	return out[0].Interface(), err
 }
 
 // adapt converts a function's results, and refuses the calls of other nodes during Shutdown.
@@ -42,7 +84,7 @@ func (n *Node) adapt(module, function string, fn node.Function) node.Function {
 			return result, nil
 		}
 
-		term, err := etf.FromGo(result)
+		term, err := etf.Marshal(result)
 		if err != nil {
 			n.warnings.warn(n.log, "the result of a called function is not a term", "module", module, "function", function, "arity", len(args), "error", err)
 			return nil, node.Error(etf.Atom("unencodable"))

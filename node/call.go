@@ -16,16 +16,21 @@ import (
 // Errors: *RemoteError for what the function raised (errors.Is ErrUndef for a
 // function that does not exist), ErrNoConnection, and ctx's.
 func (n *Node) Call(ctx context.Context, peer, module, function string, args ...etf.Term) (etf.Term, error) {
-	ctx, cancel := withDefaultTimeout(ctx)
-	defer cancel()
-	value, err := n.call(ctx, etf.Atom(peer), etf.Atom(module), etf.Atom(function), args)
-	if err != nil {
-		return nil, fmt.Errorf("call %s:%s/%d on %s: %w", module, function, len(args), peer, err)
-	}
-	return value, nil
+	return n.apply(ctx, peer, module, function, etf.List(args), false)
 }
 
-func (n *Node) call(ctx context.Context, peer, module, function etf.Atom, args etf.List) (etf.Term, error) {
+func (n *Node) apply(ctx context.Context, peer, module, function string, args etf.Term, raw bool) (etf.Term, error) {
+	ctx, cancel := withDefaultTimeout(ctx)
+	defer cancel()
+	value, err := n.call(ctx, etf.Atom(peer), etf.Atom(module), etf.Atom(function), args, raw)
+	if err != nil {
+		list, _ := etf.AsList(args)
+		return nil, fmt.Errorf("call %s:%s/%d on %s: %w", module, function, len(list), peer, err)
+	}
+	return keptIf(raw, value), nil
+}
+
+func (n *Node) call(ctx context.Context, peer, module, function etf.Atom, args etf.Term, raw bool) (etf.Term, error) {
 	l, err := n.route(ctx, peer, true)
 	if err != nil {
 		return nil, err
@@ -34,7 +39,7 @@ func (n *Node) call(ctx context.Context, peer, module, function etf.Atom, args e
 		return nil, &FlagsMissingError{Peer: l.name, Flags: []string{dist.Spawn.String()}}
 	}
 	request, result := n.ids.ref(), n.ids.ref()
-	done := n.waiters.add(request)
+	done := n.waiters.add(request, raw)
 	defer n.waiters.remove(request)
 	if err := n.addMonitor(n.client, request, monitor{link: l}); err != nil {
 		return nil, err
@@ -73,6 +78,11 @@ func (n *Node) onSpawnReply(l *link, s dist.SigSpawnReply) {
 // outcome is the result of a call, found in the exit reason of the process that
 // ran it.
 func outcome(result etf.Ref, reason etf.Term) (etf.Term, error) {
+	if t, ok := etf.AsTuple(reason, 3); ok && t[0] == etf.Term(result) && t[1] == etf.Term(atomReturn) {
+		return t[2], nil
+	}
+
+	reason = etf.Decoded(reason)
 	t, ok := reason.(etf.Tuple)
 	switch {
 	case reason == etf.Term(atomNoconnection):
@@ -81,8 +91,6 @@ func outcome(result etf.Ref, reason etf.Term) (etf.Term, error) {
 		return nil, &RemoteError{Class: ClassError, Reason: reason}
 	case !ok || len(t) < 3 || t[0] != etf.Term(result):
 		return nil, &RemoteError{Class: ClassExit, Reason: etf.Tuple{atomSignal, reason}}
-	case t[1] == etf.Term(atomReturn) && len(t) == 3:
-		return t[2], nil
 	case t[1] == etf.Term(atomThrow):
 		return nil, &RemoteError{Class: ClassThrow, Reason: t[2]}
 	case t[1] == etf.Term(atomExit):

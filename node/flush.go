@@ -56,7 +56,7 @@ func (l *link) flush(ctx context.Context) error {
 // it, closing a socket that still receives would reset the connection and discard its buffers.
 func (l *link) confirm(ctx context.Context) {
 	n := l.node
-	_, err := n.client.genCallOver(ctx, l, etf.Tuple{atomNetKernel, etf.Atom(l.name)}, atomNetKernel, etf.Tuple{atomIsAuth, n.ids.node})
+	_, err := n.client.genCallOver(ctx, l, etf.Tuple{atomNetKernel, etf.Atom(l.name)}, atomNetKernel, etf.Tuple{atomIsAuth, n.ids.node}, false)
 	if err != nil && ctx.Err() != nil {
 		n.log.Warn("node did not confirm that it received the last messages", "node", l.name, "error", err)
 	}

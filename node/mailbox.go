@@ -62,9 +62,14 @@ type queued struct {
 // Mailbox makes a process with room for size signals from the beginning (0:
 // DefaultMailboxSize). Errors are those of Spawn.
 func (n *Node) Mailbox(name string, size int) (*Mailbox, error) {
+	return newMailbox(n, name, size, false)
+}
+
+func newMailbox(n *Node, name string, size int, raw bool) (*Mailbox, error) {
 	size = min(orDefault(size, DefaultMailboxSize), 1<<16)
 	m := &Mailbox{done: make(chan struct{}), wake: make(chan struct{}, 1), limit: MaxMailboxBytes, queue: make([]queued, 0, size), keep: max(size, DefaultMailboxSize)}
 	process := &Process{name: etf.Atom(name), onEnd: func() { close(m.done) }, cb: Callbacks{
+		Raw:     raw,
 		Init:    func(p *Process) { m.Process = p },
 		Message: func(msg Message) { m.put(msg, msg.Term) },
 		Exit:    func(from etf.Pid, reason etf.Term) { m.put(ExitSignal{From: from, Reason: reason}, reason) },
@@ -89,12 +94,7 @@ func (m *Mailbox) RefuseCalls(reason etf.Term) {
 
 // put queues a signal, whose size is that of its term.
 func (m *Mailbox) put(item any, term etf.Term) {
-	size, err := etf.EncodedSize(term)
-	if err != nil {
-		size = 0 // of this node's own, with something in it that is no term
-	}
-
-	refused, full := m.push(queued{item, size})
+	refused, full := m.push(queued{item, etf.Size(term)})
 	switch {
 	case refused != nil:
 		m.exitCall(refused)

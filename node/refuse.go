@@ -18,7 +18,7 @@ func (p *Process) Refuse(msg etf.Term) bool {
 	_, isEventCall := t[0].(etf.Pid) // gen_event labels a call with the caller's pid
 	switch label, _ := t[0].(etf.Atom); {
 	case label == "system":
-		reason = etf.Tuple{etf.Atom("unknown_system_msg"), t[2]}
+		reason = etf.Tuple{etf.Atom("unknown_system_msg"), etf.Decoded(t[2])}
 	case label != atomGenCall && !isEventCall:
 		return false
 	}

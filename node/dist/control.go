@@ -73,6 +73,7 @@ type operation struct {
 	arity   int // elements, with the number of the operation
 	payload payloadRule
 	build   func(c *control) Signal
+	to      int // the element that LinkOptions.Raw is asked about; 0: the payload is always decoded
 }
 
 // control is a received control message on its way to a signal.
@@ -86,36 +87,36 @@ type control struct {
 // operations by number; nil build means unknown.
 func operations() [38]operation {
 	return [38]operation{
-		opLink:               {3, noPayload, buildLink},
-		opSend:               {3, mustDecode, buildSend},
-		opExit:               {4, noPayload, buildExit},
-		opUnlink:             {3, noPayload, buildUnlink},
-		opRegSend:            {4, mustDecode, buildRegSend},
-		opGroupLeader:        {3, noPayload, buildGroupLeader},
-		opExit2:              {4, noPayload, buildExit2},
-		opSendTT:             {4, mustDecode, buildSend},
-		opExitTT:             {5, noPayload, buildExitTT},
-		opRegSendTT:          {5, mustDecode, buildRegSend},
-		opExit2TT:            {5, noPayload, buildExit2TT},
-		opMonitor:            {4, noPayload, buildMonitor},
-		opDemonitor:          {4, noPayload, buildDemonitor},
-		opMonitorExit:        {5, noPayload, buildMonitorExit},
-		opSendSender:         {3, mustDecode, buildSendSender},
-		opSendSenderTT:       {4, mustDecode, buildSendSender},
-		opPayloadExit:        {3, tellBad, buildPayloadExit},
-		opPayloadExitTT:      {4, tellBad, buildPayloadExit},
-		opPayloadExit2:       {3, tellBad, buildPayloadExit2},
-		opPayloadExit2TT:     {4, tellBad, buildPayloadExit2},
-		opPayloadMonitorExit: {4, tellBad, buildPayloadMonitorExit},
-		opSpawnRequest:       {6, tellBad, buildSpawnRequest},
-		opSpawnRequestTT:     {7, tellBad, buildSpawnRequest},
-		opSpawnReply:         {5, noPayload, buildSpawnReply},
-		opSpawnReplyTT:       {6, noPayload, buildSpawnReply},
-		opAliasSend:          {3, mustDecode, buildAliasSend},
-		opAliasSendTT:        {4, mustDecode, buildAliasSend},
-		opUnlinkID:           {4, noPayload, buildUnlinkID},
-		opUnlinkIDAck:        {4, noPayload, buildUnlinkIDAck},
-		opAltact:             {4, payloadFlag, buildAltact},
+		opLink:               {3, noPayload, buildLink, 0},
+		opSend:               {3, mustDecode, buildSend, 2},
+		opExit:               {4, noPayload, buildExit, 0},
+		opUnlink:             {3, noPayload, buildUnlink, 0},
+		opRegSend:            {4, mustDecode, buildRegSend, 3},
+		opGroupLeader:        {3, noPayload, buildGroupLeader, 0},
+		opExit2:              {4, noPayload, buildExit2, 0},
+		opSendTT:             {4, mustDecode, buildSend, 2},
+		opExitTT:             {5, noPayload, buildExitTT, 0},
+		opRegSendTT:          {5, mustDecode, buildRegSend, 3},
+		opExit2TT:            {5, noPayload, buildExit2TT, 0},
+		opMonitor:            {4, noPayload, buildMonitor, 0},
+		opDemonitor:          {4, noPayload, buildDemonitor, 0},
+		opMonitorExit:        {5, noPayload, buildMonitorExit, 0},
+		opSendSender:         {3, mustDecode, buildSendSender, 2},
+		opSendSenderTT:       {4, mustDecode, buildSendSender, 2},
+		opPayloadExit:        {3, tellBad, buildPayloadExit, 0},
+		opPayloadExitTT:      {4, tellBad, buildPayloadExit, 0},
+		opPayloadExit2:       {3, tellBad, buildPayloadExit2, 0},
+		opPayloadExit2TT:     {4, tellBad, buildPayloadExit2, 0},
+		opPayloadMonitorExit: {4, tellBad, buildPayloadMonitorExit, 3},
+		opSpawnRequest:       {6, tellBad, buildSpawnRequest, 4},
+		opSpawnRequestTT:     {7, tellBad, buildSpawnRequest, 4},
+		opSpawnReply:         {5, noPayload, buildSpawnReply, 0},
+		opSpawnReplyTT:       {6, noPayload, buildSpawnReply, 0},
+		opAliasSend:          {3, mustDecode, buildAliasSend, 2},
+		opAliasSendTT:        {4, mustDecode, buildAliasSend, 2},
+		opUnlinkID:           {4, noPayload, buildUnlinkID, 0},
+		opUnlinkIDAck:        {4, noPayload, buildUnlinkIDAck, 0},
+		opAltact:             {4, payloadFlag, buildAltact, 3},
 	}
 }
 

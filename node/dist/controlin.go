@@ -79,7 +79,7 @@ func buildSpawnRequest(c *control) Signal {
 	s.Arity = int(min(arity, 256))
 	s.Opts, ok = c.tuple[5].(etf.List)
 	c.wrong = c.wrong || entry.wrong || !ok || arity > 255
-	if s.Args, ok = c.payload.(etf.List); c.bad || !ok {
+	if s.Args, ok = etf.AsList(c.payload); c.bad || !ok {
 		s.Args, s.BadPayload = nil, true
 	}
 	return s

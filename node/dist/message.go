@@ -110,6 +110,13 @@ func (m *message) keepApart(dst, large []byte) {
 	m.apartLen += len(large)
 }
 
+// listFirst begins the atom list with that of an encoded payload, whose bytes then need no change.
+func (m *message) listFirst(atoms etf.AtomTable) {
+	for _, a := range atoms {
+		m.atoms = append(m.atoms, a.(etf.Atom))
+	}
+}
+
 // atomRef lists an atom and refers to it by its position, while there is room
 // in the list.
 func (m *message) atomRef(dst []byte, a etf.Atom) ([]byte, bool) {

@@ -65,6 +65,17 @@ func envelope(t Term) (elements []Term) {
 	return elements
 }
 
+// Size is what a term counts in a queue: its EncodedSize, or about the memory of the Raw that RawIn
+// finds. It is 0 for a Go value that is no term.
+func Size(t Term) int {
+	if raw := RawIn(t); raw != nil {
+		return raw.size()
+	}
+
+	size, _ := EncodedSize(t)
+	return size
+}
+
 // Atoms are those that the bytes refer to by position, and must not be changed. An Encoder whose hook
 // gives them the same positions copies the bytes. Any other has to decode them first.
 func (r *Raw) Atoms() AtomTable { return r.atoms }

@@ -10,9 +10,6 @@ import (
 	"github.com/fjord-media/fjord/node/internal/feed"
 )
 
-// maxBuffer is the size of the buffers that are kept.
-const maxBuffer = 1 << 16
-
 // Broadcast sends a message to all subscribers of a topic on all nodes. It does
 // not wait for anybody; see "Limits". msg must not be changed afterwards.
 //
@@ -32,7 +29,7 @@ func (p *PubSub) Broadcast(topic string, msg etf.Term, opts ...BroadcastOption) 
 	if p.ended() { // checked under peersMu, so that Drain waits for every broadcast that succeeds
 		return fmt.Errorf("broadcast to %q: %w", topic, ErrStopped)
 	}
-	p.dispatch(Message{Topic: topic, Term: term[forwardedMessage], Dispatcher: s.dispatcher, Node: p.self}, s.except)
+	p.dispatch(Message{Topic: topic, Term: localTerm(msg, term), Dispatcher: s.dispatcher, Node: p.self}, s.except)
 	var errs []error
 	for _, to := range p.receivers() {
 		// A full queue is also counted and logged. The other nodes get the message.
@@ -96,7 +93,7 @@ func (p *PubSub) DirectBroadcast(peer, topic string, msg etf.Term, opts ...Broad
 	s := sendingOf(opts)
 	term, size, err := p.forward(topic, msg, s.dispatcher)
 	if err == nil && peer == p.self {
-		return p.LocalBroadcast(topic, term[forwardedMessage], opts...)
+		return p.LocalBroadcast(topic, localTerm(msg, term), opts...)
 	}
 	if err == nil {
 		err = p.direct(peer, parcel{to: etf.Tuple{p.groups[0], etf.Atom(peer)}, msg: term}, size)
@@ -129,27 +126,25 @@ func (p *PubSub) forward(topic string, msg etf.Term, dispatcher etf.Atom) (etf.T
 	if p.ended() {
 		return nil, 0, ErrStopped
 	}
-	term := etf.Tuple{atomForward, []byte(topic), msg, dispatcher}
-	// Encoding is the only full check of a term; each link encodes again, with
-	// its own atom cache.
-	b, _ := p.buffers.Get().(*[]byte)
-	if b == nil {
-		b = new([]byte)
-	}
-	defer p.buffers.Put(b)
-	encoded, err := etf.AppendBody((*b)[:0], term)
-	if errors.Is(err, etf.ErrType) { // converting only now spares terms a copy
-		if term[forwardedMessage], err = etf.FromGo(msg); err == nil {
-			encoded, err = etf.AppendBody((*b)[:0], term)
-		}
-	}
+
+	raw, err := etf.Marshal(msg) // once, for all links
 	if err != nil {
 		return nil, 0, fmt.Errorf("%w: %w", ErrBadMessage, err)
 	}
-	if cap(encoded) <= maxBuffer {
-		*b = encoded
+	if !dispatcher.Valid() {
+		return nil, 0, fmt.Errorf("%w: the dispatcher is %w", ErrBadMessage, etf.ErrAtom)
 	}
-	return term, len(encoded), nil
+
+	size := len(atomForward) + len(topic) + etf.Size(raw) + len(dispatcher)
+	return etf.Tuple{atomForward, []byte(topic), raw, dispatcher}, size, nil
+}
+
+// localTerm is what subscribers on this node get: a term as it is, and any other value converted.
+func localTerm(msg etf.Term, forwarded etf.Tuple) etf.Term {
+	if _, err := etf.EncodedSize(msg); err == nil {
+		return msg
+	}
+	return forwarded[forwardedMessage]
 }
 
 func (p *PubSub) ended() bool {

@@ -11,8 +11,8 @@
 //
 // is, on an Elixir node, Phoenix.PubSub.subscribe(Chat.PubSub, "room:1") and
 // Phoenix.PubSub.broadcast(Chat.PubSub, "room:1", {:shout, "hello"}).
-// Broadcast also takes Go structs (see etf.FromGo), and etf.ToGo reads a
-// Message's Term into one.
+// Broadcast also takes Go structs (see etf.FromGo), and SubscribeTo reads
+// messages into one.
 //
 // # The protocol
 //

@@ -92,6 +92,7 @@ func (p *PubSub) startWorker(group etf.Atom) (*node.Process, error) {
 	}
 	_, err := p.node.Spawn(string(group), node.Callbacks{
 		Essential: true,
+		Raw:       true,
 		Init:      func(own *node.Process) { worker = own },
 		Message:   func(m node.Message) { p.receive(worker, m) },
 		Exit:      func(etf.Pid, etf.Term) {}, // other processes must not end it

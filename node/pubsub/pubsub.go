@@ -38,8 +38,6 @@ type PubSub struct {
 	log    *slog.Logger
 	run    *run.Group
 
-	buffers sync.Pool // *[]byte
-
 	sender      *node.Process // the worker of the first group
 	unsubscribe func()
 	largePool   sync.Once // logs a pool above maxPool

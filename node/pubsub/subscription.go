@@ -27,7 +27,8 @@ type Subscription struct {
 	topic  string
 	feed   *feed.Feed[Message]
 	onEnd  func(error)
-	bytes  int // that may wait; 0 if the number of messages is limited instead
+	raw    bool // its messages may stay encoded
+	bytes  int  // that may wait; 0 if the number of messages is limited instead
 
 	once sync.Once
 	done chan struct{}
@@ -71,6 +72,23 @@ func (p *PubSub) Subscribe(topic string, fn func(Message), opts ...SubscribeOpti
 	})
 	p.topics[topic] = append(slices.Clone(p.topics[topic]), s)
 	return s, nil
+}
+
+// SubscribeTo is Subscribe for messages of a Go type, which it reads as etf.ToGo does, but without making
+// their terms. For a message that does not fit, fn gets the error and the zero value. Subscribers may
+// share the memory of a []byte, and must not change it.
+func SubscribeTo[T any](p *PubSub, topic string, fn func(message T, err error), opts ...SubscribeOption) (*Subscription, error) {
+	read := func(m Message) {
+		var message, none T
+		if err := etf.ToGo(m.Term, &message); err != nil {
+			fn(none, err)
+			return
+		}
+		fn(message, nil)
+	}
+
+	raw := func(s *Subscription, _ *int) { s.raw = true }
+	return p.Subscribe(topic, read, append(slices.Clip(opts), raw)...)
 }
 
 // Cancel ends the subscription: fn is not called any more, unless it runs now.
@@ -138,16 +156,24 @@ func (p *PubSub) dispatch(m Message, except *Subscription) {
 	p.mu.RLock()
 	subs := p.topics[m.Topic]
 	p.mu.RUnlock()
-	size := 0
+	size, decoded := 0, Message{}
 	for _, s := range subs {
 		if s == except {
 			continue
 		}
 		if s.bytes > 0 && size == 0 {
-			size, _ = etf.EncodedSize(m.Term) // 0 for a value of LocalBroadcast that is not a term
-			size += len(m.Topic) + messageOverhead
+			size = etf.Size(m.Term) + len(m.Topic) + messageOverhead
 		}
-		if errors.Is(s.feed.Push(m, size), feed.ErrFull) {
+
+		own := m
+		if !s.raw {
+			if decoded.Term == nil {
+				decoded = m
+				decoded.Term = etf.Decoded(m.Term)
+			}
+			own = decoded
+		}
+		if errors.Is(s.feed.Push(own, size), feed.ErrFull) {
 			p.cutOff(s)
 		}
 	}

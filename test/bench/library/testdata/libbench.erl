@@ -2,7 +2,7 @@
 %% is compared with, and the client that loads both.
 -module(libbench).
 -behaviour(gen_server).
--export([start/0, echo/1, run/4]).
+-export([start/0, echo/1, echo_typed/1, echo_terms/1, run/4]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 start() ->
@@ -11,11 +11,13 @@ start() ->
     ok.
 
 echo(X) -> X.
+echo_typed(X) -> X.
+echo_terms(X) -> X.
 
 init(Received) -> {ok, Received}.
 
 handle_call({price, Sku}, _, Received) -> {reply, {ok, byte_size(Sku)}, Received};
-handle_call({items, Items}, _, Received) -> {reply, {ok, Items}, Received};
+handle_call({_, Value}, _, Received) -> {reply, {ok, Value}, Received};
 handle_call(received, _, Received) -> {reply, {ok, Received}, 0}.
 
 handle_cast(_, Received) -> {noreply, Received}.
@@ -25,6 +27,16 @@ handle_info(Binary, Received) -> {noreply, Received + byte_size(Binary)}.
 %% run does Count operations at Node, and checks each result.
 run(erpc, Node, _, Count) ->
     repeat(Count, fun() -> hello = erpc:call(Node, libbench, echo, [hello]) end);
+run(erpc_paused, Node, Ms, Count) ->
+    repeat(Count, fun() -> timer:sleep(Ms), run(erpc, Node, 0, 1) end);
+run(call_paused, Node, Ms, Count) ->
+    repeat(Count, fun() -> timer:sleep(Ms), price({shop, Node}) end);
+run(structs_paused, Node, Length, Count) ->
+    Items = value(items, Length),
+    repeat(Count, fun() -> timer:sleep(1), {ok, Items} = gen_server:call({shop, Node}, {items, Items}, infinity) end);
+run(Function, Node, Length, Count) when Function == echo_typed; Function == echo_terms ->
+    Items = value(items, Length),
+    repeat(Count, fun() -> Items = erpc:call(Node, libbench, Function, [Items]) end);
 run(call, Node, Callers, Count) ->
     Work = fun() -> repeat(Count div Callers, fun() -> price({shop, Node}) end) end,
     Monitors = [spawn_monitor(Work) || _ <- lists:seq(1, Callers)],
@@ -37,9 +49,23 @@ run(send, Node, Size, Count) ->
     Total = Size * Count,
     {ok, Total} = gen_server:call({shop, Node}, received, infinity),
     ok;
-run(structs, Node, Length, Count) ->
-    Items = [item(I) || I <- lists:seq(1, Length)],
-    repeat(Count, fun() -> {ok, Items} = gen_server:call({shop, Node}, {items, Items}, infinity) end).
+run(Kind, Node, Length, Count) ->
+    Value = value(Kind, Length),
+    repeat(Count, fun() -> {ok, Value} = gen_server:call({shop, Node}, {Kind, Value}, infinity) end).
+
+value(items, N) -> [item(I) || I <- lists:seq(1, N)];
+value(orders, N) -> [order(I) || I <- lists:seq(1, N)];
+value(numbers, N) -> [I * 37 || I <- lists:seq(1, N)];
+value(counts, N) -> maps:from_list([{integer_to_binary(I), I} || I <- lists:seq(1, N)]).
+
+order(I) ->
+    Numbers = [{list_to_atom([$n | integer_to_list(K)]), I * K} || K <- lists:seq(1, 8)],
+    Texts = [{list_to_atom([$t | integer_to_list(K)]), integer_to_binary(I * K)} || K <- lists:seq(1, 8)],
+    Day = #{calendar => 'Elixir.Calendar.ISO', year => 2027, month => 1, day => 1 + I rem 28},
+    At = Day#{'__struct__' => 'Elixir.DateTime', hour => 9, minute => I rem 60, second => 0, microsecond => {I, 6},
+              time_zone => <<"Etc/UTC">>, zone_abbr => <<"UTC">>, utc_offset => 0, std_offset => 0},
+    (maps:from_list(Numbers ++ Texts))#{'__struct__' => 'Elixir.Shop.Order', state => paid, inserted_at => At,
+                                        updated_at => At, due => Day#{'__struct__' => 'Elixir.Date'}}.
 
 price(Server) -> {ok, 5} = gen_server:call(Server, {price, <<"apple">>}, infinity).
 
