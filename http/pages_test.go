@@ -1,61 +1,119 @@
 package httpapi_test
 
 import (
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/base64"
+	"io"
 	"net/http"
 	"net/http/httptest"
-	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	httpapi "github.com/fjord-media/fjord/http"
 )
 
-// linked finds the files of ours that a page, or a module, needs.
-var linked = regexp.MustCompile(`(?:<link rel="stylesheet" href=|<script type="module" src=|from )"((?:\./)?[\w./-]+)"`)
+func hashOf(content string) string {
+	sum := sha256.Sum256([]byte(content))
+	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
+}
 
-// TestPagesAreWhole: whatever a page loads is served, by a policy that lets it in.
+// A second file may come from a node of another release. So a page has none, or names it with its hash.
 func TestPagesAreWhole(t *testing.T) {
 	api := newTestAPI(nil)
-	get := func(name string) *httptest.ResponseRecorder {
-		w := httptest.NewRecorder()
-		api.ServeHTTP(w, httptest.NewRequest(http.MethodGet, name, nil))
-		if w.Code != http.StatusOK {
-			t.Errorf("%s: status %d", name, w.Code)
+	linked := regexp.MustCompile(`<(?:link rel="stylesheet" href|script[^>]* src)="(.+?)"`)
+
+	for path, want := range map[string][]string{
+		"/": nil, "/call": nil, "/dashboard": {"dashboard/hls.js"}, "/docs": {"docs/swagger-ui.css", "docs/swagger-ui-bundle.js"},
+	} {
+		page := fetch(api, path, "Accept", "text/html").Body.String()
+		for _, found := range linked.FindAllStringSubmatch(page, -1) {
+			if !slices.Contains(want, found[1]) {
+				t.Errorf("%s loads %s", path, found[1])
+			}
 		}
-		return w
-	}
-	seen := map[string]bool{}
-	var load func(name string)
-	load = func(name string) {
-		if seen[name] {
-			return
-		}
-		seen[name] = true
-		for _, found := range linked.FindAllStringSubmatch(get(name).Body.String(), -1) {
-			load(path.Join(path.Dir(name), found[1]))
-		}
-	}
-	for page, script := range map[string]string{"/dashboard": "/dashboard/app.js", "/call": "/call/app.js"} {
-		load(page)
-		if !seen[script] {
-			t.Errorf("%s loads %v", page, seen)
+
+		for _, file := range want {
+			if !strings.Contains(page, hashOf(fetch(api, "/"+file).Body.String())) {
+				t.Errorf("%s lacks the hash of %s", path, file)
+			}
 		}
 	}
-	for _, module := range []string{"api", "app", "media", "peer", "view", "wire"} {
-		get("/dashboard/" + module + ".js") // where earlier versions had them
-	}
-	// They have the API token.
-	for _, page := range []string{"/dashboard", "/docs"} {
-		if policy := get(page).Header().Get("Content-Security-Policy"); !strings.Contains(policy, "connect-src 'self' ws: wss:;") {
-			t.Errorf("%s may connect to others: %s", page, policy)
+}
+
+func TestPoliciesAllowOnlyOwnCode(t *testing.T) {
+	api := newTestAPI(nil)
+	const hashes = `( 'sha256-[\w+/]+=')+;`
+	tokenRules := []string{"script-src 'self'" + hashes, "connect-src 'self' ws: wss:;"}
+
+	for path, rules := range map[string][]string{
+		"/call":      {"default-src 'none';", "script-src 'self'" + hashes, "style-src 'self'" + hashes},
+		"/dashboard": tokenRules,
+		"/docs":      tokenRules,
+	} {
+		page := fetch(api, path)
+		policy := page.Header().Get("Content-Security-Policy")
+		for _, rule := range rules {
+			if !regexp.MustCompile(rule).MatchString(policy) {
+				t.Errorf("%s: %s is not in %s", path, rule, policy)
+			}
+		}
+
+		lastScript, _, _ := strings.Cut(page.Body.String()[strings.LastIndex(page.Body.String(), "\n<script"):], "</script>")
+		_, code, _ := strings.Cut(lastScript, ">")
+		if !strings.Contains(policy, hashOf(code)) {
+			t.Errorf("%s may not run its script: %s", path, policy)
 		}
 	}
-	policy := get("/call").Header().Get("Content-Security-Policy")
-	for _, rule := range []string{"default-src 'none'", "script-src 'self'", "style-src 'self'", "frame-ancestors 'none'"} {
-		if !strings.Contains(policy+";", rule+";") {
-			t.Errorf("%s is not in %s", rule, policy)
+}
+
+func TestPagesAreCompressedAndCached(t *testing.T) {
+	api := newTestAPI(nil)
+	for _, path := range []string{"/", "/call", "/dashboard", "/dashboard/hls.js", "/client.js", "/docs", "/docs/swagger-ui.css", "/openapi.json"} {
+		get := func(encoding, cached string) *httptest.ResponseRecorder {
+			w := fetch(api, path, "Accept", "text/html", "Accept-Encoding", encoding, "If-None-Match", cached)
+			if h := w.Header(); !slices.Contains(h.Values("Vary"), "Accept-Encoding") || !strings.Contains(h.Get("Cache-Control"), "no-cache") {
+				t.Errorf("%s: a cache may serve the wrong file: %v", path, h)
+			}
+			return w
 		}
+
+		plain, packed := get("gzip;q=0", ""), get("br, gzip", "")
+		r, err := gzip.NewReader(packed.Body)
+		if err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		unpacked, err := io.ReadAll(r)
+		if err != nil || !bytes.Equal(unpacked, plain.Body.Bytes()) || packed.Header().Get("Content-Encoding") != "gzip" {
+			t.Errorf("%s differs with gzip: %v, %v", path, err, packed.Header())
+		}
+
+		etag := packed.Header().Get("ETag")
+		for _, cached := range []string{etag, "W/" + etag, `"older", ` + etag} {
+			if w := get("gzip", cached); w.Code != http.StatusNotModified || w.Body.Len() > 0 {
+				t.Errorf("%s, cached as %s: status %d", path, cached, w.Code)
+			}
+		}
+		for _, cached := range []string{`"older"`, plain.Header().Get("ETag")} {
+			if w := get("gzip", cached); w.Code != http.StatusOK {
+				t.Errorf("%s, cached as %s: status %d", path, cached, w.Code)
+			}
+		}
+	}
+}
+
+func TestCachedPageGetsANewPolicy(t *testing.T) {
+	etag := fetch(newTestAPI(nil), "/call").Header().Get("ETag")
+	framed := newTestAPI(func(o *httpapi.Options) { o.CallFrameOrigins = []string{"https://a.example"} })
+
+	if w := fetch(newTestAPI(nil), "/call", "If-None-Match", etag); w.Code != http.StatusNotModified {
+		t.Errorf("a node with the same policy: status %d", w.Code)
+	}
+	if w := fetch(framed, "/call", "If-None-Match", etag); w.Code != http.StatusOK {
+		t.Errorf("a node with another policy: status %d", w.Code)
 	}
 }
 
@@ -101,7 +159,7 @@ func TestFrontPage(t *testing.T) {
 	const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 	page := get("/", browser)
 	links := regexp.MustCompile(`href="([\w./]+)"`).FindAllStringSubmatch(page.Body.String(), -1)
-	if page.Code != http.StatusOK || len(links) != 3 {
+	if page.Code != http.StatusOK || len(links) != 2 {
 		t.Fatalf("status %d: %s", page.Code, page.Body)
 	}
 	for _, link := range links {

@@ -1,2 +1,2 @@
-// The server serves the bundle beside the call page's modules, as fjord.js.
+// The call page's modules import the client as ./fjord.js, which ../pages.mjs resolves.
 export * from "../dist/index.js";

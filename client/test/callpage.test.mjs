@@ -9,7 +9,7 @@ const listeners = {};
 globalThis.addEventListener = (name, listener) => Object.assign(listeners, { [name]: listener });
 globalThis.location = { host: "call.test" };
 
-// The server serves these modules from one folder.
+// These modules import each other as if they were in one folder (see ../pages.mjs).
 const folder = mkdtempSync(join(tmpdir(), "fjord-call-"));
 after(() => rmSync(folder, { recursive: true }));
 writeFileSync(join(folder, "package.json"), '{"type": "module"}');

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "../../http/assets/client/api.js";
+import { publicURL } from "../../http/assets/dashboard/address.js";
 import { poll } from "../../http/assets/dashboard/poll.js";
 import { simulate } from "./world.mjs";
 
@@ -47,4 +48,20 @@ test("the dashboard waits longer after a costly response, also when events ask f
   least = 30_000;
   assert.deepEqual([await turnsInAMinute(false), await turnsInAMinute(true)], [2, 2]);
   polling.stop();
+});
+
+test("the page's own scheme says nothing about another address", (t) => {
+  simulate(t);
+  Object.assign(location, { protocol: "https:", host: "192.0.2.1" });
+
+  for (const [address, api, scheme] of [
+    ["192.0.2.1", { port: 8080 }, "https"],
+    ["a.test/media", { port: 8080 }, "https"],
+    ["a.test", { port: 80 }, "http"],
+    ["a.test:443", { port: 80 }, "https"],
+    ["[::1]:8080", { port: 8080 }, "http"],
+    ["a.test:8443", { port: 8443, tls: true }, "https"],
+  ]) {
+    assert.equal(publicURL(address, api), `${scheme}://${address}`);
+  }
 });

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const pageCall = `(await import(new URL("call/session.js", location.href))).call`
+const pageCall = `fjordPage.call`
 
 func (v *visitor) run(code string) {
 	v.t.Helper()
@@ -51,7 +51,7 @@ func TestChatOfTheCallPage(t *testing.T) {
 	ben.joinChat()
 
 	// The first confirmation is lost, so the page repeats a message that has arrived.
-	ben.run(`const call = ` + pageCall + `, { FjordError } = await import(new URL("call/fjord.js", location.href));
+	ben.run(`const call = ` + pageCall + `, { FjordError } = fjordPage;
 		call.sendMessage = async (message) => {
 			delete call.sendMessage;
 			await call.sendMessage(message);

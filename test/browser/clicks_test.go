@@ -109,7 +109,7 @@ func TestDoubleClicksOfAHost(t *testing.T) {
 	ana.script(`document.querySelector("#host-waitingRoom").click()`)
 	ana.says("#restricted", "Waiting room")
 
-	viewerLink := ana.script(`import(new URL("call/invitation.js", location.href)).then((m) => new URL("#" + m.info.viewerInvitation, location.href).href)`)
+	viewerLink := ana.script(`new URL("#" + fjordPage.info().viewerInvitation, location.href).href`)
 	viewers := map[string]*visitor{}
 	for _, name := range []string{"Ben", "Cleo", "Dan"} {
 		viewers[name] = ana.visit(name, viewerLink, 800, 600).knock()

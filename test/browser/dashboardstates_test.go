@@ -5,12 +5,9 @@ package browser
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"net/url"
 	"os"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -73,23 +70,11 @@ func TestDashboardShowsWhatItDoesNotKnow(t *testing.T) {
 }
 
 func (v *visitor) signInAfterMistakes(node *testkit.Fjord) {
-	var failing atomic.Bool
-	failing.Store(true)
-	target, _ := url.Parse(node.API) // the node has been reached there
-	forward := httputil.NewSingleHostReverseProxy(target)
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if failing.Load() && r.URL.Path == "/dashboard/rooms.js" {
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		forward.ServeHTTP(w, r)
-	}))
-	v.t.Cleanup(proxy.Close)
-
-	v.load(proxy.URL + "/dashboard")
+	proxy, failing := failOnce(v.t, node)
+	failing.Store("/dashboard")
+	v.load(proxy + "/dashboard")
 	v.says("#loading", "a script has not loaded", "Try again")
 	v.look("unloaded")
-	failing.Store(false)
 	v.activate("#loading a")
 	testkit.Within(v.t, dashLimit, "the page loads again", paced(func() bool {
 		shown, _ := v.bridge.ask("evaluate", map[string]any{"page": v.page, "code": `document.activeElement.id`}) // it fails during the navigation

@@ -15,7 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// failOnce is a proxy that fails the next request for the path that it is given.
+// failOnce is a proxy that fails the next request for the path that it is given. A page ends inside its script.
 func failOnce(t *testing.T, node *testkit.Fjord) (address string, path *atomic.Value) {
 	api, err := url.Parse(node.API)
 	if err != nil {
@@ -24,11 +24,15 @@ func failOnce(t *testing.T, node *testkit.Fjord) (address string, path *atomic.V
 
 	path, forward := new(atomic.Value), httputil.NewSingleHostReverseProxy(api)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if path.CompareAndSwap(r.URL.Path, "") {
+		switch {
+		case !path.CompareAndSwap(r.URL.Path, ""):
+			forward.ServeHTTP(w, r)
+		case r.Method == http.MethodGet:
+			_, page, _ := node.Do(r.Method, r.URL.Path, "") // without it, the test misses its text
+			fmt.Fprint(w, page[:len(page)/2])
+		default:
 			w.WriteHeader(http.StatusBadGateway)
-			return
 		}
-		forward.ServeHTTP(w, r)
 	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL, path
@@ -64,7 +68,7 @@ func TestCallPageNamesTheNextStep(t *testing.T) {
 		vic.close()
 
 		proxy, failing := failOnce(t, node)
-		failing.Store("/call/app.js") // Firefox may never end its navigation if an imported module fails
+		failing.Store("/call")
 		ben := ana.visit("Ben", proxy+guestLink[strings.Index(guestLink, "/call#"):], 800, 600)
 		ben.says("#closed-reason", "has not loaded")
 		ben.looks("not-loaded")

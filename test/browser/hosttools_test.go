@@ -21,13 +21,12 @@ func TestHostPanel(t *testing.T) {
 	ana.join("camera")
 	ana.do("shoot", map[string]any{"width": 390, "height": 844}, nil)
 	ana.click("Host tools")
-	const module = `import(new URL("call/invitation.js", location.href))`
 	ana.do("evaluate", map[string]any{"code": `document.querySelector("#host-waitingRoom").click()`}, nil)
 	testkit.Within(t, dashLimit, "the waiting room is on", func() (on bool) {
-		ana.do("evaluate", map[string]any{"code": module + `.then((m) => m.request("meeting")).then((m) => m.waitingRoom)`}, &on)
+		ana.do("evaluate", map[string]any{"code": `fjordPage.request("meeting").then((m) => m.waitingRoom)`}, &on)
 		return on
 	})
-	ana.do("evaluate", map[string]any{"code": module + `.then((m) => new URL("#" + m.info.viewerInvitation, location.href).href)`}, &url)
+	ana.do("evaluate", map[string]any{"code": `new URL("#" + fjordPage.info().viewerInvitation, location.href).href`}, &url)
 
 	const name = "<b>Ben</b> with a name that is too long"
 	ana.do("shoot", map[string]any{"width": landscape.width, "height": landscape.height}, nil)
@@ -105,7 +104,7 @@ func TestHostsWholeMeeting(t *testing.T) {
 	toggle("waitingRoom")
 	ana.says("#restricted", "Waiting room")
 	ana.click("Record")
-	ana.until("the link has expired", `import(new URL("call/invitation.js", location.href)).then((m) => m.request("info")).then((info) => info.expired === true)`)
+	ana.until("the link has expired", `fjordPage.request("info").then((info) => info.expired === true)`)
 	ana.do("evaluate", map[string]any{"code": `(() => { const { start } = OscillatorNode.prototype;
 		OscillatorNode.prototype.start = function () { globalThis.chimed = true; start.call(this); }; })()`}, nil)
 	ben := board.visit("Ben", guestLink, 390, 844)

@@ -41,7 +41,7 @@ func TestPageShowsTheHostsDecisions(t *testing.T) {
 		mutesOutlastAReload(ana, ben, browser)
 
 		ana.script(`document.querySelector("#host-joinMuted").click()`)
-		ana.until("joining muted is on", `import(new URL("call/invitation.js", location.href)).then((m) => m.request("meeting")).then((m) => m.joinMuted)`)
+		ana.until("joining muted is on", `fjordPage.request("meeting").then((m) => m.joinMuted)`)
 		cleo := ana.visit("Cleo", guestLink, 800, 600).listens()
 		cleo.says("#status", "The host has muted you")
 		cleo.close()

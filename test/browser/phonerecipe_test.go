@@ -57,13 +57,4 @@ func TestDocsFromAPhone(t *testing.T) {
 	board.do("evaluate", map[string]any{"code": `void (Clipboard.prototype.writeText = () => Promise.reject(), document.execCommand = () => false)`}, nil)
 	board.click("Copy the key")
 	board.says("#key-copied", "Select the key and copy it")
-
-	// The page's own scheme says nothing about another address.
-	var urls string
-	board.do("evaluate", map[string]any{"code": `import(document.querySelector("script[src$='app.js']").src.replace("app.js", "invite.js")).then(({ publicURL }) => [
-		publicURL(location.host, { port: 8080 }), publicURL("a.test/media", { port: 8080 }), publicURL("a.test", { port: 80 }),
-		publicURL("a.test:443", { port: 80 }), publicURL("[::1]:8080", { port: 8080 }), publicURL("a.test:8443", { port: 8443, tls: true })].join(" "))`}, &urls)
-	if urls != "https://192.0.2.1 https://a.test/media http://a.test https://a.test:443 http://[::1]:8080 https://a.test:8443" {
-		t.Error(urls)
-	}
 }

@@ -365,7 +365,7 @@ func promoteViewer(m *pageMeeting, p *pageUser) string {
 	}
 
 	m.host.press("Promote "+p.name, "host")
-	p.until("knows of the promotion", "(async () => !("+pageCall+").hidden)()")
+	p.until("knows of the promotion", "!"+pageCall+".hidden")
 	p.isViewer, p.hand = false, false
 	return "is promoted"
 }

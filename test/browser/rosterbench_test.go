@@ -71,7 +71,7 @@ func (c *quietCrowd) cpuMs(t *testing.T, action func()) float64 {
 
 const (
 	clickToAudio = `(async () => {
-		globalThis.call = (await import("/call/session.js")).call;
+		globalThis.call = fjordPage.call;
 		const start = performance.now();
 		document.querySelector("#listen").click();
 		const plays = () => call.endpoint.negotiation?.connection.getReceivers().some((r) => r.getSynchronizationSources().length);

@@ -7,8 +7,9 @@ import { drawControls, startControls } from "./controls.js";
 import { guardClicks } from "./dom.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { FjordError } from "./fjord.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
-import { dropRole, info, invited, loadInfo, roomName } from "./invitation.js";
+import { dropRole, info, invited, loadInfo, request, roomName } from "./invitation.js";
 import { drawLobby, showLeft, startLobby } from "./lobby.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
@@ -122,6 +123,9 @@ async function start() {
   call.on("changed", draw).on("disconnected", left);
   draw();
 }
+
+// The bundle's modules cannot be imported, so the console and the browser tests reach them here. outdated.js looks for it too.
+Object.assign(window, { fjordPage: { call, request, showHint, FjordError, info: () => info } });
 
 guardClicks();
 byId("retry").onclick = () => location.reload();

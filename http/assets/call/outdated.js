@@ -16,6 +16,6 @@
     closed.hidden = false;
   };
   retry.onclick = () => location.reload();
-  addEventListener("error", refuse, true); // that of a script's element does not bubble
-  if (!("noModule" in HTMLScriptElement.prototype)) refuse();
+  addEventListener("error", refuse);
+  addEventListener("load", () => "fjordPage" in window || refuse()); // the page was cut short, or the browser runs no modules
 })();

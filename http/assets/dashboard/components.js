@@ -61,9 +61,10 @@ let library; // promise of hls.js
 const load = () => (library ??= new Promise((done, failed) => {
   const onerror = () => {
     library = undefined;
-    failed(new Error("The player has not loaded. Check your connection, and try again."));
+    failed(new Error("The player has not loaded. Check your connection, and try again. If the server was upgraded, reload this page."));
   };
-  document.head.append(el("script", { src: here("/dashboard/hls.js"), onload: () => done(globalThis.Hls), onerror }));
+  const integrity = HLS_INTEGRITY; // set by client/pages.mjs
+  document.head.append(el("script", { src: here("/dashboard/hls.js"), integrity, onload: () => done(globalThis.Hls), onerror }));
 }));
 
 // play shows the live or stored stream in a folder of this page's node. It prefers the address

@@ -1,9 +1,10 @@
 // The dialogs that let participants and encoders into a room.
+import { encode } from "uqr";
+import { publicURL } from "./address.js";
 import { ask } from "./api.js";
 import { $, copy, onPress } from "./dom.js";
 import { short } from "./format.js";
 import { request } from "./session.js";
-import { encode } from "./uqr.js";
 import { guarded } from "./view.js";
 
 const usualLifetime = "86400"; // seconds; "" is the room's
@@ -80,16 +81,6 @@ function showLinks({ url, expiresAt }, host) {
 const copier = (text, what, result) => async () => {
   result.textContent = await copy(text, result.closest("dialog")).then(() => "Copied.", () => `Your browser does not let this page copy. Select the ${what} and copy it.`);
 };
-
-// publicURL adds the scheme to an address of the server. This page may have come another way, such as through
-// an SSH tunnel, so other addresses follow the rule of diagnostics.PublicURL. api is the API's entry in /cluster/ports.
-export function publicURL(address, api) {
-  const [host] = address.split("/");
-  if (host === location.host) return `${location.protocol}//${address}`;
-  const port = /:(\d+)$/.exec(host)?.[1];
-  const secure = api.tls || (port ? port === "443" : api.port !== 80);
-  return `${secure ? "https" : "http"}://${address}`;
-}
 
 // makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
 // So it must not subscribe: RTMP sends the key in clear text, and WHEP would play a locked room with it.

@@ -4,7 +4,6 @@
   const byId = (id) => document.getElementById(id);
   const all = (selector) => [...document.querySelectorAll(selector)];
   const labelOf = (button) => button.ariaLabel ?? button.textContent;
-  const load = (name) => import(new URL(`call/${name}.js`, location.href));
 
   for (const source of ["camera", "microphone"]) localStorage.setItem(`call ${source} id`, "test");
 
@@ -44,12 +43,12 @@
     if (panel && byId(panel).hidden) byId(`show-${panel}`).click();
   }
 
-  async function notice() {
+  function notice() {
     if (screen() !== "call") return `${byId("lobby-room").textContent.split(" · ")[1] ?? ""}|${byId("lobby-restricted").textContent}`;
 
     // A hint would cover the notice for several seconds. The log of a failure has it.
     const before = byId("status").textContent;
-    (await load("notices")).showHint("");
+    fjordPage.showHint("");
     if (before !== byId("status").textContent) console.info(`hint: ${before}`);
     return byId("status").textContent.split(".")[0];
   }
@@ -67,18 +66,18 @@
     screen,
     openSockets,
     isDeaf: false, // until the next reload
-    isConnected: async () => (await load("session")).call.state.status === "connected" && openSockets().length > 0,
+    isConnected: () => globalThis.fjordPage?.call.state.status === "connected" && openSockets().length > 0,
 
-    async own() {
+    own() {
       if (screen() !== "call") return { screen: screen() };
       const controls = ["microphone", "camera", "hand"].map((id) => labelOf(byId(id))).join();
-      return { screen: "call", controls, peer: (await load("session")).call.getLocalEndpoint()?.id };
+      return { screen: "call", controls, peer: fjordPage.call.getLocalEndpoint()?.id };
     },
 
     async observe() {
       const inCall = screen() === "call";
       return {
-        notice: await notice(),
+        notice: notice(),
         people: inCall ? all("#participant-list bdi").map((name) => name.textContent) : [],
         buttons: inCall ? hostButtons() : [],
         chat: all("#messages p:not(.gap) .text").map((text) => text.textContent),
