@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 
 const listeners = {};
 globalThis.addEventListener = (name, listener) => Object.assign(listeners, { [name]: listener });
-globalThis.location = { host: "call.test" };
+globalThis.location = new URL("http://call.test/call");
 
 // These modules import each other as if they were in one folder (see ../pages.mjs).
 const folder = mkdtempSync(join(tmpdir(), "fjord-call-"));

@@ -263,7 +263,7 @@ export function simulate(t, userAgent = "Chrome/1") {
   const globals = {
     performance: { now: () => clock.now },
     navigator: { userAgent },
-    location: { protocol: "http:", hostname: "app.test" },
+    location: { protocol: "http:", hostname: "app.test", href: "http://app.test/" },
     addEventListener: (name, listener) => Object.assign(world.listeners, { [name]: listener }),
     removeEventListener() {},
     CloseEvent: class extends Event {

@@ -24,12 +24,13 @@ const (
 		const [page] = performance.getEntriesByType("navigation");
 		const loads = [page, ...performance.getEntriesByType("resource")].filter(({ startTime }) => startTime < lobby);
 		const kB = loads.reduce((sum, { transferSize }) => sum + transferSize, 0) / 1000;
-		return { lobby, connected: page.requestStart, document: page.responseEnd, requests: loads.length, kB };
+		const info = loads.find(({ name }) => name.endsWith("/call/info")).responseEnd;
+		return { lobby, info, connected: page.requestStart, document: page.responseEnd, requests: loads.length, kB };
 	})`
 )
 
 // pageVisit has its times in ms since the navigation began.
-type pageVisit struct{ Lobby, Connected, Document, Requests, KB float64 }
+type pageVisit struct{ Lobby, Connected, Document, Info, Requests, KB float64 }
 
 // pageVisits are the visits of one kind to one server.
 type pageVisits []pageVisit
@@ -48,9 +49,13 @@ func (visits pageVisits) lobby() float64 {
 }
 
 func (visits pageVisits) String() string {
-	return fmt.Sprintf("%.0f ms (connected at %.0f, document at %.0f; %.0f requests, %.0f kB)", visits.lobby(),
-		visits.median(func(v pageVisit) float64 { return v.Connected }), visits.median(func(v pageVisit) float64 { return v.Document }),
-		visits.median(func(v pageVisit) float64 { return v.Requests }), visits.median(func(v pageVisit) float64 { return v.KB }))
+	return fmt.Sprintf("%.0f ms (connected at %.0f, document at %.0f, /call/info at %.0f; %.0f requests, %.0f kB)",
+		visits.lobby(),
+		visits.median(func(v pageVisit) float64 { return v.Connected }),
+		visits.median(func(v pageVisit) float64 { return v.Document }),
+		visits.median(func(v pageVisit) float64 { return v.Info }),
+		visits.median(func(v pageVisit) float64 { return v.Requests }),
+		visits.median(func(v pageVisit) float64 { return v.KB }))
 }
 
 // visitTwice opens a link in a new browser profile, and then in a new tab of it.

@@ -7,6 +7,7 @@ import { drawControls, startControls } from "./controls.js";
 import { guardClicks } from "./dom.js";
 import { byId, setText } from "./elements.js";
 import { explain } from "./errors.js";
+import { firstInfo } from "./first.js";
 import { FjordError } from "./fjord.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
 import { dropRole, info, invited, loadInfo, request, roomName } from "./invitation.js";
@@ -101,7 +102,7 @@ function left() {
 
 async function start() {
   try {
-    await loadInfo();
+    await firstInfo;
   } catch (error) {
     // A call that cannot be joined must not prompt for a camera.
     byId("closed-reason").textContent = explain(error);
@@ -129,6 +130,5 @@ Object.assign(window, { fjordPage: { call, request, showHint, FjordError, info: 
 
 guardClicks();
 byId("retry").onclick = () => location.reload();
-window.onhashchange = () => location.reload();
 if (invited) void start();
 else show("about");

@@ -9,8 +9,8 @@ export const names = {
 };
 
 // here is the address of a path of this page's node. A proxy may have the node below a
-// path of its own: then the page, which has this module inside, is there too.
-export const here = (path) => new URL(`.${path}`, import.meta.url).href;
+// path of its own: then the page is there, too.
+export const here = (path) => new URL(`.${path}`, location.href).href;
 
 const patience = 15_000; // ms for an answer
 const silent = () => { throw Object.assign(new TypeError(`${location.host} doesn't answer.`), { silent: true }); };
