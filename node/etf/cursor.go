@@ -79,6 +79,10 @@ func (c *cursor) skip() {
 		c.stack = c.stack[:len(c.stack)-1]
 		return
 	}
+	if c.b[c.off] == tagAtomCacheRef { // as most nil values and names are
+		c.off += 2
+		return
+	}
 	c.off = c.raw.end(c.off)
 }
 
@@ -98,14 +102,23 @@ func take[T any](c *cursor, as func(Term) (T, bool)) (T, bool) {
 }
 
 func (c *cursor) atom() (Atom, bool) {
-	switch c.tag() {
-	case tagAtomCacheRef:
+	switch {
+	case c.tag() == tagAtomCacheRef:
 		c.off += 2
 		return c.raw.atoms[c.b[c.off-1]].(Atom), true
-	case tagHeld, tagSmallAtomUTF8, tagAtomUTF8, tagSmallAtom, tagAtom:
+	case c.mayBeAtom():
 		return take(c, AsAtom)
 	}
 	return "", false
+}
+
+// mayBeAtom is false if the tag shows that the next term is none.
+func (c *cursor) mayBeAtom() bool {
+	switch c.tag() {
+	case tagAtomCacheRef, tagHeld, tagSmallAtomUTF8, tagAtomUTF8, tagSmallAtom, tagAtom:
+		return true
+	}
+	return false
 }
 
 // peekAtom is atom that leaves it to be read.
@@ -116,19 +129,16 @@ func (c *cursor) peekAtom() (Atom, bool) {
 	return a, ok
 }
 
-// takeNil consumes nil or undefined.
-func (c *cursor) takeNil() bool {
-	var next Term
-	switch c.tag() {
-	case tagAtomCacheRef:
-		next = c.raw.atoms[c.b[c.off+1]]
-	case tagHeld, tagSmallAtomUTF8, tagAtomUTF8, tagSmallAtom, tagAtom:
-		next = c.peek()
-	default:
-		return false
+// isNil reports whether the next term is nil or undefined.
+func (c *cursor) isNil() bool {
+	if c.tag() == tagAtomCacheRef {
+		return isNil(c.raw.atoms[c.b[c.off+1]])
 	}
+	return c.mayBeAtom() && isNil(c.peek())
+}
 
-	if !isNil(next) {
+func (c *cursor) takeNil() bool {
+	if !c.isNil() {
 		return false
 	}
 	c.skip()

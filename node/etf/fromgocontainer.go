@@ -3,7 +3,9 @@ package etf
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"reflect"
+	"slices"
 )
 
 // terms appends the elements of a tuple or list.
@@ -44,15 +46,57 @@ func (m *marshaler) improper(b []byte, l ImproperList, depth int) ([]byte, error
 	return m.any(b, l.Tail, depth-1)
 }
 
+func (m *marshaler) writeContainer(b []byte, v reflect.Value, g *goType, depth int) ([]byte, error) {
+	return m.container(b, v, g, &form{}, depth)
+}
+
+// container appends a pointer, a map, a slice or an array. The form applies to its elements.
+func (m *marshaler) container(b []byte, v reflect.Value, g *goType, f *form, depth int) ([]byte, error) {
+	switch {
+	case depth <= 0:
+		return nil, tooDeep()
+	case g.kind == reflect.Map:
+		return m.goMap(b, v, g, f, depth)
+	case g.isBytes && !f.atom:
+		return m.bytes(b, v.Bytes())
+	case g.kind != reflect.Pointer:
+		return m.sequence(b, v, g, f, depth)
+	case v.IsNil():
+		return m.atom(b, Nil)
+	}
+	return m.element(b, v.Elem(), g.elem(), f, depth-1)
+}
+
 func (m *marshaler) sequence(b []byte, v reflect.Value, g *goType, f *form, depth int) (_ []byte, err error) {
 	n, elem := v.Len(), g.elem()
 	b = appendListHead(b, n)
+	start := len(b)
 	for i := range n {
-		if b, err = m.element(b, v.Index(i), elem, f, depth-1); err != nil {
+		if f.selects() {
+			b, err = m.element(b, v.Index(i), elem, f, depth-1)
+		} else {
+			b, err = elem.write(m, b, v.Index(i), elem, depth-1)
+		}
+		if err != nil {
 			return nil, withinIndex(i, err)
+		}
+
+		if cap(b)-len(b) < lowRoom {
+			b = growFor(b, (len(b)-start)/(i+1), n-i-1)
 		}
 	}
 	return append(b, tagNil), nil
+}
+
+// lowRoom is the free room below which a list makes more.
+const lowRoom = 1 << 10
+
+// growFor makes room for the rest of a list at once, because append would copy a long one many times.
+// The bound limits the waste if its first elements were the large ones.
+func growFor(b []byte, elementSize, elements int) []byte {
+	const maxGrowth = 64
+	expected := min(int64(elementSize+elementSize/8+1)*int64(elements), maxGrowth*int64(len(b)), math.MaxInt32/2)
+	return slices.Grow(b, int(expected)+2*lowRoom)
 }
 
 func (m *marshaler) termMap(b []byte, entries Map, depth int) (_ []byte, err error) {
@@ -81,7 +125,7 @@ func duplicateKey(key Term) error {
 // keepsDistinct reports whether different values of a type are always different terms.
 func keepsDistinct(g *goType) bool {
 	isScalar := g.kind == reflect.String || (reflect.Bool <= g.kind && g.kind <= reflect.Float64)
-	return g.writing == writeAtom || (g.writing == writeKind && isScalar)
+	return g.typ == reflect.TypeFor[Atom]() || (g.writesByKind && isScalar)
 }
 
 func (m *marshaler) goMap(b []byte, v reflect.Value, g *goType, f *form, depth int) (_ []byte, err error) {
@@ -98,7 +142,7 @@ func (m *marshaler) goMap(b []byte, v reflect.Value, g *goType, f *form, depth i
 		value.SetIterValue(it)
 
 		start := len(b)
-		if b, err = m.value(b, key, keyType, depth-1); err != nil {
+		if b, err = keyType.write(m, b, key, keyType, depth-1); err != nil {
 			return nil, err
 		}
 		if keys != nil && keys.repeats(m.written(b, start)) {
@@ -111,85 +155,4 @@ func (m *marshaler) goMap(b []byte, v reflect.Value, g *goType, f *form, depth i
 		}
 	}
 	return b, nil
-}
-
-func (m *marshaler) structure(b []byte, v reflect.Value, g *goType, depth int) ([]byte, error) {
-	s, err := g.shape()
-	if err != nil {
-		return nil, err
-	}
-
-	start, n := len(b), len(s.fields)
-	if b, err = m.structHead(b, s); err != nil {
-		return nil, err
-	}
-
-	for i := range s.fields {
-		f := &s.fields[i]
-		field := f.in(v)
-		if !s.tuple {
-			if f.omits(field) {
-				n--
-				setMapSize(b, start, n+s.names())
-				continue
-			}
-			if b, err = m.fieldKey(b, v, s, f); err != nil {
-				return nil, err
-			}
-		}
-
-		if b, err = m.field(b, field, f.typ, &f.form, depth-1); err != nil {
-			return nil, within(string(f.key.atom), err)
-		}
-	}
-	return b, nil
-}
-
-// structHead appends what comes before the fields.
-func (m *marshaler) structHead(b []byte, s *shape) ([]byte, error) {
-	if s.tuple {
-		b = appendTupleHead(b, s.names()+len(s.fields))
-	} else {
-		b = appendMapHead(b, s.names()+len(s.fields))
-	}
-	if s.name == "" {
-		return b, nil
-	}
-
-	if !s.tuple {
-		b = m.word(b, structKey)
-	}
-	return m.hashedAtom(b, s.tag)
-}
-
-// names is the number of elements or entries that the name takes.
-func (s *shape) names() int { return min(len(s.name), 1) }
-
-// fieldKey appends the key of a field of v, unless that has been written before.
-func (m *marshaler) fieldKey(b []byte, v reflect.Value, s *shape, f *shapeField) ([]byte, error) {
-	repeats := s.name != "" && f.key.atom == structKey
-	for i := f.twin; i != noTwin; i = s.fields[i].twin {
-		twin := &s.fields[i]
-		repeats = repeats || !twin.omits(twin.in(v))
-	}
-
-	if repeats {
-		return nil, duplicateKey(f.key.atom)
-	}
-	return m.hashedAtom(b, f.key)
-}
-
-func (f *shapeField) omits(field reflect.Value) bool { return f.form.omitEmpty && field.IsZero() }
-
-// in is the field's value in a struct, or its zero value if it is below a nil pointer.
-func (f *shapeField) in(v reflect.Value) reflect.Value {
-	if len(f.index) == 1 {
-		return v.Field(f.index[0])
-	}
-
-	field, err := v.FieldByIndexErr(f.index)
-	if err != nil {
-		return reflect.Zero(f.typ.typ)
-	}
-	return field
 }

@@ -15,12 +15,18 @@ type marshaler struct {
 
 	atoms AtomTable
 	slots [512]uint8 // the atoms by their hash, with open addressing: a position plus one
+	known [64]knownAtom
+}
+
+type knownAtom struct {
+	atom     *plannedAtom
+	position uint8
 }
 
 var marshalers = sync.Pool{New: func() any { return new(marshaler) }}
 
-// maxKeptBuffer is the largest buffer that is used again. A larger one becomes the Raw's.
-const maxKeptBuffer = 4 << 20
+// maxKeptBuffer is the largest buffer that is used again. A larger one becomes the Raw's, unless it is mostly empty.
+const maxKeptBuffer = 128 << 10
 
 func marshal(v any, copies bool) (*Raw, error) {
 	m := marshalers.Get().(*marshaler)
@@ -39,8 +45,11 @@ func marshal(v any, copies bool) (*Raw, error) {
 }
 
 func (m *marshaler) finish(b []byte) *Raw {
-	if cap(b) <= maxKeptBuffer {
+	switch {
+	case cap(b) <= maxKeptBuffer:
 		m.buffer, b = b, appendLarge(nil, b)
+	case cap(b) > 2*len(b):
+		b = appendLarge(nil, b)
 	}
 
 	raw := &Raw{b: b, to: len(b), local: true}
@@ -68,16 +77,16 @@ func (m *marshaler) unwrite(b []byte, from int) []byte {
 	return b[:from]
 }
 
-// hashedAtom is an atom with its hash, which a struct's plan works out once.
-type hashedAtom struct {
+// plannedAtom is a key or the name of a struct, with what the struct's plan works out once.
+type plannedAtom struct {
 	atom Atom
+	term Term // atom, allocated once
 	hash uint32
-	term Term // atom, allocated once; may be nil
 }
 
-func hashed(a Atom) hashedAtom { return hashedAtom{a, hashAtom(a), a} }
+func planAtom(a Atom) plannedAtom { return plannedAtom{a, a, hashAtom(a)} }
 
-// hashAtom mixes the length with four bytes. Atoms that agree in those cost comparisons, at most one for each listed.
+// hashAtom mixes the length with four bytes into an index of slots. Atoms that agree in those cost comparisons, at most one for each listed.
 func hashAtom(a Atom) uint32 {
 	n := len(a)
 	if n == 0 {
@@ -88,9 +97,22 @@ func hashAtom(a Atom) uint32 {
 	return (sample + uint32(n)) * 2654435761 >> 23
 }
 
-func (m *marshaler) atom(b []byte, a Atom) ([]byte, error) {
-	return m.hashedAtom(b, hashedAtom{atom: a, hash: hashAtom(a)})
+// planned appends an atom of a plan. Once it is listed, that needs no comparison of text.
+func (m *marshaler) planned(b []byte, a *plannedAtom) ([]byte, error) {
+	known := &m.known[a.hash%uint32(len(m.known))]
+	if known.atom == a {
+		return AppendAtomRef(b, known.position), nil
+	}
+
+	start := len(b)
+	b, err := m.listed(b, a.atom, a.term)
+	if err == nil && b[start] == tagAtomCacheRef {
+		*known = knownAtom{a, b[start+1]}
+	}
+	return b, err
 }
+
+func (m *marshaler) atom(b []byte, a Atom) ([]byte, error) { return m.listed(b, a, nil) }
 
 // word is atom for a constant.
 func (m *marshaler) word(b []byte, a Atom) []byte {
@@ -98,32 +120,27 @@ func (m *marshaler) word(b []byte, a Atom) []byte {
 	return b
 }
 
-// hashedAtom appends a reference to the atom list, or the atom itself once the list is full.
-func (m *marshaler) hashedAtom(b []byte, a hashedAtom) ([]byte, error) {
-	for h := a.hash; ; h++ {
-		slot := &m.slots[h%uint32(len(m.slots))]
-		if *slot == 0 {
-			return m.newAtom(b, a, slot)
-		}
-		if m.atoms[*slot-1].(Atom) == a.atom {
-			return AppendAtomRef(b, *slot-1), nil
+// listed appends a reference to the atom list, or the atom itself once the list is full. term is nil, or a as a Term.
+func (m *marshaler) listed(b []byte, a Atom, term Term) ([]byte, error) {
+	h := hashAtom(a)
+	for ; m.slots[h] != 0; h = (h + 1) % uint32(len(m.slots)) {
+		if position := m.slots[h] - 1; m.atoms[position].(Atom) == a {
+			return AppendAtomRef(b, position), nil
 		}
 	}
-}
 
-func (m *marshaler) newAtom(b []byte, a hashedAtom, slot *uint8) ([]byte, error) {
 	switch {
-	case !a.atom.Valid():
-		return nil, &ValueError{Err: atomError(a.atom)}
+	case !a.Valid():
+		return nil, &ValueError{Err: atomError(a)}
 	case len(m.atoms) == math.MaxUint8:
-		return (&writer{}).atom(b, a.atom)
-	case a.term == nil:
-		a.term = a.atom
+		return (&writer{}).atom(b, a)
+	case term == nil:
+		term = a
 	}
 
-	m.atoms = append(m.atoms, a.term)
-	*slot = uint8(len(m.atoms))
-	return AppendAtomRef(b, *slot-1), nil
+	m.atoms = append(m.atoms, term)
+	m.slots[h] = uint8(len(m.atoms))
+	return AppendAtomRef(b, m.slots[h]-1), nil
 }
 
 func (m *marshaler) string(b []byte, s string) []byte {

@@ -9,21 +9,25 @@ import (
 
 // shape is how a struct type stands for a term: see FromGo.
 type shape struct {
-	name   Atom       // of an Elixir struct, or the first element of a tuple; "" when there is none
-	tag    hashedAtom // name
+	name   Atom // of an Elixir struct, or the first element of a tuple; "" when there is none
 	tuple  bool
 	fields []shapeField
 	keys   map[string]shapeKey
 	err    error
+
+	nameKey, nameValue plannedAtom // __struct__ and name
 }
 
 type shapeField struct {
-	key   hashedAtom
+	key   plannedAtom
 	alias Atom // a second key that ToGo accepts
 	index []int
 	typ   *goType
 	form  form
 	twin  int // the nearest earlier field with the same key, or noTwin
+
+	hasOptions bool
+	mayRepeat  bool // another field or the name has the same key
 }
 
 const noTwin = -1
@@ -71,9 +75,9 @@ func (s *shape) read(t reflect.Type) error {
 		if err != nil {
 			return &ValueError{Err: fmt.Errorf("%w: field %s of %s %w in its tag", ErrType, f.Name, t, err)}
 		}
-		s.fields = append(s.fields, shapeField{key: hashed(Atom(name)), alias: Atom(alias), index: f.Index, typ: goTypeOf(f.Type), form: form})
+		s.fields = append(s.fields, shapeField{key: planAtom(Atom(name)), alias: Atom(alias), index: f.Index, typ: goTypeOf(f.Type), form: form})
 	}
-	s.tag = hashed(s.name)
+	s.nameKey, s.nameValue = planAtom(structKey), planAtom(s.name)
 	s.indexKeys()
 	return nil
 }
@@ -87,6 +91,9 @@ func (s *shape) indexKeys() {
 			f.twin = earlier.field
 		}
 		s.keys[string(f.key.atom)] = shapeKey{field: i, rank: exactKey}
+
+		f.hasOptions = f.form != form{omitEmpty: f.form.omitEmpty}
+		f.mayRepeat = f.twin != noTwin || f.key.atom == structKey
 	}
 
 	for i, f := range s.fields {

@@ -5,9 +5,12 @@ import (
 	"reflect"
 )
 
-// sequence reads a slice or an array.
-func (u *unmarshaler) sequence(v reflect.Value, g *goType, depth int) error {
-	if g.kind == reflect.Slice && u.takeNil() {
+// readSequence reads a slice or an array.
+func (u *unmarshaler) readSequence(v reflect.Value, g *goType, depth int) error {
+	if depth <= 0 {
+		return tooDeep()
+	}
+	if g.kind == reflect.Slice && u.mayBeAtom() && u.takeNil() {
 		v.SetZero()
 		return nil
 	}
@@ -36,7 +39,7 @@ func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 		var isTuple bool
 		if n, isTuple = u.tuple(); !isTuple {
 			if n, isList = u.members(); !isList {
-				return mismatch(u.at(at), v)
+				return u.misfit(v, g, depth)
 			}
 		}
 	}
@@ -65,8 +68,11 @@ func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 	return nil
 }
 
-// goMap reads a map, a keyword list or a MapSet.
-func (u *unmarshaler) goMap(v reflect.Value, g *goType, depth int) error {
+// readMap reads a map, a keyword list or a MapSet.
+func (u *unmarshaler) readMap(v reflect.Value, g *goType, depth int) error {
+	if depth <= 0 {
+		return tooDeep()
+	}
 	if u.takeNil() {
 		v.SetZero()
 		return nil
@@ -80,7 +86,7 @@ func (u *unmarshaler) goMap(v reflect.Value, g *goType, depth int) error {
 	at := u.mark()
 	e, ok := u.entries()
 	if !ok {
-		return mismatch(u.at(at), v)
+		return u.misfit(v, g, depth)
 	}
 
 	out := reflect.MakeMapWithSize(g.typ, e.n)
@@ -108,7 +114,7 @@ func (u *unmarshaler) entry(key, value reflect.Value, g *goType, depth int) erro
 	value.SetZero()
 
 	at := u.mark()
-	err := u.value(key, g.key(), depth)
+	err := g.key().read(u, key, g.key(), depth)
 	if err == nil && !hashable(key) {
 		err = ErrType
 	}

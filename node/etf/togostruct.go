@@ -12,19 +12,22 @@ type knownKey struct {
 	key   shapeKey
 }
 
-func (u *unmarshaler) structure(v reflect.Value, g *goType, depth int) error {
+func (u *unmarshaler) readStruct(v reflect.Value, g *goType, depth int) error {
 	s, err := g.shape()
 	if err != nil {
 		return err
 	}
+	if depth <= 0 {
+		return tooDeep()
+	}
 	if s.tuple {
-		return u.tupleStruct(v, s, depth)
+		return u.tupleStruct(v, g, s, depth)
 	}
 
 	at := u.mark()
 	e, ok := u.entries()
 	if !ok {
-		return mismatch(u.at(at), v)
+		return u.misfit(v, g, depth)
 	}
 
 	base := len(u.ranks)
@@ -101,10 +104,11 @@ func (u *unmarshaler) key(s *shape) shapeKey {
 	switch u.tag() {
 	case tagAtomCacheRef:
 		known := &u.keys[u.b[u.off+1]]
-		name, _ := u.atom()
 		if known.shape != s {
+			name, _ := u.peekAtom()
 			*known = knownKey{s, s.keys[string(name)]}
 		}
+		u.off += 2
 		return known.key
 	case tagBinary:
 		return s.keys[string(u.view())].asText()
@@ -139,8 +143,9 @@ func (u *unmarshaler) field(v reflect.Value, s *shape, index, depth int) error {
 
 // fieldOf is v.FieldByIndex that makes embedded structs where there are none.
 func fieldOf(v reflect.Value, index []int) reflect.Value {
-	for i, n := range index {
-		if i > 0 && v.Kind() == reflect.Pointer {
+	v = v.Field(index[0])
+	for _, n := range index[1:] {
+		if v.Kind() == reflect.Pointer {
 			if v.IsNil() {
 				v.Set(reflect.New(v.Type().Elem()))
 			}
@@ -151,14 +156,15 @@ func fieldOf(v reflect.Value, index []int) reflect.Value {
 	return v
 }
 
-func (u *unmarshaler) tupleStruct(v reflect.Value, s *shape, depth int) error {
+func (u *unmarshaler) tupleStruct(v reflect.Value, g *goType, s *shape, depth int) error {
 	at := u.mark()
 	n, ok := u.tuple()
 	if !ok {
-		if name, isAtom := u.atom(); isAtom && name == s.name && len(s.fields) == 0 {
-			return nil // an atom alone stands for {atom}
+		if name, isAtom := u.peekAtom(); isAtom && name == s.name && len(s.fields) == 0 {
+			u.skip() // an atom alone stands for {atom}
+			return nil
 		}
-		return mismatch(u.at(at), v)
+		return u.misfit(v, g, depth)
 	}
 
 	if s.name != "" {

@@ -55,17 +55,19 @@ func keyText(key Term) string {
 // maxDescribed is how many bytes of a term are in an error.
 const maxDescribed = 60
 
+func tooDeep() error { return &ValueError{Err: ErrTooDeep} }
+
 func wrongCount(got, want int) error {
 	return &ValueError{Err: fmt.Errorf("%d elements, want %d", got, want)}
 }
 
 func otherName(t Term, want *shape) error {
-	return &ValueError{Err: &mismatchError{got: t, shape: want}}
+	return mismatchError{got: t, shape: want}.asValueError()
 }
 
 // mismatch says what a term is and what was wanted. errors.Is finds ErrType.
 func mismatch(t Term, v reflect.Value) error {
-	return &ValueError{Err: &mismatchError{got: t, want: v.Type()}}
+	return mismatchError{got: t, want: v.Type()}.asValueError()
 }
 
 // mismatchError makes its text on demand, because a service tries one type after the other.
@@ -73,6 +75,16 @@ type mismatchError struct {
 	got   Term
 	want  reflect.Type
 	shape *shape // in place of want, if the name of a struct or the tag of a tuple differs
+}
+
+// asValueError allocates both errors at once.
+func (e mismatchError) asValueError() error {
+	both := &struct {
+		outer ValueError
+		inner mismatchError
+	}{inner: e}
+	both.outer.Err = &both.inner
+	return &both.outer
 }
 
 func (e *mismatchError) Error() string {
