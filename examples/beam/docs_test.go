@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestDocsShowTheExamples: the Go code of docs/develop/library.md is that of the examples, which run.
+// TestDocsShowTheExamples: the code of docs/develop/library.md is that of the examples, which run.
 func TestDocsShowTheExamples(t *testing.T) {
 	page, err := os.ReadFile("../../docs/develop/library.md")
 	if err != nil {
@@ -19,16 +19,16 @@ func TestDocsShowTheExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all strings.Builder
-	for _, name := range files {
+	for _, name := range append(files, "testdata/shop.exs") {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		all.Write(text)
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	blocks := regexp.MustCompile("(?s)```(?:go|elixir)\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) < 4 {
-		t.Errorf("the page has %d pieces of Go code", len(blocks))
+		t.Errorf("the page has %d pieces of code", len(blocks))
 	}
 	for _, block := range blocks {
 		if !strings.Contains(all.String(), block[1]) {

@@ -1,5 +1,5 @@
-# The Elixir side of the examples: a cart, and broadcasts as those of Phoenix.PubSub 2, of
-# which only the node's worker is here, so that nothing but Elixir is needed.
+# The Elixir side of the examples: a cart, a caller of reports, and broadcasts as those of
+# Phoenix.PubSub 2, of which only the node's worker is here, so that only Elixir is needed.
 
 defmodule Shop.Item do
   defstruct [:sku, :price]
@@ -26,6 +26,14 @@ defmodule Shop.Cart do
   end
 
   def handle_call(:who, {pid, _}, carts), do: {:reply, pid, carts}
+end
+
+defmodule Shop.Reports do
+  def call(request) do
+    GenServer.call({:global, __MODULE__}, request)
+  catch
+    :exit, {:shutdown, _} -> GenServer.call({:global, __MODULE__}, request)
+  end
 end
 
 {:ok, _} = :pg.start_link(Phoenix.PubSub)
