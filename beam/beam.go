@@ -139,13 +139,11 @@ func complete(opts Options) (Options, error) {
 	if _, host, _ := strings.Cut("@"+opts.Name, "@"); strings.ContainsAny(host, ".:") {
 		opts.LongNames = true
 	}
-	if opts.Cookie == "" {
-		cookie, err := userCookie()
-		if err != nil {
-			return opts, err
-		}
-		opts.Cookie = cookie
+	cookie, err := chooseCookie(opts.Cookie)
+	if err != nil {
+		return opts, err
 	}
+	opts.Cookie = cookie
 	if opts.EPMDPort == 0 {
 		port, err := epmd.PortFromEnv(os.Getenv)
 		if err != nil {

@@ -252,7 +252,7 @@ func TestCookieOfTheUser(t *testing.T) {
 	if again, err := userCookie(); err != nil || again != made {
 		t.Errorf("%q, then %q, %v", made, again, err)
 	}
-	for text, want := range map[string]string{"secret": "secret", "\xef\xbb\xbfsecret\r\nmore\r\n": "secret", " secret \n": "secret", "\n": ""} {
+	for text, want := range map[string]string{"secret": "secret", "\xef\xbb\xbfsecret\r\nmore\r\n": "secret", " secret \n": " secret ", "secret\r \n": "secret", "\n": ""} {
 		if err := errors.Join(os.Remove(path), os.WriteFile(path, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
 		}

@@ -1,19 +1,31 @@
 package beam
 
 import (
-	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/textfile"
 )
 
 const cookieFile = ".erlang.cookie"
+
+// chooseCookie is the given cookie, or else the user's. Package node takes a line break, because a
+// server's stored keys can depend on a cookie that has one.
+func chooseCookie(given string) (string, error) {
+	if given == "" {
+		return userCookie()
+	}
+	if strings.ContainsAny(given, "\r\n") {
+		return "", errors.New("the Cookie has a line break: remove it, as erl does when it reads a cookie's file")
+	}
+	return given, nil
+}
 
 // userCookie is the cookie that erl uses for this user. As erl does, it makes one when there
 // is none yet.
@@ -34,11 +46,13 @@ func userCookie() (string, error) {
 		case err != nil:
 			return "", fmt.Errorf("no Cookie is given, and the user's cannot be read: %w", err)
 		}
-		line, _, _ := bytes.Cut(textfile.Decode(text), []byte("\n"))
-		if line = bytes.TrimSpace(line); len(line) == 0 {
+
+		line, _, _ := strings.Cut(string(textfile.Decode(text)), "\n")
+		cookie, _, _ := strings.Cut(line, "\r") // erl keeps the spaces before a line break
+		if cookie == "" {
 			return "", fmt.Errorf("no Cookie is given, and %s is empty", path)
 		}
-		return string(line), nil
+		return cookie, nil
 	}
 	return newCookie(places[0])
 }
