@@ -22,7 +22,8 @@ func TestDeploymentsLoseNoCall(t *testing.T) {
 
 	env := []string{fmt.Sprintf("ERL_EPMD_PORT=%d", mapper.Start(t).Port())}
 	shop := testkit.Terminal{Dir: testkit.Root(t), Env: env}.Type(t, `elixir --sname shop@localhost --cookie secret `+
-		`--erl "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}" -r examples/beam/testdata/callers.exs examples/beam/testdata/shop.exs`)
+		`--erl "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +sbwt none" `+
+		`-r examples/beam/testdata/callers.exs examples/beam/testdata/shop.exs`)
 	shop.Type(t, ":ready")
 	shop.WaitLog(t, wait.Timeout, "= :ready")
 
