@@ -112,6 +112,9 @@ func TestElixir(t *testing.T) {
 	t.Run("supervised crashes", s.crashes)
 	t.Run("converted results", s.convertedResults)
 	t.Run("deployment", s.deployment)
+	t.Run("later replies", s.laterReplies)
+	t.Run("calls during Shutdown", s.callsDuringShutdown)
+	t.Run("random values", s.randomValues)
 	t.Run("global names", s.globalNames)
 	t.Run("broadcast of a struct", s.broadcast)
 	t.Run("reconnection", s.reconnection) // last, because it replaces the Elixir node
