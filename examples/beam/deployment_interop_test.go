@@ -8,34 +8,34 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/mapper"
-	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 // TestDeploymentsLoseNoCall replaces the example "reports" ten times, as the manual says, under 16 callers in Elixir.
 func TestDeploymentsLoseNoCall(t *testing.T) {
 	testkit.NeedTools(t, "elixir")
 	program := filepath.Join(t.TempDir(), "reports")
-	run(t, ".", append(os.Environ(), "CGO_ENABLED=0"), "go", "build", "-trimpath", "-o", program, "./reports")
+	run(t, ".", append(os.Environ(), "CGO_ENABLED=0"), "go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./reports")
 
 	env := []string{fmt.Sprintf("ERL_EPMD_PORT=%d", mapper.Start(t).Port())}
 	shop := testkit.Terminal{Dir: testkit.Root(t), Env: env}.Type(t, `elixir --sname shop@localhost --cookie secret `+
 		`--erl "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +sbwt none" `+
 		`-r examples/beam/testdata/callers.exs examples/beam/testdata/shop.exs`)
 	shop.Type(t, ":ready")
-	shop.WaitLog(t, wait.Timeout, "= :ready")
+	shop.WaitLog(t, 10*time.Second, "= :ready")
 
 	start := func() *testkit.Process {
 		p := testkit.Start(t, testkit.Command{Name: "reports", Path: program, Env: env})
-		p.WaitLog(t, wait.Timeout, `(?m) ready$`)
+		p.WaitLog(t, 10*time.Second, `(?m) ready$`)
 		return p
 	}
 	awaitReply := func(p *testkit.Process) {
 		name := fmt.Sprintf(`"reports%d@localhost"`, p.Pid)
 		shop.Type(t, "Callers.await("+name+")")
-		shop.WaitLog(t, wait.Timeout, "= "+name)
+		shop.WaitLog(t, 10*time.Second, "= "+name)
 	}
 
 	current := start()
@@ -47,14 +47,14 @@ func TestDeploymentsLoseNoCall(t *testing.T) {
 		current = start()
 
 		old.Signal(t, syscall.SIGTERM)
-		if code := old.WaitExit(t, wait.Timeout); code != 0 {
+		if code := old.WaitExit(t, 10*time.Second); code != 0 {
 			t.Errorf("the old version ended with %d:\n%s", code, old.Log())
 		}
 		awaitReply(current)
 	}
 
 	shop.Type(t, "Callers.stop()")
-	shop.WaitLog(t, wait.Timeout, `= \{:failures, .*\n`)
+	shop.WaitLog(t, 10*time.Second, `= \{:failures, .*\n`)
 	if len(shop.Matches(`= \{:failures, \[\]\}`)) == 0 {
 		t.Errorf("calls have failed:\n%s", shop.Log())
 	}
