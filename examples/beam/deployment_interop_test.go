@@ -21,9 +21,10 @@ func TestDeploymentsLoseNoCall(t *testing.T) {
 	run(t, ".", append(os.Environ(), "CGO_ENABLED=0"), "go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./reports")
 
 	env := []string{fmt.Sprintf("ERL_EPMD_PORT=%d", mapper.Start(t).Port())}
-	shop := testkit.Terminal{Dir: testkit.Root(t), Env: env}.Type(t, `elixir --sname shop@localhost --cookie secret `+
-		`--erl "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +sbwt none" `+
-		`-r examples/beam/testdata/callers.exs examples/beam/testdata/shop.exs`)
+	shop := testkit.Start(t, testkit.Command{Name: "shop", Path: "elixir", Env: env, Args: []string{
+		"--sname", "shop@localhost", "--cookie", "secret", "--erl", "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} +sbwt none",
+		"-r", filepath.Join(testkit.Root(t), "examples/beam/testdata/callers.exs"), filepath.Join(testkit.Root(t), "examples/beam/testdata/shop.exs"),
+	}})
 	shop.Type(t, ":ready")
 	shop.WaitLog(t, 10*time.Second, "= :ready")
 
