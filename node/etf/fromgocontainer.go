@@ -81,22 +81,25 @@ func (m *marshaler) sequence(b []byte, v reflect.Value, g *goType, f *form, dept
 			return nil, withinIndex(i, err)
 		}
 
-		if cap(b)-len(b) < lowRoom {
-			b = growFor(b, (len(b)-start)/(i+1), n-i-1)
+		if done := i + 1; done%sampleElements == 0 {
+			b = growFor(b, (len(b)-start)/done, n-done)
 		}
 	}
 	return append(b, tagNil), nil
 }
 
-// lowRoom is the free room below which a list makes more.
-const lowRoom = 1 << 10
+// sampleElements is how many elements a list writes between two estimates of its size.
+const sampleElements = 64
 
 // growFor makes room for the rest of a list at once, because append would copy a long one many times.
 // The bound limits the waste if its first elements were the large ones.
 func growFor(b []byte, elementSize, elements int) []byte {
-	const maxGrowth = 64
-	expected := min(int64(elementSize+elementSize/8+1)*int64(elements), maxGrowth*int64(len(b)), math.MaxInt32/2)
-	return slices.Grow(b, int(expected)+2*lowRoom)
+	const maxGrowth = 256
+	expected := int(min(int64(elementSize)*int64(elements), maxGrowth*int64(len(b)), math.MaxInt32/2))
+	if cap(b)-len(b) >= min(expected, len(b)) {
+		return b
+	}
+	return slices.Grow(b, expected+expected/4)
 }
 
 func (m *marshaler) termMap(b []byte, entries Map, depth int) (_ []byte, err error) {

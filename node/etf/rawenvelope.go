@@ -66,7 +66,7 @@ func envelope(t Term) (elements []Term) {
 }
 
 // Size is what a term counts in a queue: its EncodedSize, or about the memory of the Raw that RawIn
-// finds. It is 0 for a Go value that is no term.
+// finds. It is 0 for a Go value that is not a term.
 func Size(t Term) int {
 	if raw := RawIn(t); raw != nil {
 		return raw.size()
