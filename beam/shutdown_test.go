@@ -192,3 +192,37 @@ func TestRepeatedReplyCountsOnce(t *testing.T) {
 	calls.remove(second)
 	wait.Receive(t, "the end of both calls", none)
 }
+
+func TestShutdownRefusesACallBehindABacklog(t *testing.T) {
+	all := start(t, "a", "b")
+	n, caller := all[0], all[1]
+	running, release := make(chan struct{}), make(chan struct{})
+	var casts atomic.Int32
+	_, err := n.Serve("Shop",
+		OnCastAtom("count", func(context.Context) error { casts.Add(1); return nil }),
+		OnCallAtom("hang", func(context.Context) (int, error) {
+			close(running)
+			<-release
+			return 1, nil
+		}))
+	must(t, err)
+
+	shop := caller.Server(n.Name(), "Shop")
+	early := inBackground(func() error { return shop.Call(t.Context(), etf.Atom("hang"), nil) })
+	wait.Receive(t, "the work begins", running)
+	result := shutDown(t.Context(), t, n)
+	wait.For(t, "the node refuses calls", n.isEnding)
+
+	must(t, shop.Cast(t.Context(), etf.Atom("count")))
+	exit, _ := errors.AsType[*node.RemoteError](shop.Call(t.Context(), etf.Atom("hang"), nil))
+	if exit == nil || exit.Reason != etf.Term(atomShutdown) {
+		t.Errorf("the late call got %v", exit)
+	}
+
+	close(release)
+	must(t, wait.Receive(t, "the early call", early))
+	must(t, wait.Receive(t, "the result", result))
+	if casts.Load() != 1 {
+		t.Error("a cast was refused too")
+	}
+}

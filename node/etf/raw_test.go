@@ -103,6 +103,7 @@ func FuzzKeepBody(f *testing.F) {
 	f.Add(body[2:])
 	f.Add([]byte{tagList, 0, 0, 0, 1, tagSmallInt, 1, tagList, 0, 0, 0, 1, tagSmallInt, 2, tagNil})
 	f.Add([]byte{tagList, 0, 0, 0, 0, tagSmallInt, 1})
+	f.Add(append([]byte{tagLocal}, make([]byte, 100)...))
 	f.Add([]byte{tagHeld, 0, 0, 0, 0})
 
 	f.Fuzz(func(t *testing.T, b []byte) {
