@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/rawio"
@@ -42,6 +43,10 @@ type takingConn struct {
 	mu     sync.Mutex
 	own    bool      // the writer has set a deadline
 	waited time.Time // when a write last had to wait for the client, or the network
+
+	// quick is the takingStream.quick of the HTTP/2 streams that have ended. The next long response takes all
+	// of it, so that a viewer's parts need no small pieces, and simultaneous responses still begin with those.
+	quick atomic.Int64
 
 	unread []byte // what passPlainTURN has looked at
 }
@@ -150,7 +155,7 @@ func takingStreams(h http.Handler, limit time.Duration) http.Handler {
 		if conn, ok := r.Context().Value(connKey{}).(net.Conn); ok {
 			s.conn, _ = withoutTLS(conn).(*takingConn)
 		}
-		defer s.extend() // the last bytes are written after the handler
+		defer s.end()
 		h.ServeHTTP(s, r)
 		discardUnread(s.control, r)
 	})
@@ -171,7 +176,8 @@ type takingStream struct {
 	control *http.ResponseController
 	conn    *takingConn
 	limit   time.Duration
-	quick   int // bytes that the client has taken without delay, in a row
+	long    bool  // it has had a write of more than a small piece
+	quick   int64 // bytes that the client has taken without delay, in a row
 }
 
 // patience is how many times the limit a stream has whose connection is slow: it may
@@ -187,6 +193,14 @@ func (s *takingStream) extend() {
 	_ = s.control.SetWriteDeadline(time.Now().Add(limit)) // HTTP/2 has it
 }
 
+// end follows the handler, after which the last bytes are written.
+func (s *takingStream) end() {
+	s.extend()
+	if s.conn != nil {
+		s.conn.quick.Add(s.quick)
+	}
+}
+
 // Sizes of the pieces that a client has to take within the limit, in bytes. Dozens of
 // streams may share a slow network: each then gets little in that time. Large pieces
 // cost less, and are for clients that have taken more at once than buffers hold.
@@ -197,16 +211,24 @@ const (
 
 // Write implements http.ResponseWriter.
 func (s *takingStream) Write(b []byte) (n int, err error) {
+	if !s.long && len(b) > smallPiece && s.conn != nil {
+		s.long = true
+		s.quick += s.conn.quick.Swap(0)
+	}
+
 	for {
 		s.extend()
 		began := time.Now()
-		piece := min(max(s.quick/16, smallPiece), largePiece)
+		piece := int(min(max(s.quick/16, smallPiece), largePiece))
 		more, err := s.ResponseWriter.Write(b[n:min(n+piece, len(b))])
-		if n += more; err != nil || n == len(b) {
-			return n, err
-		}
-		if s.quick += more; time.Since(began) > s.limit/100 {
+		n += more
+
+		s.quick += int64(more)
+		if err != nil || time.Since(began) > s.limit/100 {
 			s.quick = 0
+		}
+		if err != nil || n == len(b) {
+			return n, err
 		}
 	}
 }
