@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
@@ -27,8 +28,9 @@ const backendLag = 100 * time.Millisecond
 func (c *Rooms) Delete(ctx context.Context, id room.ID) error {
 	times, found := c.tokenTimes(ctx, id, "")
 	if found {
-		c.Revoke(ctx, id, revokedUntil(times))
-		defer awaitFreshTokens(ctx, times)
+		until := revokedUntil(times)
+		c.Revoke(ctx, id, until)
+		defer awaitFreshTokens(ctx, times, until)
 	}
 	began := time.Now()
 	err := c.Local.Delete(ctx, id)
@@ -46,8 +48,8 @@ func (c *Rooms) DeletePeer(ctx context.Context, id room.ID, peer string) error {
 // RemovePeer implements room.Service.
 func (c *Rooms) RemovePeer(ctx context.Context, id room.ID, peer, reason string) error {
 	times, found := c.tokenTimes(ctx, id, peer)
-	if found {
-		defer awaitFreshTokens(ctx, times)
+	if found { // the room dates the removal itself
+		defer func() { awaitFreshTokens(ctx, times, revokedUntil(times)) }()
 	}
 	began := time.Now()
 	err := c.Local.RemovePeer(ctx, id, peer, reason)
@@ -77,15 +79,17 @@ func revokedUntil(times room.TokenTimes) int64 {
 // awaitFreshTokens delays the response to a deletion until a new token is valid. If the backend
 // writes iat in whole seconds, that is the next second, because the tokens from before and after the
 // deletion are identical until then.
-func awaitFreshTokens(ctx context.Context, times room.TokenTimes) {
-	wait := min(time.Until(time.UnixMilli(revokedUntil(times)-times.Ahead+1)), time.Second)
+func awaitFreshTokens(ctx context.Context, times room.TokenTimes, revoked int64) {
+	wait := min(time.Until(time.UnixMilli(revoked-times.Ahead+1)), time.Second)
 	if admit.WholeSecond(times.Issued) {
 		wait += backendLag
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(wait):
+
+	end := time.Now().Add(wait)
+	if wait > 0 && wait <= time.Millisecond {
+		nap(wait)
 	}
+	run.Sleep(ctx, time.Until(end))
 }
 
 // Deletion is a request to delete something.
