@@ -17,3 +17,18 @@ func AttendingPeers(ctx context.Context) (also []string, only bool) {
 	also, only = ctx.Value(peerViewKey{}).([]string)
 	return also, only
 }
+
+// peerName is the view of WithPeerNamed.
+type peerName string
+
+// WithPeerNamed allows a Service.Get to leave out all peers but the connected ones with an id or identity.
+// As for WithAttendingPeers, it may still return all.
+func WithPeerNamed(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, peerViewKey{}, peerName(name))
+}
+
+// PeerNamed returns the argument of WithPeerNamed, and whether ctx comes from it.
+func PeerNamed(ctx context.Context) (name string, only bool) {
+	view, only := ctx.Value(peerViewKey{}).(peerName)
+	return string(view), only
+}

@@ -4,6 +4,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
 
 // ID names a room.
@@ -81,7 +82,18 @@ type Peer struct {
 	Host bool
 	// Muted has the sources that the server has muted, also those without a track. See mutes.Affected.
 	Muted []string
+
+	decoded *livekit.Decoded
 }
+
+// Endpoint is the peer in LiveKit's terms.
+func (p *Peer) Endpoint() livekit.Endpoint {
+	return livekit.Endpoint{ID: p.ID, Type: p.Type, Identity: p.Identity, Metadata: p.Metadata, Decoded: p.decoded}
+}
+
+// ShareDecoded lets all snapshots of one version of a peer decode it once. Their holders must not change
+// its id, identity or metadata.
+func (p *Peer) ShareDecoded(d *livekit.Decoded) { p.decoded = d }
 
 // Track is a published track.
 type Track struct {

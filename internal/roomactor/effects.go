@@ -38,6 +38,7 @@ func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 	}
 	gone, err := r.updateMembers(e)
 	r.entry.snap.Store(r.snapshot())
+	r.entry.local.waiters.Wake(r.entry.id)
 	for event := range events(e.Effects) {
 		if added, ok := event.(room.PeerAdded); !ok || r.members.shows(added.Peer) {
 			r.logEvent(event)

@@ -151,6 +151,7 @@ func (e *entry) endIf(may func() bool, reason error) bool {
 		l.suspended.add(e.holding(r))
 	}
 	e.final.Store(e.snap.Swap(nil))
+	l.waiters.Wake(e.id)
 	l.tracks.Add(int64(-tracks))
 	if created {
 		e.announceEnd(reason)

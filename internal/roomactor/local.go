@@ -80,6 +80,7 @@ type Local struct {
 	suspended   suspensions
 	calls       callLog
 	connections connections
+	waiters     room.Waiters
 	changed     atomic.Pointer[func(room.ID)] // see OnComponentSaved
 	timedOut    atomic.Pointer[func(room.ID)] // see OnTimeout
 	deletions   atomic.Pointer[Deletions]     // see SetDeletions
@@ -249,9 +250,14 @@ func (l *Local) start(n newcomer) error {
 // Get returns the room's latest snapshot; it never waits for the room.
 // ErrNotFound, ErrSuspended. The snapshot must not be changed.
 func (l *Local) Get(ctx context.Context, id room.ID) (room.Room, error) {
+	l.waiters.Add(ctx, id)
 	e, r, err := l.running(id)
 	if err != nil {
 		return room.Room{}, fmt.Errorf("room %s: %w", id, err)
+	}
+
+	if name, only := room.PeerNamed(ctx); only {
+		return e.withSpeech(r.named(name)), nil
 	}
 	if also, only := room.AttendingPeers(ctx); only {
 		return e.withSpeech(r.attending(also)), nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/room"
@@ -129,7 +130,7 @@ func TestPeerLifeByREST(t *testing.T) {
 		"TrackMetadataUpdated{{a } {t1 audio new}}", "TrackRemoved{{a } {t2 audio <nil>}}")
 	r, err := p.Get(timeout(t), "r")
 	want := []room.Peer{{ID: a, Type: "webrtc", Status: room.Connected, Tracks: []room.Track{{ID: "t1", Type: "audio", Metadata: "new"}}, Metadata: "ann"}}
-	if diff := cmp.Diff(want, r.Peers); diff != "" || err != nil {
+	if diff := cmp.Diff(want, r.Peers, cmpopts.IgnoreUnexported(room.Peer{})); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 	wait.For(t, "one track is counted", func() bool { return p.Usage().ForwardedTracks == 1 })

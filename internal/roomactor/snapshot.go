@@ -13,6 +13,8 @@ type snapshot struct {
 	header room.Room // without Peers
 	peers  shownPeers
 	copies *peerCopies
+	// attendingCopies serve all reads of this snapshot that name no further peer.
+	attendingCopies peerCopies
 }
 
 // room must not be changed by the caller.
@@ -24,6 +26,12 @@ func (s *snapshot) room() room.Room {
 
 // attending is room with only the peers of room.WithAttendingPeers.
 func (s *snapshot) attending(also []string) room.Room {
+	r := s.header
+	if len(also) == 0 {
+		r.Peers = s.attendingCopies.of(&s.peers.attending)
+		return r
+	}
+
 	peers := slices.Collect(s.peers.attending.from(0))
 	for _, id := range also {
 		if p := s.peers.find(id); p != nil {
@@ -32,10 +40,20 @@ func (s *snapshot) attending(also []string) room.Room {
 			}
 		}
 	}
-	r := s.header
 	r.Peers = slices.Grow(r.Peers, len(peers))
 	for _, p := range peers {
 		r.Peers = append(r.Peers, p.Peer)
+	}
+	return r
+}
+
+// named is room with only the peers of room.WithPeerNamed.
+func (s *snapshot) named(name string) room.Room {
+	r := s.header
+	for p := range s.peers.attending.from(0) {
+		if p.ID == name || p.Identity.Subject == name {
+			r.Peers = append(r.Peers, p.Peer)
+		}
 	}
 	return r
 }

@@ -40,8 +40,12 @@ func (a *Attributes) UnmarshalJSON(text []byte) error {
 // Map decodes the object, with numbers as json.Number. It is never nil.
 func (a Attributes) Map() map[string]any {
 	object := map[string]any{}
+	if a == "" { // as for most peers
+		return object
+	}
+
 	d := json.NewDecoder(bytes.NewReader([]byte(a)))
 	d.UseNumber()
-	_ = d.Decode(&object) // empty text has no attributes
+	_ = d.Decode(&object) // other text has no attributes
 	return object
 }

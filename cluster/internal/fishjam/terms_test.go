@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
 	"github.com/fjord-media/fjord/internal/room"
@@ -156,7 +157,7 @@ func TestStateRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatalf("parse: %v", err)
 		}
-		if diff := cmp.Diff(want, got); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreUnexported(room.Peer{})); diff != "" {
 			t.Fatalf("came back different:\n%s", diff)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -109,7 +110,7 @@ func (s *sim) checkAgreement(removed map[*simNode][]string) {
 	var rooms []room.Room
 	var sockets []string
 	same := func(what string, want, got any) {
-		if diff := cmp.Diff(want, got); diff != "" {
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreUnexported(room.Peer{})); diff != "" {
 			s.t.Fatalf("%s:\n%s", what, diff)
 		}
 	}

@@ -26,6 +26,15 @@ func (r *Replica) GetAttending(id room.ID, also []string) (room.Room, error) {
 	return s.AttendingSnapshot(also), nil
 }
 
+// GetNamed is Get with only the peers of room.WithPeerNamed.
+func (r *Replica) GetNamed(id room.ID, name string) (room.Room, error) {
+	s, err := r.find(id)
+	if err != nil {
+		return room.Room{}, err
+	}
+	return s.NamedSnapshot(name), nil
+}
+
 // Owned lists the rooms that this node owns.
 func (r *Replica) Owned() []room.ID {
 	return r.Select(func(_ room.ID, owner Node) bool { return owner == r.self })

@@ -16,6 +16,7 @@ type shared struct {
 	opts    Options
 	started time.Time
 	links   *links
+	waiters room.Waiters
 
 	// mu is never held while the local rooms are asked, or while Options.Members is updated: their
 	// events take it.

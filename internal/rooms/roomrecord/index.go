@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
 
 // index keeps the peers in order and counts them, so that the cost of a request does not depend on the
@@ -49,7 +50,14 @@ func (s *Record) classify(p *PeerState) class {
 }
 
 // reindex follows every change of a peer.
-func (s *Record) reindex(p *PeerState) { s.index.move(p, s.classify(p)) }
+func (s *Record) reindex(p *PeerState) {
+	s.index.move(p, s.classify(p))
+
+	p.decoded = nil
+	if p.Connected() {
+		p.decoded = new(livekit.Decoded)
+	}
+}
 
 func (s *Record) put(p *PeerState) {
 	if s.peers == nil {

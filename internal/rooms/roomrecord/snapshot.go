@@ -38,12 +38,26 @@ func (p *Peer) Snapshot() room.Peer {
 	return s
 }
 
+// Snapshot shares what its readers decode with all others until the peer changes.
+func (p *PeerState) Snapshot() room.Peer {
+	s := p.Peer.Snapshot()
+	s.ShareDecoded(p.decoded)
+	return s
+}
+
 // Snapshot is the room as it is shown.
 func (s *Record) Snapshot() room.Room { return s.snapshotOf(s.index.present) }
 
 // AttendingSnapshot is Snapshot with only the peers of room.WithAttendingPeers.
 func (s *Record) AttendingSnapshot(also []string) room.Room {
-	peers := slices.Concat(s.index.connected, s.index.waiting)
+	return s.snapshotWith(slices.Concat(s.index.connected, s.index.waiting), also...)
+}
+
+// NamedSnapshot is Snapshot with only the peers that have an id or identity.
+func (s *Record) NamedSnapshot(name string) room.Room { return s.snapshotWith(nil, name) }
+
+// snapshotWith adds those that have the ids or identities to some peers.
+func (s *Record) snapshotWith(peers []*PeerState, also ...string) room.Room {
 	for _, name := range also {
 		if name == "" { // which is the identity of all peers without one
 			continue

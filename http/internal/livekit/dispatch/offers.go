@@ -76,7 +76,7 @@ func (v *visit) serve(d *lkpb.AgentDispatch) {
 
 // adopt makes a record for an agent whose job began in the room's previous life.
 func (v *visit) adopt(d *lkpb.AgentDispatch) bool {
-	for _, p := range rooms.Participants(v.room) {
+	for p := range rooms.Participants(v.room) {
 		if !IsAgent(p.Identity) || slices.ContainsFunc(v.Jobs, func(j Job) bool { return j.Identity == p.Name() }) {
 			continue
 		}

@@ -15,12 +15,9 @@ import (
 	"github.com/fjord-media/fjord/sfu"
 )
 
-const (
-	// trackWait is how long a request waits for its tracks. A client learns a track's sid before it
-	// has negotiated the track. LiveKit's server SDKs give up after 10 s.
-	trackWait = 5 * time.Second
-	trackPoll = 100 * time.Millisecond
-)
+// trackWait is how long a request waits for its tracks. A client learns a track's sid before it
+// has negotiated the track. LiveKit's server SDKs give up after 10 s.
+const trackWait = 5 * time.Second
 
 // source is the part of a room that an egress takes.
 type source struct {
@@ -32,27 +29,23 @@ type source struct {
 }
 
 // awaitSource returns the request's room once it has the tracks that the request names.
-func (a API) awaitSource(ctx context.Context, r *request) (room.Room, error) {
-	for began := time.Now(); ; {
-		in, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
-		if err != nil || r.source == nil {
-			return in, err
+func (a API) awaitSource(ctx context.Context, r *request) (in room.Room, err error) {
+	var missing string
+	ended := room.Await(ctx, trackWait, func(ctx context.Context) bool {
+		in, err = a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
+		if err == nil && r.source != nil {
+			missing, err = r.findTracks(in)
 		}
+		return err != nil || missing == ""
+	})
 
-		missing, err := r.findTracks(in)
-		switch {
-		case err != nil || missing == "":
-			return in, err
-		case time.Since(began) >= trackWait:
-			return in, twirp.Errorf(twirp.NotFound, "track %.100s not found", missing)
-		}
-
-		select {
-		case <-ctx.Done():
-			return in, ctx.Err()
-		case <-time.After(trackPoll):
-		}
+	switch {
+	case ended:
+		return in, err
+	case ctx.Err() != nil:
+		return in, ctx.Err()
 	}
+	return in, twirp.Errorf(twirp.NotFound, "track %.100s not found", missing)
 }
 
 // findTracks completes the rules that name a track, or returns a sid that the room lacks.
@@ -74,7 +67,7 @@ func (r *request) findTracks(in room.Room) (missing string, err error) {
 }
 
 func findTrack(in room.Room, sid string) (identity string, _ *lkpb.TrackInfo) {
-	for _, p := range rooms.Participants(in) {
+	for p := range rooms.Participants(in) {
 		for _, t := range p.Published() {
 			if info := p.Track(t); info.Sid == sid {
 				return p.Name(), info

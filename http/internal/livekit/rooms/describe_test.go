@@ -26,3 +26,25 @@ func TestTracksOfAnEarlierSessionAreNotListed(t *testing.T) {
 		t.Errorf("got %v", tracks)
 	}
 }
+
+func TestCountingDecodesEachPeerOnce(t *testing.T) {
+	allocations := func(peers int) float64 {
+		r := room.Room{Peers: make([]room.Peer, peers)}
+		for i := range r.Peers {
+			r.Peers[i] = room.Peer{
+				ID: "ana", Status: room.Connected, Metadata: livekit.Profile{SID: livekit.NewParticipantSID("ana")}.Encode(),
+				Identity: room.Identity{Attributes: `{"` + livekit.KindAttribute + `":"standard"}`},
+			}
+			r.Peers[i].ShareDecoded(new(livekit.Decoded))
+		}
+		if got := Describe(r).NumParticipants; int(got) != peers {
+			t.Errorf("%d participants, want %d", got, peers)
+		}
+		return testing.AllocsPerRun(10, func() { Describe(r) })
+	}
+
+	// Decoding a peer takes more than ten.
+	if few, many := allocations(1), allocations(100); many > few+2*100 {
+		t.Errorf("%v allocations for 100 peers, and %v for one", many, few)
+	}
+}

@@ -50,7 +50,7 @@ func (s service) sendData(ctx context.Context, id room.ID, req *lkpb.SendDataReq
 // receivers are the connected peers that a request names.
 func (s service) receivers(ctx context.Context, id room.ID, req *lkpb.SendDataRequest) ([]rooms.Participant, error) {
 	r, err := s.Service.Get(room.WithAttendingPeers(ctx), id)
-	return slices.DeleteFunc(rooms.Participants(r), func(p rooms.Participant) bool {
+	return slices.DeleteFunc(slices.Collect(rooms.Participants(r)), func(p rooms.Participant) bool {
 		return p.Peer == nil || !slices.Contains(req.DestinationIdentities, p.Name()) && !slices.Contains(req.DestinationSids, p.Participant().Sid)
 	}), err
 }

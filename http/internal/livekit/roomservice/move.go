@@ -3,6 +3,7 @@ package roomservice
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -72,8 +73,8 @@ func (m Mover) move(ctx context.Context, c auth.Claims, req *lkpb.MoveParticipan
 	}
 
 	move := telephony.Move{
-		SID: profile.SID, From: p.room.ID, To: rooms.ID(req.DestinationRoom),
-		Identity: req.Identity, Name: profile.Name, Metadata: profile.Metadata, Attributes: profile.Attributes,
+		SID: profile.SID, From: p.room, To: rooms.ID(req.DestinationRoom),
+		Identity: req.Identity, Name: profile.Name, Metadata: profile.Metadata, Attributes: maps.Clone(profile.Attributes),
 	}
 	err = m.Phones.Move(ctx, move)
 	if errors.Is(err, room.ErrNotFound) && m.AutoCreate { // only now, so that a refusal leaves no empty room
@@ -95,17 +96,14 @@ func (m Mover) awaitListed(ctx context.Context, move telephony.Move) {
 	defer cancel()
 	s := service{Rooms: m.Rooms}
 
-	for pause := firstPoll; ctx.Err() == nil; pause = min(2*pause, lastPoll) {
-		if p, err := s.find(ctx, move.To, move.Identity); err == nil && len(p.Published()) > 0 {
-			if _, err := s.find(ctx, move.From, move.Identity); err != nil {
-				return
-			}
+	room.Await(ctx, listedWait, func(ctx context.Context) bool {
+		p, err := s.find(ctx, move.To, move.Identity)
+		if err != nil || len(p.Published()) == 0 {
+			return false
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
-	}
+		_, err = s.find(ctx, move.From, move.Identity)
+		return err != nil
+	})
 }
 
 func moveError(req *lkpb.MoveParticipantRequest, err error) error {

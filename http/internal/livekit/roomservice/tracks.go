@@ -86,7 +86,7 @@ func (s service) askToMute(ctx context.Context, p participant, track room.Track,
 }
 
 func (s service) muteAtServer(ctx context.Context, p participant, track room.Track, muted bool) (room.Track, error) {
-	if err := s.do(ctx, p.room.ID, room.MuteTrack{Peer: p.ID, Track: track.ID, Muted: muted}); err != nil {
+	if err := s.do(ctx, p.room, room.MuteTrack{Peer: p.ID, Track: track.ID, Muted: muted}); err != nil {
 		return track, err
 	}
 	return s.awaitTrack(ctx, p, livekit.TrackSID(p.ID, track.ID), func(t room.Track) bool {
@@ -121,8 +121,13 @@ func (s service) updateSubscriptions(ctx context.Context, id room.ID, req *lkpb.
 	if _, own := p.Profile(); own {
 		return &emptypb.Empty{}, s.command(ctx, p, livekit.Command{Subscribe: &lkpb.UpdateSubscription{TrackSids: sids, Subscribe: req.Subscribe}})
 	}
+
+	r, err := s.Service.Get(room.WithAttendingPeers(ctx), id)
+	if err != nil {
+		return nil, err
+	}
 	action := room.Subscribe{Peer: p.ID, Remove: !req.Subscribe}
-	for _, publisher := range rooms.Participants(p.room) {
+	for publisher := range rooms.Participants(r) {
 		for _, t := range publisher.Tracks {
 			if slices.Contains(sids, livekit.TrackSID(publisher.ID, t.ID)) {
 				action.To.Tracks = append(action.To.Tracks, t.ID)

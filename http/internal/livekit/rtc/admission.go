@@ -141,7 +141,7 @@ func (a Admission) currentSID(ctx context.Context, j *join) (string, error) {
 	if err != nil {
 		return "", cmp.Or(a.checkRevocations(j), err)
 	}
-	for _, p := range rooms.Participants(r) {
+	for p := range rooms.Participants(r) {
 		if profile, ok := p.Profile(); ok && p.Identity.Subject == j.peer.Identity.Subject {
 			return profile.SID, nil
 		}

@@ -53,13 +53,16 @@ func (r *roster) descriptionOf(e dialect.EndpointInfo, cache *dialect.Cache) *de
 }
 
 func newDescription(e endpoint, log *slog.Logger) *description {
-	profile := e.view().AnyProfile()
-	info := e.view().Describe(profile)
+	view := e.view()
+	view.Decoded = new(lk.Decoded)
+
+	profile := view.AnyProfile()
+	info := view.Describe(profile)
 	info.Version = 0
 	return &description{
-		endpoint: e, sid: info.Sid, name: info.Identity, listed: e.view().Listed(), hasSDK: e.view().HasSDK(),
+		endpoint: e, sid: info.Sid, name: info.Identity, listed: view.Listed(), hasSDK: view.HasSDK(),
 		joinedAt: info.JoinedAtMs, ended: profile.Ended, role: roleOf(info),
-		active: info.State == lkpb.ParticipantInfo_ACTIVE, dependent: e.view().Dependent(), encoded: encodePart(info, log),
+		active: info.State == lkpb.ParticipantInfo_ACTIVE, dependent: view.Dependent(), encoded: encodePart(info, log),
 	}
 }
 
