@@ -260,6 +260,7 @@ func TestOverwrittenUpdateOfTheBackendIsConfirmed(t *testing.T) {
 }
 
 func TestBackendsUpdatesDoNotCountTowardsTheClientsBudget(t *testing.T) {
+	const variation = 2 * time.Millisecond // an update beyond the budget waits for 20 ms
 	for _, nodes := range []int{1, 2} {
 		simlab.Simulate(t, func(t *testing.T) {
 			l := startIsolationLab(t, nodes)
@@ -272,7 +273,7 @@ func TestBackendsUpdatesDoNotCountTowardsTheClientsBudget(t *testing.T) {
 				if n == 0 {
 					first = time.Since(began)
 				}
-				if took := time.Since(began); err != nil || took > 2*first {
+				if took := time.Since(began); err != nil || took > first+variation {
 					t.Fatalf("%d nodes, update %d: %v after %v; the first took %v", nodes, n, err, took, first)
 				}
 			}
