@@ -136,6 +136,9 @@ func lookup(table *[38]operation, t etf.Term) (op operation, tuple etf.Tuple, er
 	}
 	if op.payload == payloadFlag {
 		op.payload = altactRule(tuple)
+		if op.payload == tellBad {
+			op.to = 0 // the reason of an exit is looked at before it reaches the process
+		}
 	}
 	return op, tuple, nil
 }
