@@ -9,17 +9,12 @@ import (
 )
 
 // Every key is always present, with nil for no value, so that map.key never raises.
+// The structs are for etf.Marshal: their fields' names are keys of the API.
 
 const atomNil = etf.Atom("nil")
 
 func entry(key etf.Atom, value etf.Term) etf.MapEntry { return etf.MapEntry{Key: key, Value: value} }
 
-func optional[T any](p *T) etf.Term {
-	if p == nil {
-		return atomNil
-	}
-	return *p
-}
 
 func stringOrNil(s string) etf.Term {
 	if s == "" {
@@ -36,92 +31,159 @@ func atomOrNil(s string) etf.Atom {
 	return etf.Atom(s)
 }
 
-func listOf[T any](all []T, term func(T) etf.Map) etf.List {
-	list := make(etf.List, len(all))
+func listOf[T, R any](all []T, result func(T) R) []R {
+	list := make([]R, len(all))
 	for i, x := range all {
-		list[i] = term(x)
+		list[i] = result(x)
 	}
 	return list
 }
 
-func roomTerm(r room.Room) etf.Map {
-	c, codec := r.Config, atomNil
-	if c.VideoCodec != nil {
-		codec = atomOrNil(*c.VideoCodec)
-	}
-	config := etf.Map{
-		entry(keyRoomID, string(r.ID)),
-		entry("max_peers", optional(c.MaxPeers)),
-		entry("video_codec", codec),
-		entry("webhook_url", optional(c.WebhookURL)),
-		entry("peerless_purge_timeout", optional(c.PeerlessPurgeTimeout)),
-		entry("peer_disconnected_timeout", optional(c.PeerDisconnectedTimeout)),
-		entry("persistent", c.Persistent),
-	}
-	return etf.Map{
-		entry("id", string(r.ID)),
-		entry("config", config),
-		entry("peers", listOf(r.Peers, peerTerm)),
-		entry("components", listOf(r.Components, componentTerm)),
+type roomResult struct {
+	ID         room.ID
+	Config     configResult
+	Peers      []peerResult
+	Components []componentResult
+}
+
+type configResult struct {
+	RoomID                  room.ID
+	MaxPeers                *int
+	VideoCodec              *string `etf:",atom"`
+	WebhookURL              *string
+	PeerlessPurgeTimeout    *int
+	PeerDisconnectedTimeout *int
+	Persistent              bool
+}
+
+type createdRoom struct {
+	roomResult
+	Address string
+	Warning string `etf:",omitempty"`
+}
+
+type locatedRoom struct {
+	roomResult
+	Node etf.Atom
+}
+
+func roomTerm(r room.Room) roomResult {
+	c := r.Config
+	return roomResult{
+		ID: r.ID,
+		Config: configResult{
+			RoomID:                  r.ID,
+			MaxPeers:                c.MaxPeers,
+			VideoCodec:              c.VideoCodec,
+			WebhookURL:              c.WebhookURL,
+			PeerlessPurgeTimeout:    c.PeerlessPurgeTimeout,
+			PeerDisconnectedTimeout: c.PeerDisconnectedTimeout,
+			Persistent:              c.Persistent,
+		},
+		Peers:      listOf(r.Peers, peerTerm),
+		Components: listOf(r.Components, componentTerm),
 	}
 }
 
-func peerTerm(p room.Peer) etf.Map {
-	mode, subscriptions := etf.Atom("auto"), etf.Term(atomNil)
+type peerResult struct {
+	ID            string
+	Type          string `etf:",atom"`
+	Status        string `etf:",atom"`
+	Metadata      any
+	Permissions   permissionsResult
+	Tracks        []currentTrack
+	Node          string `etf:",atom"`
+	SubscribeMode etf.Atom
+	Subscriptions *subscriptionsResult
+	Identity      string `etf:",nilempty"`
+	Attributes    any
+	Hidden        bool
+}
+
+type subscriptionsResult struct {
+	Peers, Tracks, ExceptTracks []string
+}
+
+type addedPeer struct {
+	peerResult
+	RoomID           string
+	Token            string
+	PeerWebsocketURL string
+	URL              string
+	Warning          string `etf:",omitempty"`
+}
+
+func peerTerm(p room.Peer) peerResult {
+	result := peerResult{
+		ID:            p.ID,
+		Type:          p.Type,
+		Status:        p.Status,
+		Metadata:      fishjam.JSONTerm(p.Metadata),
+		Permissions:   permissionsTerm(p.Permissions),
+		Tracks:        listOf(p.Tracks, currentTrackTerm),
+		Node:          p.Node,
+		SubscribeMode: "auto",
+		Identity:      p.Identity.Subject,
+		Attributes:    struct{}{}, // the empty map, which most peers have
+		Hidden:        p.Identity.Hidden,
+	}
+
 	if s := p.Subscriptions; s != nil {
-		mode, subscriptions = "manual", etf.Map{entry("peers", stringsTerm(s.Peers)), entry("tracks", stringsTerm(s.Tracks)), entry("except_tracks", stringsTerm(s.Except))}
+		result.SubscribeMode = "manual"
+		result.Subscriptions = &subscriptionsResult{Peers: s.Peers, Tracks: s.Tracks, ExceptTracks: s.Except}
 	}
-	return etf.Map{
-		entry("id", p.ID),
-		entry("type", atomOrNil(p.Type)),
-		entry("status", atomOrNil(p.Status)),
-		entry("metadata", fishjam.JSONTerm(p.Metadata)),
-		entry("permissions", permissionsTerm(p.Permissions)),
-		entry("tracks", listOf(p.Tracks, currentTrackTerm)),
-		entry("node", atomOrNil(p.Node)),
-		entry("subscribe_mode", mode),
-		entry("subscriptions", subscriptions),
-		entry("identity", stringOrNil(p.Identity.Subject)),
-		entry("attributes", fishjam.JSONTerm(p.Identity.Attributes.Map())),
-		entry("hidden", p.Identity.Hidden),
+	if attributes := p.Identity.Attributes; attributes != "" {
+		result.Attributes = fishjam.JSONTerm(attributes.Map())
 	}
+	return result
 }
 
-func permissionsTerm(p room.Permissions) etf.Map {
+type permissionsResult struct {
+	PublishAudio, PublishVideo, PublishScreen, Subscribe, SendMessages bool
+}
+
+func permissionsTerm(p room.Permissions) permissionsResult {
 	e := p.Effective()
-	return etf.Map{
-		entry("publish_audio", e.PublishAudio), entry("publish_video", e.PublishVideo), entry("publish_screen", e.PublishScreen),
-		entry("subscribe", e.Subscribe), entry("send_messages", e.SendMessages),
+	return permissionsResult{
+		PublishAudio: e.PublishAudio, PublishVideo: e.PublishVideo, PublishScreen: e.PublishScreen,
+		Subscribe: e.Subscribe, SendMessages: e.SendMessages,
 	}
 }
 
-func componentTerm(c room.Component) etf.Map {
-	properties := make(etf.Map, 0, len(c.Properties))
+type componentResult struct {
+	ID         string
+	Type       string `etf:",atom"`
+	Properties map[etf.Atom]etf.Term
+	Tracks     []currentTrack
+}
+
+func componentTerm(c room.Component) componentResult {
+	properties := make(map[etf.Atom]etf.Term, len(c.Properties))
 	for name, v := range c.Properties {
 		if credentials, ok := v.(map[string]any); ok && name == "registrarCredentials" { // a Fishjam node reports the password
 			credentials = maps.Clone(credentials)
 			credentials["password"], v = "********", credentials
 		}
-		properties = append(properties, entry(etf.Atom(fishjam.SnakeCase(name)), fishjam.JSONTerm(v)))
+		properties[atomOf(name)] = fishjam.JSONTerm(v)
 	}
-	return etf.Map{entry("id", c.ID), entry("type", atomOrNil(c.Type)), entry("properties", properties), entry("tracks", listOf(c.Tracks, currentTrackTerm))}
+	return componentResult{ID: c.ID, Type: c.Type, Properties: properties, Tracks: listOf(c.Tracks, currentTrackTerm)}
 }
 
-func trackTerm(t room.Track) etf.Map {
-	return etf.Map{
-		entry("id", t.ID), entry("type", atomOrNil(t.Type)), entry("metadata", fishjam.JSONTerm(t.Metadata)), entry("muted_by", atomOrNil(t.MutedBy)),
-	}
+type trackResult struct {
+	ID       string
+	Type     string `etf:",atom"`
+	Metadata any
+	MutedBy  string `etf:",atom"`
 }
 
-// currentTrackTerm has what notifications do not know.
-func currentTrackTerm(t room.Track) etf.Map {
-	return append(trackTerm(t), entry("speaking", t.Speaking))
+func trackTerm(t room.Track) trackResult {
+	return trackResult{ID: t.ID, Type: t.Type, Metadata: fishjam.JSONTerm(t.Metadata), MutedBy: t.MutedBy}
 }
 
-func stringsTerm(all []string) etf.List {
-	list := make(etf.List, len(all))
-	for i, s := range all {
-		list[i] = s
-	}
-	return list
+// currentTrack has what notifications do not know.
+type currentTrack struct {
+	trackResult
+	Speaking bool
 }
+
+func currentTrackTerm(t room.Track) currentTrack { return currentTrack{trackTerm(t), t.Speaking} }

@@ -130,27 +130,28 @@ func (s *Server) createRoom(ctx context.Context, args []etf.Term) (etf.Term, err
 		return nil, err
 	}
 	created, err := s.rooms.Create(ctx, cfg)
-	return s.withRegionWarning(append(roomTerm(created.Room), entry("address", created.Address)), cfg.Region), err
-}
-
-func (s *Server) withRegionWarning(result etf.Map, region string) etf.Map {
-	if text := room.RegionWarning(s.rooms, region); text != "" {
-		return append(result, entry("warning", text))
+	if err != nil {
+		return nil, err
 	}
-	return result
+	return etf.Marshal(createdRoom{roomResult: roomTerm(created.Room), Address: created.Address, Warning: room.RegionWarning(s.rooms, cfg.Region)})
 }
 
 func (s *Server) listRooms(ctx context.Context, _ []etf.Term) (etf.Term, error) {
 	byNode, err := s.rooms.List(ctx)
-	list, listed := etf.List{}, map[room.ID]bool{}
+	if err != nil {
+		return nil, err
+	}
+
+	var list []locatedRoom
+	listed := map[room.ID]bool{}
 	for _, name := range slices.Sorted(maps.Keys(byNode)) {
 		for _, r := range byNode[name] {
 			if !listed[r.ID] { // two nodes list a room that moves meanwhile
-				list, listed[r.ID] = append(list, append(roomTerm(r), entry("node", etf.Atom(name)))), true
+				list, listed[r.ID] = append(list, locatedRoom{roomTerm(r), etf.Atom(name)}), true
 			}
 		}
 	}
-	return list, err
+	return etf.Marshal(list)
 }
 
 func (s *Server) getRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
@@ -159,7 +160,10 @@ func (s *Server) getRoom(ctx context.Context, args []etf.Term) (etf.Term, error)
 		return nil, err
 	}
 	r, owner, err := s.rooms.Get(ctx, room.ID(id))
-	return append(roomTerm(r), entry("node", etf.Atom(owner))), err
+	if err != nil {
+		return nil, err
+	}
+	return etf.Marshal(locatedRoom{roomTerm(r), etf.Atom(owner)})
 }
 
 func (s *Server) deleteRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {
@@ -195,9 +199,19 @@ func (s *Server) addPeer(ctx context.Context, args []etf.Term) (etf.Term, error)
 		return nil, err
 	}
 	a, err := s.rooms.AddPeer(ctx, room.ID(id), cfg, retry)
+	if err != nil {
+		return nil, err
+	}
+
 	socket := a.Address + socketPath(cfg)
-	peer := append(peerTerm(a.Peer), entry(keyRoomID, id), entry("token", a.Token), entry("peer_websocket_url", socket), entry("url", s.runner.Load().URLs.WebSocketURL(socket)))
-	return s.withRegionWarning(peer, cfg.Region), err
+	return etf.Marshal(addedPeer{
+		peerResult:       peerTerm(a.Peer),
+		RoomID:           id,
+		Token:            a.Token,
+		PeerWebsocketURL: socket,
+		URL:              s.runner.Load().URLs.WebSocketURL(socket),
+		Warning:          room.RegionWarning(s.rooms, cfg.Region),
+	})
 }
 
 func (s *Server) deletePeer(ctx context.Context, args []etf.Term) (etf.Term, error) {

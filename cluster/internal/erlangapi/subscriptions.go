@@ -173,7 +173,7 @@ func (s *subscriptions) publish(message func() (term etf.Term, optIn bool)) {
 	if term == nil {
 		return
 	}
-	encoded, err := etf.Encode(term)
+	encoded, err := encode(term)
 	if err != nil {
 		s.log.Error("cannot encode a notification for subscribers", "error", err)
 		for _, sub := range s.all {
@@ -190,6 +190,16 @@ func (s *subscriptions) publish(message func() (term etf.Term, optIn bool)) {
 		}
 		sub.signal()
 	}
+}
+
+// encode takes terms that contain the structs of results. The backlog keeps plain bytes, which take less
+// memory than an etf.Raw with its atoms.
+func encode(term etf.Term) ([]byte, error) {
+	raw, err := etf.Marshal(term)
+	if err != nil {
+		return nil, err
+	}
+	return etf.Encode(raw)
 }
 
 func (sub *subscription) signal() {

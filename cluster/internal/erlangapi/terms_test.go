@@ -23,7 +23,7 @@ func term(t *testing.T, text string) etf.Term {
 
 func wire(t *testing.T, x etf.Term) etf.Term {
 	t.Helper()
-	b, err := etf.Encode(x)
+	b, err := encode(x)
 	if err == nil {
 		x, _, err = etf.Decode(b)
 	}
