@@ -15,7 +15,6 @@ const atomNil = etf.Atom("nil")
 
 func entry(key etf.Atom, value etf.Term) etf.MapEntry { return etf.MapEntry{Key: key, Value: value} }
 
-
 func stringOrNil(s string) etf.Term {
 	if s == "" {
 		return atomNil
@@ -37,6 +36,30 @@ func listOf[T, R any](all []T, result func(T) R) []R {
 		list[i] = result(x)
 	}
 	return list
+}
+
+// jsonResult is fishjam.JSONTerm for etf.Marshal, without a copy of a value that needs no conversion.
+func jsonResult(v any) any {
+	if isPlain(v) {
+		return v
+	}
+	return fishjam.JSONTerm(v)
+}
+
+// isPlain is false for numbers and JSON text, which Marshal would not convert as Elixir's JSON libraries do.
+func isPlain(v any) bool {
+	switch v := v.(type) {
+	case nil, bool, string:
+		return true
+	case map[string]any:
+		for _, value := range v {
+			if !isPlain(value) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
 }
 
 type roomResult struct {
@@ -118,7 +141,7 @@ func peerTerm(p room.Peer) peerResult {
 		ID:            p.ID,
 		Type:          p.Type,
 		Status:        p.Status,
-		Metadata:      fishjam.JSONTerm(p.Metadata),
+		Metadata:      jsonResult(p.Metadata),
 		Permissions:   permissionsTerm(p.Permissions),
 		Tracks:        listOf(p.Tracks, currentTrackTerm),
 		Node:          p.Node,
@@ -133,7 +156,7 @@ func peerTerm(p room.Peer) peerResult {
 		result.Subscriptions = &subscriptionsResult{Peers: s.Peers, Tracks: s.Tracks, ExceptTracks: s.Except}
 	}
 	if attributes := p.Identity.Attributes; attributes != "" {
-		result.Attributes = fishjam.JSONTerm(attributes.Map())
+		result.Attributes = jsonResult(attributes.Map())
 	}
 	return result
 }
@@ -177,7 +200,7 @@ type trackResult struct {
 }
 
 func trackTerm(t room.Track) trackResult {
-	return trackResult{ID: t.ID, Type: t.Type, Metadata: fishjam.JSONTerm(t.Metadata), MutedBy: t.MutedBy}
+	return trackResult{ID: t.ID, Type: t.Type, Metadata: jsonResult(t.Metadata), MutedBy: t.MutedBy}
 }
 
 // currentTrack has what notifications do not know.

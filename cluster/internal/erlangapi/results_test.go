@@ -24,7 +24,7 @@ func richRoom() room.Room {
 			Subscriptions: &room.Subscriptions{Peers: []string{"q"}, Except: []string{"u"}},
 		}, {
 			ID: "q", Type: "agent", Status: room.Disconnected,
-			Metadata: map[string]any{"name": "Bo", "list": []any{nil, true}, "empty": map[string]any{}},
+			Metadata: map[string]any{"name": "Bo", "none": nil, "on": true, "empty": map[string]any{}},
 		}},
 		Components: []room.Component{{ID: "c", Type: "hls", Properties: map[string]any{"lowLatency": true, "targetWindowDuration": nil}, Tracks: []room.Track{{ID: "v"}}}},
 	}
@@ -42,7 +42,7 @@ func TestRoomTerm(t *testing.T) {
 				subscribe_mode => manual, subscriptions => #{peers => [<<"q">>], tracks => [], except_tracks => [<<"u">>]},
 				tracks => [#{id => <<"t">>, type => audio, metadata => #{<<"a">> => [2.0, 36893488147419103232]}, muted_by => server, speaking => true}]},
 			#{id => <<"q">>, type => agent, status => disconnected, node => nil, identity => nil, attributes => #{}, hidden => false,
-				metadata => #{<<"name">> => <<"Bo">>, <<"list">> => [nil, true], <<"empty">> => #{}},
+				metadata => #{<<"name">> => <<"Bo">>, <<"none">> => nil, <<"on">> => true, <<"empty">> => #{}},
 				permissions => #{publish_audio => true, publish_video => true, publish_screen => true, subscribe => true, send_messages => false},
 				subscribe_mode => auto, subscriptions => nil, tracks => []}],
 		components => [#{id => <<"c">>, type => hls, properties => #{low_latency => true, target_window_duration => nil},
@@ -50,5 +50,22 @@ func TestRoomTerm(t *testing.T) {
 
 	if got := wire(t, locatedRoom{roomTerm(richRoom()), "f@h"}); !etf.Equal(got, want) {
 		t.Error(etf.String(got))
+	}
+}
+
+func TestKeysOfNewRoomsAndPeers(t *testing.T) {
+	for _, c := range []struct {
+		base, result any
+		added        string
+	}{
+		{roomResult{}, createdRoom{Address: "a"}, `#{address => <<"a">>}`},
+		{roomResult{}, createdRoom{Address: "a", Warning: "w"}, `#{address => <<"a">>, warning => <<"w">>}`},
+		{peerResult{}, addedPeer{}, `#{room_id => <<>>, token => <<>>, peer_websocket_url => <<>>, url => <<>>}`},
+		{peerResult{}, addedPeer{Warning: "w"}, `#{room_id => <<>>, token => <<>>, peer_websocket_url => <<>>, url => <<>>, warning => <<"w">>}`},
+	} {
+		want := append(wire(t, c.base).(etf.Map), term(t, c.added).(etf.Map)...)
+		if got := wire(t, c.result); !etf.Equal(got, want) {
+			t.Errorf("%s, want %s", etf.String(got), etf.String(want))
+		}
 	}
 }
