@@ -2,6 +2,7 @@ package beam
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 
@@ -28,7 +29,8 @@ func (n Node) HandleQuick(module, function string, arity int, fn func(ctx contex
 //	func(ctx context.Context, sku string, count int) (Item, error)
 //
 // The arity is the number of its parameters after ctx, which get their values as from etf.ToGo. If one
-// does not fit, the caller gets the error {:badarg, text}. HandleFunc fails if fn has another form.
+// does not fit, the caller gets the error {:badarg, text}. The result is returned as it is, and an error of
+// Reason as {:error, reason}. Any other error is raised, see node.Function. HandleFunc fails if fn has another form.
 func (n *Node) HandleFunc(module, function string, fn any) error {
 	f := reflect.ValueOf(fn)
 	if f.Kind() != reflect.Func || f.IsNil() || !isServable(f.Type()) {
@@ -60,6 +62,9 @@ func callTyped(ctx context.Context, f reflect.Value, args []etf.Term) (any, erro
 
 	out := f.Call(in)
 	err, _ := out[1].Interface().(error)
+	if known, ok := errors.AsType[*ReplyError](err); ok {
+		return errorReply(known), nil
+	}
 	return out[0].Interface(), err
 }
 

@@ -73,6 +73,8 @@ func (s *shop) callsDuringShutdown(t *testing.T) {
 			ping = fn to -> try do GenServer.call(to, :ping, 20_000) catch :exit, {reason, _} -> reason end end
 			by_name = Stream.repeatedly(fn -> ping.(name) end) |> Enum.find(&(&1 != :pong))
 			by_pid = ping.(pid)
+			{[], [_]} = GenServer.multi_call([:draining@localhost], Jobs, :ping)
+			{[], [_]} = GenServer.multi_call([:draining@localhost], Jobs, :ping, 60_000)
 			send({Refusals, :go@localhost}, :seen)
 			{by_name, by_pid, :gen_server.receive_response(job, :infinity)}`)
 	})

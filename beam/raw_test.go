@@ -25,6 +25,9 @@ func TestHandleFunc(t *testing.T) {
 		if factor == 0 {
 			return nil, node.Throw(etf.Atom("zero"))
 		}
+		if factor < 0 {
+			return nil, Reason("negative")
+		}
 		lines[0].Count *= factor
 		return lines, nil
 	}))
@@ -34,6 +37,10 @@ func TestHandleFunc(t *testing.T) {
 		err := caller.Apply(t.Context(), n.Name(), "Shop", "scale", &got, []line{{"a", 2}}, 3)
 		if err != nil || !reflect.DeepEqual(got, []line{{"a", 6}}) {
 			t.Errorf("from %s: %v, %v", caller.Name(), got, err)
+		}
+
+		if err := caller.CallFunction(t.Context(), n.Name(), "Shop", "scale", nil, got, -1); !errors.Is(err, Reason("negative")) {
+			t.Errorf("from %s: %v", caller.Name(), err)
 		}
 
 		for want, args := range map[string][]any{

@@ -128,9 +128,16 @@ func (m *Mailbox) refuse(item any) *refusedCall {
 
 // exitCall does nothing without a link, because the caller knows of that.
 func (m *Mailbox) exitCall(call *refusedCall) {
-	if l, err := m.node.present(call.From.Node); err == nil {
-		l.exitCall(call.Tag, call.reason)
+	l, err := m.node.present(call.From.Node)
+	if err != nil {
+		return
 	}
+
+	tag := call.Tag
+	if _, isMultiCall := tag.(etf.Tuple); isMultiCall { // of OTP 25, whose tag does not name its monitor
+		tag = m.newestMonitorBy(call.From)
+	}
+	l.exitCall(tag, call.reason)
 }
 
 // push reuses the room of signals that were taken, before it lets the queue grow.

@@ -13,6 +13,7 @@ type watcher struct {
 	link  *link
 	by    etf.Pid
 	named etf.Term // the pid or the name that the monitor named, echoed in DOWN
+	order uint64   // grows with each watcher of the process
 }
 
 // monitor is one of our processes watching another.
@@ -157,9 +158,25 @@ func (n *Node) addWatcher(p *Process, ref etf.Ref, w watcher) (refused etf.Atom)
 	if p.watchers == nil {
 		p.watchers = map[etf.Ref]watcher{}
 	}
+	p.watched++
+	w.order = p.watched
 	p.watchers[ref] = w
 	w.link.watched[ref] = p
 	return ""
+}
+
+// newestMonitorBy is the reference of the last monitor of p that a process has made, or the zero Ref.
+func (p *Process) newestMonitorBy(pid etf.Pid) etf.Ref {
+	p.node.relations.Lock()
+	defer p.node.relations.Unlock()
+
+	var newest etf.Ref
+	for ref, w := range p.watchers {
+		if w.by == pid && w.order > p.watchers[newest].order {
+			newest = ref
+		}
+	}
+	return newest
 }
 
 // atMonitorLimit says whether another node has as many monitors and links here as it may:

@@ -203,6 +203,7 @@ func TestTermsThatDoNotFit(t *testing.T) {
 		to   any
 	}{
 		{1 << 44, new(time.Duration)}, {-1 << 44, new(time.Duration)}, {OK, new(fmt.Stringer)}, {1, new(nameless)},
+		{Cons(1, 2), new([2]int)},
 	} {
 		if err := ToGo(received(t, c.term), c.to); !errors.Is(err, ErrType) {
 			t.Errorf("%v into %T: %v", c.term, c.to, err)

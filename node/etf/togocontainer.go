@@ -53,6 +53,10 @@ func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 		v.SetLen(n)
 		v.SetCap(n)
 	case v.Len() != n:
+		u.reset(at)
+		if _, isImproper := u.peek().(ImproperList); isImproper {
+			return mismatch(u.peek(), v)
+		}
 		return wrongCount(n, v.Len())
 	}
 

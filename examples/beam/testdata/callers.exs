@@ -1,9 +1,9 @@
-# The load of TestDeploymentsLoseNoCall. Half of the callers wait for jobs, and half make cheap calls.
+# The load of TestDeploymentsLoseNoCall. Callers wait for jobs, make cheap calls, or fill the connection with large requests.
 
 defmodule Callers do
   def start(count) do
     :ets.new(Callers, [:named_table, :public])
-    Process.put(:callers, for(i <- 1..count, do: Task.async(fn -> loop(rem(i, 2), i * 1_000_000, []) end)))
+    Process.put(:callers, for(i <- 1..count, do: Task.async(fn -> loop(min(rem(i, 4), 2), i * 1_000_000, []) end)))
     :started
   end
 
@@ -29,12 +29,17 @@ defmodule Callers do
     end
   end
 
+  defp request(0, id), do: {:render, id}
+  defp request(1, _), do: :where
+  defp request(2, _), do: {:unknown, :binary.copy("0123456789", 100_000)}
+
   defp call(kind, id) do
     report = "report #{id}"
 
-    case {kind, apply(Shop.Reports, :call, [if(kind == 0, do: {:render, id}, else: :where)])} do
+    case {kind, apply(Shop.Reports, :call, [request(kind, id)])} do
       {0, {:ok, ^report}} -> []
       {1, {:ok, node}} -> :ets.insert(Callers, {node}) && []
+      {2, {:error, {:bad_request, _}}} -> []
       wrong -> [wrong]
     end
   catch

@@ -32,7 +32,8 @@ defmodule Shop.Reports do
   def call(request) do
     GenServer.call({:global, __MODULE__}, request)
   catch
-    :exit, {:shutdown, _} -> GenServer.call({:global, __MODULE__}, request)
+    :exit, {reason, _} when reason in [:shutdown, :noproc] ->
+      GenServer.call({:global, __MODULE__}, request)
   end
 end
 
