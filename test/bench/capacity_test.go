@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/fjord-media/fjord/internal/cli/loadtest"
 )
 
@@ -215,9 +217,17 @@ func pinClients(t *testing.T) {
 	if runtime.NumCPU() < 2 {
 		t.Fatal("it takes two CPUs")
 	}
+	var all unix.CPUSet
+	if err := unix.SchedGetaffinity(0, &all); err != nil {
+		t.Fatal(err)
+	}
+
 	pinTo(t, os.Getpid(), only(runtime.NumCPU()-1))
 	procs := runtime.GOMAXPROCS(1) // as if started there
-	t.Cleanup(func() { runtime.GOMAXPROCS(procs) })
+	t.Cleanup(func() {
+		runtime.GOMAXPROCS(procs)
+		pinTo(t, os.Getpid(), all) // a later benchmark's child process would see one CPU
+	})
 }
 
 func numberFromEnv(t *testing.T, name string, otherwise float64) float64 {

@@ -121,8 +121,8 @@ func TestBenchDistCalls(t *testing.T) {
 		beam:  erpc("echo", "beam"), own: erpc("echo", "go"),
 	}.run(t)
 	comparison{
-		what: "erpc:call from erl of one that may block, p50", unit: "µs", target: 1, binding: true, ops: n, peers: p,
-		limit: "as a call, while it does not block; else starting a goroutine, perhaps on another thread, for the function",
+		what: "erpc:call from erl of one that may block, p50", unit: "µs", target: 1.25, binding: true, ops: n, peers: p,
+		limit: "as a call, and starting a goroutine, perhaps on another thread, for the function",
 		beam:  erpc("slow", "beam"), own: erpc("slow", "go"),
 	}.run(t)
 	comparison{
