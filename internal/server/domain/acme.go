@@ -161,9 +161,8 @@ func problemType(err error) string {
 
 // failedValidation reports whether the CA tried a challenge and did not get its response.
 func failedValidation(err error) bool {
-	p, _ := errors.AsType[acme.Problem](err)
-	_, validating := p.Resource.(acme.Authorization)
-	return validating && p.Type != acme.ProblemTypeCAA && p.Type != acme.ProblemTypeServerInternal
+	kind := problemType(err)
+	return countsAsFailure(err) && kind != acme.ProblemTypeCAA && kind != acme.ProblemTypeServerInternal
 }
 
 // notOffered reports whether the CA lacks the order's type of challenge. acmez has only a text for that.

@@ -25,6 +25,8 @@ type fault struct {
 	cause, fix string
 	free       bool          // it counts against no rate limit of the CA
 	inDNS      bool          // other DNS records may fix it
+	limited    bool          // it is a rate limit
+	paused     bool          // that limit does not end by itself
 	atLeast    time.Duration // until the retry
 	exactly    time.Duration // replaces the backoff
 }
@@ -33,7 +35,7 @@ type fault struct {
 func diagnose(cfg config.Config, err error, v view) *fault {
 	if later, ok := errors.AsType[retryAfterError](err); ok {
 		f := diagnose(cfg, later.error, v)
-		f.exactly = min(later.wait, 7*24*time.Hour) // Let's Encrypt's longest limit
+		f.atLeast = min(later.wait, 7*24*time.Hour) // Let's Encrypt's longest limit
 		return f
 	}
 	var (
@@ -68,7 +70,12 @@ func diagnose(cfg config.Config, err error, v view) *fault {
 // refusal explains a problem document of the CA (RFC 8555 §6.7).
 func refusal(cfg config.Config, p acme.Problem, v view) *fault {
 	kind := strings.TrimPrefix(p.Type, acme.ProblemTypeNamespace)
-	said := fmt.Sprintf("%.500q (%.50s).", p.Detail, kind)
+	length := 500
+	if isPause(p) {
+		length = 2000 // the link has a token with the name in it
+	}
+
+	said := fmt.Sprintf("%.*q (%.50s).", length, p.Detail, kind)
 	if failedValidation(p) {
 		f := validationFault(cfg, p, v)
 		f.cause += " The CA reports " + said
@@ -78,7 +85,7 @@ func refusal(cfg config.Config, p acme.Problem, v view) *fault {
 	f := &fault{cause: "The CA refuses: " + said, fix: "Follow the CA's message, or set FJ_ACME_DIRECTORY to another CA."}
 	switch p.Type {
 	case acme.ProblemTypeRateLimited:
-		f.fix, f.atLeast = fmt.Sprintf("Wait for the rate limit to end, and keep %s across restarts.", cfg.ACME.StoragePath), longestRetry
+		f.fix, f.limited, f.paused, f.atLeast = limitFix(cfg, p), true, isPause(p), longestRetry
 	case acme.ProblemTypeCAA:
 		f.fix = "Allow this CA in the CAA records of the domain and its parents."
 	case acme.ProblemTypeRejectedIdentifier, acme.ProblemTypeUnsupportedIdentifier:
@@ -96,19 +103,52 @@ func refusal(cfg config.Config, p acme.Problem, v view) *fault {
 	return f
 }
 
+const unpauseFix = "Then open the link in the CA's message."
+
+// limitFix is the fix of a rate limit whose cause this run has not seen.
+func limitFix(cfg config.Config, p acme.Problem) string {
+	if !followsFailures(p) {
+		return fmt.Sprintf("Wait for the rate limit to end, and keep %s across restarts.", cfg.ACME.StoragePath)
+	}
+
+	fix := fmt.Sprintf("Earlier validations have failed, so make sure that %s leads to this machine. %s", cfg.Domain, openPortFix(cfg))
+	if isPause(p) {
+		fix += " " + unpauseFix
+	}
+	return fix
+}
+
+// behind keeps the fault that has led to a rate limit in the message, because waiting does not fix it.
+func (limit *fault) behind(cause *fault) *fault {
+	f := *limit
+	f.cause, f.fix, f.inDNS = cause.cause+" "+limit.cause, cause.fix, cause.inDNS
+	if limit.paused {
+		f.fix += " " + unpauseFix
+	}
+	return &f
+}
+
+func openPortFix(cfg config.Config) string {
+	switch {
+	case cfg.IP.IsLoopback():
+		return fmt.Sprintf("Unset FJ_IP: Fjord listens on %s only.", cfg.IP)
+	case cfg.Port != 443:
+		return fmt.Sprintf("CAs validate on ports 443 and 80 only: forward TCP port 443 to FJ_PORT (%d), or open port 80 for FJ_REDIRECT_PORT. "+
+			"If a web server such as nginx has those ports, set FJ_HTTPS=proxy instead.", cfg.Port)
+	}
+	return "Open TCP port 443 to the whole Internet in every firewall, including your provider's."
+}
+
+// couldNotConnect also knows the failures that lack the type that RFC 8555 has for them. Let's Encrypt
+// calls it malformed if a server has only IPv6.
+func couldNotConnect(p acme.Problem) bool {
+	return p.Type == acme.ProblemTypeConnection || strings.HasPrefix(p.Detail, "Failed to connect") || strings.Contains(p.Detail, "Unable to contact")
+}
+
 // validationFault explains why the CA did not reach this process under the name.
 func validationFault(cfg config.Config, p acme.Problem, v view) *fault {
 	name, foreign := cfg.Domain, v.foreign()
-	// Not every CA gives a failed connection the type that RFC 8555 has for it.
-	connected := p.Type != acme.ProblemTypeConnection && !strings.HasPrefix(p.Detail, "Failed to connect")
-	open := "Open TCP port 443 to the whole Internet in every firewall, including your provider's."
-	if cfg.Port != 443 {
-		open = fmt.Sprintf("CAs validate on ports 443 and 80 only: forward TCP port 443 to FJ_PORT (%d), or open port 80 for FJ_REDIRECT_PORT. "+
-			"If a web server such as nginx has those ports, set FJ_HTTPS=proxy instead.", cfg.Port)
-	}
-	if cfg.IP.IsLoopback() {
-		open = fmt.Sprintf("Unset FJ_IP: Fjord listens on %s only.", cfg.IP)
-	}
+	connected, open := !couldNotConnect(p), openPortFix(cfg)
 	switch {
 	case isAddress(name):
 		return addressFault(name, connected, v, open)

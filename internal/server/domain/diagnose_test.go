@@ -31,6 +31,10 @@ func TestDiagnose(t *testing.T) {
 		{err: closedPort, records: "192.0.2.1", own: "192.0.2.1", flag: "--port=8443", want: "forward TCP port 443 to FJ_PORT (8443)"},
 		{err: closedPort, records: "192.0.2.1", own: "192.0.2.1", flag: "--ip=127.0.0.1", want: "Unset FJ_IP"},
 		{err: invalid(acme.ProblemTypeUnauthorized), records: "192.0.2.9", own: "10.0.0.2", want: "Another server responds"},
+		{
+			err:     acme.Problem{Type: acme.ProblemTypeMalformed, Detail: `Unable to contact "call.example.com" at "2001:db8::1"`, Resource: acme.Authorization{}},
+			records: "2001:db8::1", own: "2001:db8::1", want: "Port 443 is closed: ",
+		},
 		{err: invalid(acme.ProblemTypeDNS), own: "192.0.2.1", want: "public address, 192.0.2.1."},
 		{err: invalid(acme.ProblemTypeDNS), records: "10.0.0.2", own: "10.0.0.2", want: "the CA finds no usable DNS record"},
 		{err: invalid(acme.ProblemTypeCAA), records: "192.0.2.1", own: "192.0.2.1", want: `The CA refuses: "why" (caa). Allow this CA`},

@@ -1,6 +1,7 @@
 package domain
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -41,46 +42,63 @@ func (m *Manager) attempt(ctx context.Context, s *schedule) {
 		return
 	}
 	serving := m.group.serving()
-	f := m.obtain(ctx, s)
+	f, failures := m.obtain(ctx, s)
 	if f == nil || ctx.Err() != nil {
 		return
 	}
 	s.serving = len(serving)
 	if m.fail(f, s); !f.free { // another node may have a working disk or route
-		shared := &sharedFailure{ID: rand.Text(), Cause: f.cause, Fix: f.fix, InDNS: f.inDNS, Backoff: s.backoff, Validations: s.validations, Serving: serving}
+		shared := &sharedFailure{ID: rand.Text(), Cause: f.cause, Fix: f.fix, InDNS: f.inDNS, Backoff: s.backoff, Validations: s.validations, Counted: failures, Limited: f.limited, Serving: serving}
 		m.group.update(func(own *status) { own.Failure = shared })
 	}
 }
 
-// obtain orders a certificate, puts it to use and stores it.
-func (m *Manager) obtain(ctx context.Context, s *schedule) *fault {
+// obtain orders a certificate, puts it to use and stores it. It also returns the failures that the CA has counted.
+func (m *Manager) obtain(ctx context.Context, s *schedule) (f *fault, failures int) {
 	m.log.Info(fmt.Sprintf("Requesting a certificate for %s from %s", m.cfg.Domain, m.cfg.ACME.Directory))
 	request, key, err := newRequest(m.cfg.Domain)
 	if err != nil {
-		return otherFault(err)
+		return otherFault(err), 0
 	}
 	o := order{request: request, solver: m.challenges, accounts: m.accounts}
 	if c := m.certificate(); c != nil {
 		o.replaces = c.Leaf
 	}
+
 	v := m.addresses.observe(ctx)
 	incomplete := m.lacksServers(v)
-	chain, challenge, err := m.validate(ctx, o, m.challengeTypes(s))
-	if failedValidation(err) {
-		s.validations++
-		if isAddress(m.cfg.Domain) && s.validations >= hourlyValidations && m.Ready() != nil {
-			f := diagnose(m.cfg, err, v)
-			f.atLeast = dailyRetry
-			return f
-		}
-		if incomplete && problemType(err) != acme.ProblemTypeDNS {
+	result := m.validate(ctx, o, m.challengeTypes(s))
+	if result.err == nil {
+		return m.adopt(result, key, v, incomplete, s), 0
+	}
+
+	explain := func(err error) *fault {
+		if failedValidation(err) && incomplete && problemType(err) != acme.ProblemTypeDNS {
 			return missingServerFault(m.cfg, err, m.withGroup(v), o.replaces == nil)
 		}
-	}
-	if err != nil {
 		return diagnose(m.cfg, err, m.withGroup(v))
 	}
-	file := slices.Concat(key, chain)
+	if result.firstFailure != nil {
+		s.validations++
+		s.cause = explain(result.firstFailure)
+	}
+
+	// If another limit follows a failed validation, the second challenge may be the one that works here.
+	f = explain(result.err)
+	causedByRetries := followsFailures(result.err) || result.firstFailure == nil
+	if f.limited && causedByRetries && s.cause != nil {
+		f = f.behind(s.cause)
+	}
+	if result.failures > 0 {
+		s.failed.add(result.failures)
+		f.free, f.atLeast = false, max(f.atLeast, s.failed.wait(len(m.challengeTypes(s)), o.replaces))
+	}
+	return f, result.failures
+}
+
+// adopt puts an issued certificate to use, and stores it. incomplete says that a DNS record may have had no server.
+func (m *Manager) adopt(issued validation, key []byte, v view, incomplete bool, s *schedule) *fault {
+	file := slices.Concat(key, issued.chain)
 	pair, err := parse(file, m.cfg.Domain)
 	if err != nil {
 		f := otherFault(fmt.Errorf("the CA's certificate is unusable: %w", err))
@@ -90,7 +108,7 @@ func (m *Manager) obtain(ctx context.Context, s *schedule) *fault {
 	// With a record that may have no server, it is chance which challenge succeeds.
 	unknown := len(m.withGroup(v).foreign())
 	byChance := unknown > 0 && unknown < len(v.records) || incomplete && m.cfg.MediaFollowsDomain()
-	if challenge == acme.ChallengeTypeHTTP01 && m.cfg.Port == 443 && !byChance {
+	if issued.challenge == acme.ChallengeTypeHTTP01 && m.cfg.Port == 443 && !byChance {
 		m.notices.set(noticeOnlyHTTP, onlyHTTPNotice(m.cfg))
 	} else {
 		m.notices.set(noticeOnlyHTTP, nil)
@@ -123,21 +141,40 @@ func (m *Manager) challengeTypes(s *schedule) []string {
 	return []string{alpn, http}
 }
 
+// validation is the outcome of an attempt's orders.
+type validation struct {
+	chain     []byte
+	challenge string
+	err       error
+
+	failures     int   // that count against the CA's limits
+	firstFailure error // of those in which the CA did not reach this process
+}
+
 // validate places one order per type of challenge, until one succeeds. If all validations fail,
-// it returns the first error.
-func (m *Manager) validate(ctx context.Context, o order, types []string) (chain []byte, challenge string, first error) {
+// the error is the first one's.
+func (m *Manager) validate(ctx context.Context, o order, types []string) (v validation) {
 	ctx, cancel := context.WithTimeout(ctx, attemptLimit)
 	defer cancel()
 	for _, o.challenge = range types {
-		chain, err := m.ca.issue(ctx, o)
-		if !notOffered(err) && (!failedValidation(err) || problemType(err) == acme.ProblemTypeDNS) {
-			return chain, o.challenge, err
+		v.challenge = o.challenge
+		v.chain, v.err = m.ca.issue(ctx, o)
+		if countsAsFailure(v.err) {
+			v.failures++
 		}
-		if first == nil || notOffered(first) {
-			first = err
+
+		failed := failedValidation(v.err)
+		if failed && v.firstFailure == nil {
+			v.firstFailure = v.err
+		}
+		anotherMayWork := notOffered(v.err) || (failed && problemType(v.err) != acme.ProblemTypeDNS)
+		if !anotherMayWork {
+			return v
 		}
 	}
-	return nil, "", first
+
+	v.err = cmp.Or(v.firstFailure, v.err)
+	return v
 }
 
 // use serves a certificate from now on, and schedules its renewal.

@@ -31,17 +31,6 @@ func TestFallsBackToHTTPAndWarns(t *testing.T) {
 	})
 }
 
-func TestQuickRetriesStayWithinFiveValidations(t *testing.T) {
-	simulate(t, func(w *world) {
-		w.refusal = closedPort
-		_, stop := w.start()
-		w.pass(9 * time.Minute)
-		if stop(); len(w.challenges) != 5 {
-			w.t.Error(w.challenges)
-		}
-	})
-}
-
 func TestAsksAtTheIntervalOfTheCA(t *testing.T) {
 	for interval, want := range map[time.Duration]int{0: 8, time.Hour: 48, time.Second: 2880, 30 * day: 2} {
 		simulate(t, func(w *world) {
@@ -130,7 +119,7 @@ func TestRefusalsOfTheCA(t *testing.T) {
 	_, err = m.ca.issue(t.Context(), order{request: request, replaces: m.certificate().Leaf, accounts: m.accounts})
 	mu.Lock()
 	defer mu.Unlock()
-	if f := diagnose(cfg, err, view{}); f.exactly != 20*time.Second || !slices.Equal(requests, []string{"account", "replacement", "order"}) {
+	if f := diagnose(cfg, err, view{}); f.atLeast != 20*time.Second || !slices.Equal(requests, []string{"account", "replacement", "order"}) {
 		t.Errorf("%+v after %v", f, requests)
 	}
 	_, err = os.Stat(key + ".old")

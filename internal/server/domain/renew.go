@@ -8,22 +8,19 @@ import (
 )
 
 const (
-	// Let's Encrypt allows five failed validations, and one more every 12 minutes. The first
-	// attempt uses two, so the next singleRetries attempts try one challenge only.
+	// The CA allows few failed validations (see validationBurst). The first attempt uses two, so the next
+	// singleRetries attempts try one challenge only.
 	singleRetries = 3
 	firstRetry    = 15 * time.Second
 	retryFactor   = 3
 	longestRetry  = time.Hour
 	// freeRetry is the longest interval after failures that count against no rate limit.
 	freeRetry = time.Minute
+	// retriesPerLifetime gives the short-lived certificates of a private CA several attempts too.
+	retriesPerLifetime = 20
 	// earlyRetries bounds the attempts that new DNS records or nodes may trigger between two
 	// successes, because some name servers rotate their records.
 	earlyRetries = 3
-
-	// Let's Encrypt blocks an identifier after 1,152 failed validations in a row, and forgives one a day.
-	// So an address that has no valid certificate after hourlyValidations attempts is tried daily.
-	hourlyValidations = 24
-	dailyRetry        = 24 * time.Hour
 
 	attemptLimit = 3 * time.Minute
 	askLimit     = 30 * time.Second
@@ -53,6 +50,9 @@ type schedule struct {
 	early       int           // attempts that they have triggered
 	validations int           // attempts whose validation failed
 	serving     int           // other nodes that took part in the last attempt
+
+	failed failedValidations
+	cause  *fault // the last one that counted against a rate limit, and so may have led to it
 }
 
 func (s *schedule) retryEarly() {
@@ -200,12 +200,15 @@ func (m *Manager) fail(f *fault, s *schedule) {
 	if f.free {
 		longest = freeRetry
 	}
-	if m.current != nil { // short-lived certificates get several attempts too
-		longest = min(longest, max(lifetime(m.current.Leaf)/20, time.Second))
+	if m.current != nil {
+		longest = min(longest, max(lifetime(m.current.Leaf)/retriesPerLifetime, time.Second))
 	}
 	s.backoff = max(min(max(s.backoff*retryFactor, firstRetry), longest), f.atLeast)
 	if f.exactly > 0 {
 		s.backoff = f.exactly
+	}
+	if !f.free && !f.limited {
+		s.cause = f
 	}
 	s.due, s.inDNS = time.Now().Add(s.backoff), f.inDNS
 	if m.fault == nil {

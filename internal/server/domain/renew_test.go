@@ -65,6 +65,7 @@ type world struct {
 	onIssue    func()
 	records    []netip.Addr
 	own        []netip.Addr
+	limits     failureLimits
 }
 
 func simulate(t *testing.T, f func(w *world)) {
@@ -92,14 +93,25 @@ func (w *world) ordered() (n int) {
 }
 
 func (w *world) issue(_ context.Context, o order) ([]byte, error) {
-	request := o.request
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.challenges = append(w.challenges, o.challenge); o.challenge == acme.ChallengeTypeTLSALPN01 {
+	if o.challenge == acme.ChallengeTypeTLSALPN01 {
 		w.orders = append(w.orders, time.Now())
-		if w.proxied {
-			return nil, closedPort
-		}
+	}
+	if err := w.limits.refusal(); err != nil {
+		return nil, err
+	}
+
+	chain, err := w.validate(o)
+	w.limits.count(err)
+	return chain, err
+}
+
+func (w *world) validate(o order) ([]byte, error) {
+	request := o.request
+	w.challenges = append(w.challenges, o.challenge)
+	if w.proxied && o.challenge == acme.ChallengeTypeTLSALPN01 {
+		return nil, closedPort
 	}
 	if w.refusal != nil {
 		return nil, w.refusal
@@ -202,7 +214,7 @@ func TestFailedRenewalShowsAMonthBeforeExpiry(t *testing.T) {
 		}
 		before := w.ordered()
 		w.set(func() { w.refusal = nil })
-		w.pass(time.Hour)
+		w.pass(day)
 		if w.expect(m, before+1, ""); m.Ready() != nil {
 			w.t.Error(m.Ready())
 		}
@@ -215,9 +227,9 @@ func TestBackoff(t *testing.T) {
 		refusal error
 		want    []time.Duration
 	}{
-		"validation":  {closedPort, []time.Duration{15 * s, 45 * s, 135 * s, 405 * s, 1215 * s, time.Hour, time.Hour}},
+		"validation":  {closedPort, []time.Duration{15 * s, 45 * s, 11 * time.Minute, 33 * time.Minute, time.Hour, time.Hour}},
 		"rate limit":  {acme.Problem{Type: acme.ProblemTypeRateLimited}, []time.Duration{time.Hour, time.Hour}},
-		"Retry-After": {retryAfterError{error: acme.Problem{Type: acme.ProblemTypeRateLimited}, wait: 20 * s}, []time.Duration{20 * s, 20 * s}},
+		"Retry-After": {retryAfterError{error: acme.Problem{Type: acme.ProblemTypeRateLimited}, wait: 20 * s}, []time.Duration{20 * s, 60 * s, 180 * s}},
 		"no network":  {unreachableCA, []time.Duration{15 * s, 45 * s, time.Minute, time.Minute}},
 	} {
 		simulate(t, func(w *world) {
@@ -239,12 +251,12 @@ func TestChangedRecordsTriggerAFewRetries(t *testing.T) {
 		w.refusal, w.records = closedPort, addrs("192.0.2.9")
 		m, _ := w.start()
 		w.pass(31 * time.Minute)
-		w.expect(m, 6, "DNS points elsewhere")
+		w.expect(m, 4, "DNS points elsewhere")
 		for i := range 10 {
 			w.set(func() { w.records = []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, byte(10 + i)})} })
 			w.pass(unsettledEvery)
 		}
-		w.expect(m, 6+earlyRetries, "DNS points elsewhere")
+		w.expect(m, 4+earlyRetries, "DNS points elsewhere")
 	})
 }
 

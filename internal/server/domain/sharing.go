@@ -41,6 +41,8 @@ type sharedFailure struct {
 	InDNS       bool          `json:"inDNS"`
 	Backoff     time.Duration `json:"backoff"`
 	Validations int           `json:"validations"`
+	Counted     int           `json:"counted,omitempty"` // failed validations of that attempt
+	Limited     bool          `json:"limited,omitempty"`
 	Serving     []nodes.Run   `json:"serving"`
 }
 
@@ -119,10 +121,11 @@ func (m *Manager) follow(ctx context.Context, s *schedule) (failed error) {
 			m.followed[other.Run.Node] = f.ID
 			if other.Certificate == versionOf(m.certificate()) && slices.Contains(f.Serving, m.group.cluster.Self()) {
 				s.validations, s.serving = f.Validations, len(f.Serving)
+				s.failed.add(f.Counted)
 				if now := time.Now(); s.renewAt.After(now) { // the CA has advised that node first
 					s.renewAt = now
 				}
-				m.fail(&fault{cause: fmt.Sprintf("On %s: %s", other.Run.Node, f.Cause), fix: f.Fix, inDNS: f.InDNS, exactly: f.Backoff}, s)
+				m.fail(&fault{cause: fmt.Sprintf("On %s: %s", other.Run.Node, f.Cause), fix: f.Fix, inDNS: f.InDNS, limited: f.Limited, exactly: f.Backoff}, s)
 			}
 		}
 	}
