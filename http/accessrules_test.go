@@ -100,7 +100,14 @@ func TestEveryTwirpMethodNeedsAGrant(t *testing.T) {
 	for _, method := range httpapi.TwirpMethodsForTest(options) {
 		service, _, _ := strings.Cut(method, "/")
 		services[service] = true
-		w := sendAs(api, signed+"."+encode(mac.Sum(nil)), http.MethodPost, "/twirp/"+method, `{"room":"r","room_name":"r"}`)
+
+		bearer := signed + "." + encode(mac.Sum(nil))
+		w := sendAs(api, bearer, http.MethodPost, "/twirp/"+method, `{"room":"r"}`)
+		for _, body := range []string{`{"room_name":"r"}`, `{}`} {
+			if w.Code == http.StatusNotImplemented { // the request has no such field
+				w = sendAs(api, bearer, http.MethodPost, "/twirp/"+method, body)
+			}
+		}
 		if w.Code != http.StatusUnauthorized || !strings.Contains(w.Body.String(), "the grant") {
 			t.Errorf("%s responds to a participant with %d %s", method, w.Code, w.Body)
 		}

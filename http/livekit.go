@@ -15,7 +15,6 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/base/logx"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
@@ -73,7 +72,7 @@ func (a *api) liveKitAPI() http.Handler {
 	all.Egress = egresses
 	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute})
 	roomservice.Mover{Rooms: all, Phones: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
-	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate, Warnings: logx.NewRepeats(a.Logger)}.Register(mux)
+	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	egresses.Register(mux)
 	a.LiveKit.Ingress.Register(mux)
 	if a.LiveKit.Agents != nil {

@@ -64,7 +64,11 @@ func (m *lkRun) observe(counts bool) (facts lkFacts, waiting bool) {
 	facts = lkFacts{}
 	var b lkBackendObservation
 	m.backend.call("observe", map[string]any{"room": m.room}, &b)
-	b.note(facts, counts)
+	participants := "participants"
+	if slices.ContainsFunc(m.observers, func(o lkObserver) bool { return o.hidden }) {
+		participants += ", of which some are hidden"
+	}
+	b.note(facts, counts, participants)
 	for _, o := range m.observers {
 		var v lkObservation
 		o.call("observe", nil, &v)
@@ -73,8 +77,7 @@ func (m *lkRun) observe(counts bool) (facts lkFacts, waiting bool) {
 			continue
 		}
 		if counts && v.Count != nil {
-			hidden := slices.ContainsFunc(m.observers, func(other lkObserver) bool { return other.hidden && other != o })
-			note(map[bool]string{false: "participants", true: "participants, of which others are hidden"}[hidden], "%d", *v.Count)
+			note(participants, "%d", *v.Count)
 		}
 		v.noteOwn(note, func(kind string) bool { return strings.HasPrefix(facts["backend: "+kind+" of "+o.name], "muted") })
 		waiting = v.noteOthers(note) || waiting || v.State != "connected" || v.lags(b, o.name)
@@ -137,10 +140,10 @@ func (v lkObservation) noteOthers(note lkNote) (waiting bool) {
 	return waiting
 }
 
-func (b lkBackendObservation) note(facts lkFacts, counts bool) {
+func (b lkBackendObservation) note(facts lkFacts, counts bool, participants string) {
 	if b.Room != nil {
 		if facts["backend: room"] = fmt.Sprintf("metadata %q", b.Room.Metadata); counts {
-			facts["backend: participants"], facts["backend: publishers"] = fmt.Sprint(b.Room.Participants), fmt.Sprint(b.Room.Publishers)
+			facts["backend: "+participants], facts["backend: publishers"] = fmt.Sprint(b.Room.Participants), fmt.Sprint(b.Room.Publishers)
 		}
 	}
 	for _, p := range b.Participants {

@@ -3,8 +3,8 @@
 package browser
 
 import (
-	"cmp"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -39,20 +39,42 @@ func TestLiveKitSchema(t *testing.T) {
 			t.Errorf("%s is missing", name)
 		}
 	}
-	// These are from protobufs/livekit_room.proto of github.com/livekit/protocol v1.56.0, which is newer than the SDKs' package.
-	for name, description := range map[string]string{
-		"livekit.RoomEgress.room_egress":        "4 type:livekit.StartEgressRequest json:roomEgress",
-		"livekit.RoomEgress.participant_egress": "5 type:livekit.ParticipantEgressConfig json:participantEgress",
-		"livekit.RoomEgress.track_egress":       "6 type:livekit.TrackEgressConfig json:trackEgress",
-	} {
-		theirs[name] = cmp.Or(theirs[name], description+" repeated:false optional:false oneof:")
-	}
 	for name, description := range ours {
 		if theirs[name] != description {
 			t.Errorf("%s is %q, want %q", name, description, theirs[name])
 		}
 	}
 	t.Logf("compared %d fields and enum values", len(ours))
+	expectClassified(t, theirs)
+}
+
+// expectClassified compares the table that says what Fjord does with each field of a request.
+func expectClassified(t *testing.T, theirs schema) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(testkit.Root(t), "http/internal/livekit/fields/table.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	classified := map[protoreflect.FullName]bool{}
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		for _, word := range words[min(2, len(words)):] {
+			name, number, _ := strings.Cut(word, "=")
+			full := protoreflect.FullName("livekit." + strings.Replace(words[0], "AudioRoute.Kind", "ParticipantInfo.Kind", 1) + "." + name)
+			classified[full], classified[full.Parent()] = true, true
+			if number != "" && !strings.HasPrefix(theirs[string(full)], number+" ") {
+				t.Errorf("%s has the number %s, want %q", full, number, theirs[string(full)])
+			}
+		}
+	}
+
+	for name := range theirs {
+		if full := protoreflect.FullName(name); classified[full.Parent()] && !classified[full] {
+			t.Errorf("table.txt does not say what Fjord does with %s", name)
+		}
+	}
 }
 
 // schema describes fields and enum values, by their full names in LiveKit's package.

@@ -10,8 +10,8 @@ import "github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 // Dialect is the name of the signaling protocol, for room.Client.
 const Dialect = "livekit"
 
-// ServerVersion is the release of LiveKit whose behavior Fjord follows. SDKs enable features by it,
-// and some fail on anything but a semantic version.
+// ServerVersion tells SDKs which features to enable, and some fail on anything but a semantic version.
+// From 1.13.7 on, livekit-client would publish VP9 and AV1 as simulcast instead of SVC.
 const ServerVersion = "1.13.5"
 
 // ServerInfo describes this server to clients and agent workers.

@@ -1,4 +1,6 @@
-// Prints every field and enum value of @livekit/protocol on a line, in the form of livekitschema_test.go.
+// Prints every field and enum value of @livekit/protocol on a line, in the form of livekitschema_test.go,
+// and then the claims of the server SDK's tokens.
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const protocol = createRequire(`${process.cwd()}/`)("@livekit/protocol");
@@ -21,3 +23,9 @@ function print(type) {
 }
 
 Object.values(protocol).filter((value) => value?.typeName).forEach(print);
+
+const grants = readFileSync("node_modules/livekit-server-sdk/src/grants.ts", "utf8");
+for (const name of ["ClaimGrants", "VideoGrant", "SIPGrant"]) {
+  const [body] = grants.match(new RegExp(`^export interface ${name} [^]*?^}`, "m"));
+  for (const [, claim] of body.matchAll(/^ {2}(\w+)\??:/gm)) console.log(`livekit.${name}.${claim} = claim`);
+}

@@ -213,6 +213,19 @@ const (
 	otherSourcesJWT = `,"canPublishSources":["camera","screen_share"]`
 )
 
+func TestOnlyATokenMakesAnAgent(t *testing.T) {
+	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
+		l.join(l.token("ana", ""))
+		l.permit(`,"agent":true,"canSubscribeMetrics":true`)
+
+		_, text := l.fetch(l.backend, "/twirp/livekit.RoomService/GetParticipant", l.token("backend", `,"roomAdmin":true`), `{"room":"r","identity":"ana"}`)
+		if !containsAll(strings.ReplaceAll(text, " ", ""), `"agent":false`, `"can_subscribe_metrics":true`) {
+			t.Error(text)
+		}
+	})
+}
+
+// UpdateParticipant cannot withdraw the grant agent.
 func TestReloadRestoresNoWithdrawnGrant(t *testing.T) {
 	inGrantsLabs(t, func(t *testing.T, l *grantsLab) {
 		token := l.token("ana", allFurther)
@@ -227,7 +240,7 @@ func TestReloadRestoresNoWithdrawnGrant(t *testing.T) {
 				if c.publishes(withdrawn) || !c.publishes(others[0]) || c.renames() {
 					t.Errorf("without %s: %v", withdrawn, c.may)
 				}
-				if may := c.may; may.GetRecorder() || may.GetAgent() || may.GetCanSubscribeMetrics() || may.GetCanManageAgentSession() {
+				if may := c.may; may.GetRecorder() || !may.GetAgent() || may.GetCanSubscribeMetrics() || may.GetCanManageAgentSession() {
 					t.Errorf("it has %v", may)
 				}
 			}

@@ -2,6 +2,7 @@ package mixed
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -9,8 +10,16 @@ import (
 // roomService calls a method about ben at every node.
 func (l *grantsLab) roomService(method, token string, want int) {
 	l.t.Helper()
+	body := `{"room":"r"}`
+	switch {
+	case strings.HasSuffix(method, "Participant"):
+		body = `{"room":"r","identity":"ben"}`
+	case strings.HasSuffix(method, "ListRooms"):
+		body = `{}`
+	}
+
 	for _, n := range l.Nodes {
-		status, text := l.fetch(n, "/twirp/livekit."+method, token, `{"room":"r","identity":"ben"}`)
+		status, text := l.fetch(n, "/twirp/livekit."+method, token, body)
 		if status != want {
 			l.t.Errorf("%s at %s: %d %s, want %d", method, n.Name, status, text, want)
 		}

@@ -37,8 +37,8 @@ func (s *Service) Handler(all *sockets.Sockets) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		claims, err := s.keys.FromRequest(r)
 		// The token of a job has the grant too, but must not give access to other rooms.
-		if err == nil && (!claims.Video.Agent || claims.Video.Room != "") {
-			err = errors.New("permissions denied: a worker's token needs the grant agent, and no room")
+		if err == nil && (!claims.Video.Agent || claims.Video.Room != "" || claims.Video.RoomJoin) {
+			err = errors.New("permissions denied: a worker's token needs the grant agent, and no room or roomJoin")
 		}
 		if err != nil {
 			s.refused(err)

@@ -23,7 +23,8 @@ type Claims struct {
 	Video       Grant             `json:"video,omitzero"`
 	SIP         SIPGrant          `json:"sip,omitzero"`
 	RoomConfig  json.RawMessage   `json:"roomConfig,omitempty"` // an lkpb.RoomConfiguration
-	SHA256      string            `json:"sha256,omitempty"`     // of a webhook's body, in base64
+	RoomPreset  string            `json:"roomPreset,omitempty"`
+	SHA256      string            `json:"sha256,omitempty"` // of a webhook's body, in base64
 	Refresh     Refresh           `json:"fjord,omitzero"`
 }
 

@@ -275,3 +275,18 @@ func TestInvalidTagIsNotReported(t *testing.T) {
 		t.Error(l.webhooks)
 	}
 }
+
+func TestStreamHasItsURLsAndDestinations(t *testing.T) {
+	const destinations = `"destinations":[{"id":"second","url":"rtmp://127.0.0.1/b/hunter2"}]`
+	for fields, want := range map[string]string{
+		destinations: `200.*"stream_results":\s*\[.*/b/.*"id":\s*"second"}\]`,
+		`"urls":["rtmp://127.0.0.1/a/hunter2"],` + destinations: `200.*"stream_results".*/a/.*/b/.*"id":\s*"second"`,
+		`"destinations":[{"url":"srt://127.0.0.1:1"}]`:          `501.*srt://`,
+	} {
+		l := newAPILab(t)
+		got := l.start(`"streamOutputs":[{`+fields+`}]`, want)
+		if strings.Contains(got+strings.Join(l.webhooks, ""), "hunter2") {
+			t.Errorf("the key is in %s, or in %q", got, l.webhooks)
+		}
+	}
+}

@@ -60,5 +60,7 @@ func hideSecrets(message proto.Message) {
 		for i, url := range m.Urls {
 			m.Urls[i] = rtmp.Shown(url)
 		}
+	case *lkpb.StreamDestination:
+		m.Url = rtmp.Shown(m.Url)
 	}
 }

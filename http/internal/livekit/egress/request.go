@@ -60,14 +60,22 @@ func (r request) ogg() bool {
 	return kind == lkpb.EncodedFileType_OGG || isDefault && !strings.HasSuffix(r.file.GetFilepath(), ".mp4") && r.GetAdvanced().GetAudioCodec() != lkpb.AudioCodec_AAC
 }
 
+// destinations has the stream's urls, which have no id, and then its destinations.
+func (r request) destinations() (list []*lkpb.StreamDestination) {
+	for _, url := range r.stream.GetUrls() {
+		list = append(list, &lkpb.StreamDestination{Url: url})
+	}
+	return append(list, r.stream.GetDestinations()...)
+}
+
 // foreignProtocol names a protocol of the stream that LiveKit has and Fjord lacks; "": there is none.
 func (r request) foreignProtocol() string {
 	if protocol := r.stream.GetProtocol(); protocol > lkpb.StreamProtocol_RTMP {
 		return protocol.String()
 	}
 
-	for _, url := range r.stream.GetUrls() {
-		scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(url)), "://")
+	for _, d := range r.destinations() {
+		scheme, _, found := strings.Cut(strings.ToLower(strings.TrimSpace(d.Url)), "://")
 		if found && slices.Contains([]string{"srt", "ws", "wss", "twitch", "mux"}, scheme) {
 			return scheme + "://"
 		}
@@ -163,8 +171,9 @@ func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (lis
 	}
 	if r.stream != nil {
 		o, urls := r.encoding(), []any{}
-		for _, url := range r.stream.Urls {
-			urls, info.StreamResults = append(urls, url), append(info.StreamResults, &lkpb.StreamInfo{Url: rtmp.Shown(url)})
+		for _, d := range r.destinations() {
+			urls = append(urls, d.Url)
+			info.StreamResults = append(info.StreamResults, &lkpb.StreamInfo{Url: rtmp.Shown(d.Url), Id: d.Id})
 		}
 		o["urls"] = urls
 		list = append(list, room.ComponentConfig{Type: room.ComponentRTMP, Options: o})

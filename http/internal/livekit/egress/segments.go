@@ -67,10 +67,6 @@ func (r request) checkSegments() error {
 	case s == nil:
 	case len(r.SegmentOutputs) > 1:
 		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs may have one entry")
-	case lkpb.SegmentedFileProtocol_name[int32(s.Protocol)] == "":
-		return twirp.Errorf(twirp.InvalidArgument, "the protocol of segment_outputs must be HLS_PROTOCOL or HLS_FMP4_PROTOCOL")
-	case lkpb.SegmentedFileSuffix_name[int32(s.FilenameSuffix)] == "":
-		return twirp.Errorf(twirp.InvalidArgument, "the filename_suffix of segment_outputs must be INDEX or TIMESTAMP")
 	case r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS:
 		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs need the audio_codec AAC")
 	}

@@ -63,13 +63,13 @@ func (s *Service) create(ctx context.Context, req *lkpb.CreateIngressRequest) (*
 func check(req *lkpb.CreateIngressRequest) error {
 	_, identity := room.ReadIdentity(req.ParticipantIdentity, nil)
 	_, profile := livekit.Profile{}.With(req.ParticipantName, req.ParticipantMetadata, nil)
-	switch input := req.InputType; {
-	case input == lkpb.IngressInput_URL_INPUT:
+	switch {
+	case req.InputType == lkpb.IngressInput_URL_INPUT:
 		return twirp.Errorf(twirp.Unimplemented, "Fjord does not support the input_type URL_INPUT")
 	case req.Enabled != nil && !*req.Enabled:
 		return twirp.Errorf(twirp.Unimplemented, "Fjord does not support enabled: false, because it has no UpdateIngress")
-	case input != lkpb.IngressInput_RTMP_INPUT && input != lkpb.IngressInput_WHIP_INPUT:
-		return twirp.Errorf(twirp.InvalidArgument, "input_type is unknown")
+	case !isDefault(req.Audio.GetSource(), lkpb.TrackSource_MICROPHONE), !isDefault(req.Video.GetSource(), lkpb.TrackSource_CAMERA):
+		return twirp.Errorf(twirp.Unimplemented, "Fjord supports only the audio.source MICROPHONE and the video.source CAMERA")
 	case req.ParticipantIdentity == "":
 		return twirp.Errorf(twirp.InvalidArgument, "participant_identity is missing")
 	case len(req.Name) > livekit.MaxName:
@@ -78,6 +78,10 @@ func check(req *lkpb.CreateIngressRequest) error {
 		return twirp.Errorf(twirp.InvalidArgument, "the participant's %v", cmp.Or(identity, profile))
 	}
 	return rooms.CheckName(req.RoomName)
+}
+
+func isDefault(source, usual lkpb.TrackSource) bool {
+	return source == lkpb.TrackSource_UNKNOWN || source == usual
 }
 
 // find also fetches the ingress's stream.

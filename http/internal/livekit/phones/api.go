@@ -11,7 +11,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -22,7 +21,6 @@ import (
 type API struct {
 	Service    *telephony.Service // nil: phone calls are off
 	AutoCreate bool
-	Warnings   *logx.Repeats
 }
 
 // Register adds the methods to a mux.
@@ -63,7 +61,6 @@ func list[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string
 func change[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) (Out, error)) {
 	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		if err = a.check(c.SIP.Admin, "sip.admin"); err == nil {
-			a.warn(in)
 			out, err = call(ctx, in)
 		}
 		return out, translate(err)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -30,8 +29,6 @@ func TestMethods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log strings.Builder
-	warnings := logx.NewRepeats(slog.New(slog.NewTextHandler(&log, nil)))
 	id := "" // of the latest record
 	for _, c := range []struct {
 		service                    *telephony.Service
@@ -52,7 +49,7 @@ func TestMethods(t *testing.T) {
 		{on, admin, "DeleteSIPTrunk", `{"sip_trunk_id":"$ID"}`, `200`},
 		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":1,"media_encryption":2}}`, `400.*tls`},
 		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{}},"media_encryption":2}}`, `501.*media_encryption`},
-		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":9}}`, `400`},
+		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":9}}`, `501`},
 		{on, admin, "CreateSIPOutboundTrunk", `{"trunk":{"address":"a.example","numbers":["1"],"transport":3}}`, `200.*SIP_TRANSPORT_TLS`},
 		{on, admin, "UpdateSIPInboundTrunk", `{"sip_trunk_id":"$ID","replace":{"numbers":["2"]}}`, `404`},
 		{on, admin, "CreateSIPInboundTrunk", `{"trunk":{"numbers":["1"]}}`, `200`},
@@ -69,7 +66,9 @@ func TestMethods(t *testing.T) {
 		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{"pin":"1"}}}}`, `200`},
 		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_individual":{"pin":"2"}},"room_config":{"agents":[{"deployment":"eu"}]}}`, `200`},
 		{on, admin, "ListSIPDispatchRule", `{}`, `200.*"deployment":"eu"`},
-		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"a","pin":"3"}},"attributes":{"a":"1","b":"2"},"room_preset":"p"}`, `200`},
+		{on, admin, "CreateSIPDispatchRule", `{"rule":{"dispatch_rule_direct":{"room_name":"a","pin":"3"}},"attributes":{"a":"1","b":"2"}}`, `200`},
+		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{}},"agentSplit":{"targets":[{"weight":1}]}}}`, `501.*dispatch_rule.agent_split`},
+		{on, admin, "CreateSIPDispatchRule", `{"dispatch_rule":{"rule":{"dispatch_rule_individual":{}},"media_encryption":1}}`, `501.*media_encryption`},
 		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","update":{"name":"n","attributes":{"a":"","c":"3"}}}`, `200.*$ID.*"pin":"3".*"name":"n".*"attributes":{"b":"2","c":"3"}`},
 		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","replace":{"rule":{"dispatch_rule_direct":{"room_name":"b","pin":"3"}}}}`, `200.*$ID.*"room_name":"b".*"name":""`},
 		{on, admin, "UpdateSIPDispatchRule", `{"sip_dispatch_rule_id":"$ID","update":{"rule":{"dispatch_rule_direct":{"room_name":"b","pin":"1"}}}}`, `400.*thesametrunk`},
@@ -92,7 +91,7 @@ func TestMethods(t *testing.T) {
 			err = json.Unmarshal([]byte(c.claims), &claims)
 			return claims, err
 		}, slog.Default())
-		API{Service: c.service, Warnings: warnings}.Register(mux)
+		API{Service: c.service}.Register(mux)
 		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/livekit.SIP/"+c.method, strings.NewReader(strings.ReplaceAll(c.body, "$ID", id)))
 		request.Header.Set("Content-Type", "application/json")
 		response := httptest.NewRecorder()
@@ -104,8 +103,5 @@ func TestMethods(t *testing.T) {
 		if found := regexp.MustCompile(`(ST|SDR)_\w+`).FindString(got); found != "" {
 			id = found
 		}
-	}
-	if text := log.String(); !strings.Contains(text, "fields=room_preset") || !strings.Contains(text, "fields=trunk.krisp_enabled") {
-		t.Errorf("the log lacks an ignored field: %s", text)
 	}
 }

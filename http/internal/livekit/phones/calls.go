@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/types/known/emptypb"
-
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
@@ -26,7 +24,6 @@ func (a API) dial(ctx context.Context, c auth.Claims, r *lkpb.CreateSIPParticipa
 	if err := a.check(c.SIP.Call, "sip.call"); err != nil {
 		return nil, err
 	}
-	a.warn(r)
 	ringing := r.RingingTimeout.AsDuration()
 	if r.WaitUntilAnswered {
 		ringing = min(ringing, telephony.MaxRinging)
@@ -75,11 +72,10 @@ func failure(what string, status int, detail string) error {
 	return err
 }
 
-func (a API) transfer(ctx context.Context, c auth.Claims, r *lkpb.TransferSIPParticipantRequest) (*emptypb.Empty, error) {
+func (a API) transfer(ctx context.Context, c auth.Claims, r *lkpb.TransferSIPParticipantRequest) (*lkpb.TransferSIPParticipantResponse, error) {
 	if err := a.check(c.SIP.Call && c.Video.RoomAdmin && c.Video.Room == r.RoomName, "sip.call, and roomAdmin for the room"); err != nil {
 		return nil, err
 	}
-	a.warn(r)
 	call, err := a.Service.Do(ctx, telephony.Command{
 		Room: rooms.ID(r.RoomName), Identity: r.ParticipantIdentity,
 		Transfer: &telephony.Referral{To: r.TransferTo, Headers: r.Headers, RingingSeconds: r.RingingTimeout.AsDuration().Seconds()},
@@ -95,5 +91,7 @@ func (a API) transfer(ctx context.Context, c auth.Claims, r *lkpb.TransferSIPPar
 	if err == nil && call.Transfer.State == telephony.TransferFailed {
 		err = failure("the transfer has failed", call.Transfer.SIPStatus, call.Transfer.Detail)
 	}
-	return &emptypb.Empty{}, translate(err)
+
+	done := &lkpb.TransferSIPParticipantResponse{Status: lkpb.SIPTransferStatus_STS_TRANSFER_SUCCESSFUL, Reason: lkpb.SIPTransferReason_STR_COMPLETED}
+	return done, translate(err)
 }

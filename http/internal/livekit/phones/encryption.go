@@ -37,10 +37,10 @@ func updateEncryption(e *sip.Encryption, given *lkpb.SIPMediaEncryption, u media
 	}
 }
 
-// checkRuleEncryption refuses a rule that requires SRTP. A call is answered before its PIN chooses a rule.
+// checkRuleEncryption refuses a rule that allows or requires SRTP. A call is answered before its PIN chooses a rule.
 func checkRuleEncryption(m mediaSettings) error {
-	if encryptionOf(m) == sip.RequireEncryption {
-		return twirp.Errorf(twirp.Unimplemented, "a dispatch rule cannot require encryption: set media_encryption on its trunk")
+	if encryptionOf(m) != sip.Plain {
+		return twirp.Errorf(twirp.Unimplemented, "a dispatch rule cannot allow or require encryption: set media_encryption on its trunk")
 	}
 	return nil
 }

@@ -1,12 +1,10 @@
 package phones
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
-	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
@@ -18,7 +16,7 @@ func TestRequiredEncryptionIsNeverDropped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := API{Service: service, Warnings: logx.NewRepeats(slog.New(slog.DiscardHandler))}
+	api := API{Service: service}
 	refuses := func(what string, err error, want string) {
 		t.Helper()
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -47,7 +45,7 @@ func TestRequiredEncryptionIsNeverDropped(t *testing.T) {
 	_, err = api.updateRule(t.Context(), &lkpb.UpdateSIPDispatchRuleRequest{
 		SipDispatchRuleId: "SDR_a", Action: &lkpb.UpdateSIPDispatchRuleRequest_Update{Update: &lkpb.SIPDispatchRuleUpdate{MediaEncryption: &require}},
 	})
-	refuses("an update of a rule", err, "cannot require encryption")
+	refuses("an update of a rule", err, "cannot allow or require encryption")
 }
 
 func TestReplacedTrunkKeepsWhatLiveKitCannotExpress(t *testing.T) {

@@ -1,6 +1,7 @@
 package roomservice
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -43,7 +44,8 @@ func call(grant *auth.Grant, verb, method, padding string) (status int, reached 
 		keys, grant = auth.Keys{{Name: "key", Secret: "other"}}, &auth.Grant{RoomCreate: true, RoomList: true, RoomAdmin: true, Room: "a/b"}
 	}
 	token, _ := keys.Sign(auth.Claims{Video: *grant}, time.Minute)
-	request := httptest.NewRequest(verb, "/twirp/"+prefix+method, strings.NewReader(`{"room":"a/b","name":"a/b","names":["a/b"]}`+padding))
+	body := cmp.Or(map[string]string{"CreateRoom": `{"name":"a/b"}`, "ListRooms": `{"names":["a/b"]}`}[method], `{"room":"a/b"}`)
+	request := httptest.NewRequest(verb, "/twirp/"+prefix+method, strings.NewReader(body+padding))
 	request.Header.Set("Authorization", "Bearer "+token)
 	request.Header.Set("Content-Type", "application/json")
 	response := httptest.NewRecorder()
@@ -98,7 +100,19 @@ func TestHiddenParticipantStaysHidden(t *testing.T) {
 		t.Errorf("status %d, actions %s", response.Code, actions)
 	}
 	r, _ := new(fixedRoom).Get(t.Context(), "r")
-	if count := rooms.Describe(r).NumParticipants; count != 4 {
-		t.Errorf("%d participants, want three peers and the camera", count)
+	if count := rooms.Describe(r).NumParticipants; count != 3 {
+		t.Errorf("%d participants, want two visible peers and the camera", count)
+	}
+}
+
+func TestUpdateMakesNoAgent(t *testing.T) {
+	update := func(agent string) string {
+		_, actions := post(t, "UpdateParticipant", "application/json", `{"room":"r","identity":"ana","permission":{"can_publish_data":true,"agent":`+agent+`}}`)
+		grants, _, _ := strings.Cut(actions, " ")
+		return grants
+	}
+
+	if with, without := update("true"), update("false"); with != without || !strings.Contains(with, "SetGrants") {
+		t.Errorf("%s, want %s", with, without)
 	}
 }

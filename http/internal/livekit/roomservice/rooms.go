@@ -71,11 +71,8 @@ func lacks(grant string) error {
 }
 
 func (s service) createRoom(ctx context.Context, c auth.Claims, req *lkpb.CreateRoomRequest) (*lkpb.Room, error) {
-	switch {
-	case !c.Video.RoomCreate:
+	if !c.Video.RoomCreate {
 		return nil, lacks("roomCreate")
-	case req.RoomPreset != "":
-		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord does not implement room_preset")
 	}
 	if err := s.CheckEgress(req); err != nil {
 		return nil, err

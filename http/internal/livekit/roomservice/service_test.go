@@ -63,12 +63,22 @@ type example struct {
 	action         string // a part of the actions; empty: none
 }
 
-func (e example) body() string { return `{"room":"r",` + e.fields + `}` }
+func (e example) body() string {
+	if e.method == "ListRooms" || e.method == "CreateRoom" {
+		return `{` + e.fields + `}`
+	}
+	return `{"room":"r",` + e.fields + `}`
+}
 
 func examples() []example {
 	track := `"` + livekit.TrackSID("b", "t") + `"`
 	return []example{
-		{"ListRooms", `"future":1`, 503, ""},
+		{"ListRooms", `"future":0`, 503, ""},
+		{"ListRooms", `"future":1`, 501, ""},
+		{"CreateRoom", `"name":"x","room_preset":"a"`, 501, ""},
+		{"RemoveParticipant", `"identity":"b","revoke_token_ts":946684800`, 200, ""}, // the start of simulated time
+		{"RemoveParticipant", `"identity":"b","revoke_token_ts":946684740`, 501, ""},
+		{"RemoveParticipant", `"identity":"b","revoke_token_ts":946684860`, 501, ""},
 		{"ListRooms", `"names":1`, 400, ""},
 		{"ForwardParticipant", `"identity":"b"`, 501, ""},
 		{"CreateRoom", `"name":""`, 400, ""},

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
@@ -80,11 +78,9 @@ func (j *join) readClaims() error {
 }
 
 func (j *join) readRoom() error {
-	var c lkpb.RoomConfiguration
-	if text := j.claims.RoomConfig; len(text) > 0 && string(text) != "null" {
-		if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(text, &c); err != nil {
-			return fmt.Errorf("roomConfig: %w", err)
-		}
+	c, err := j.claims.RoomConfiguration()
+	if err != nil {
+		return err
 	}
 	j.room, j.create = rooms.ID(j.claims.Video.Room), &lkpb.CreateRoomRequest{
 		Name: j.claims.Video.Room, EmptyTimeout: c.EmptyTimeout, DepartureTimeout: c.DepartureTimeout, MaxParticipants: c.MaxParticipants,

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/fields"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -137,7 +138,7 @@ func HandleWithin[C any, In, Out proto.Message](m *Mux[C], name string, limit ti
 		var in In
 		in, _ = in.ProtoReflect().New().Interface().(In)
 		if err := decode(in); err != nil {
-			return nil, Errorf(Malformed, "the request cannot be decoded: %.200s", err)
+			return nil, err
 		}
 		return call(ctx, claims, in)
 	}
@@ -157,11 +158,11 @@ func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.log.Error("a request of LiveKit's server API failed", "path", r.URL.Path, "error", err)
 		}
 		kind, status = typeJSON, code.Status
-		fields := map[string]any{"code": code.Name, "msg": messageOf(err)}
+		object := map[string]any{"code": code.Name, "msg": messageOf(err)}
 		if own, ok := errors.AsType[*Error](err); ok && own.Meta != nil {
-			fields["meta"] = own.Meta
+			object["meta"] = own.Meta
 		}
-		body, _ = json.Marshal(fields) // only strings
+		body, _ = json.Marshal(object) // only strings
 	}
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
@@ -186,21 +187,31 @@ func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]by
 	if err != nil {
 		return nil, Errorf(Malformed, "cannot read the request, which may have %d bytes: %v", maxBody, err)
 	}
-	decode, encode := proto.Unmarshal, proto.Marshal
+
+	read, encode := fields.ReadProtobuf, proto.Marshal
 	if kind == typeJSON {
-		decode = func(body []byte, in proto.Message) error {
-			warnings, err := decodeJSON(body, in)
-			for _, text := range warnings {
-				w.Header().Add("Warning", "299 - "+strconv.Quote(text))
-				m.warnings.Log(slog.LevelWarn, name+" "+text, name+": "+text)
-			}
-			return err
-		}
-		encode = protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
+		read, encode = fields.ReadJSON, protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
 	}
-	out, err := method(r.Context(), claims, func(in proto.Message) error { return decode(body, in) })
+	out, err := method(r.Context(), claims, func(in proto.Message) error {
+		warnings, err := read(body, in)
+		for _, text := range warnings {
+			w.Header().Add("Warning", "299 - "+strconv.Quote(text))
+			m.warnings.Log(slog.LevelWarn, name+" "+text, name+": "+text)
+		}
+		return decodingError(err)
+	})
 	if err != nil {
 		return nil, err
 	}
 	return encode(out)
+}
+
+func decodingError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, fields.ErrUnsupported):
+		return Errorf(Unimplemented, "%v", err)
+	}
+	return Errorf(Malformed, "the request cannot be decoded: %.200s", err)
 }

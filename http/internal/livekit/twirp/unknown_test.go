@@ -2,41 +2,41 @@ package twirp
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
-func TestUnknownNamesWarn(t *testing.T) {
+func TestUnknownNamesAreNotDroppedInSilence(t *testing.T) {
 	var log strings.Builder
 	mux := New(func(*http.Request) (bool, error) { return true, nil }, slog.New(slog.NewTextHandler(&log, nil)))
 	Handle(mux, "a/B", func(_ context.Context, _ bool, in *lkpb.CreateSIPOutboundTrunkRequest) (*lkpb.CreateSIPOutboundTrunkRequest, error) {
 		return in, nil
 	})
-	for fields, names := range map[string][]string{
-		`"transport":"SIP_TRANSPORT_TLS","authPassword":"a","headers":{"X-A":"b"}`:          nil,
-		`"transport":"hunter2","media_encryption":"hunter2","headers":{"X-A":"b"}`:          {"trunk.transport", "trunk.media_encryption"},
-		`"auth_pasword":"hunter2","media":{"encrypt":"hunter2"},"transport":3,"numbers":[]`: {"trunk.auth_pasword", "trunk.media.encrypt"},
+	for fields, want := range map[string]string{
+		`"transport":"SIP_TRANSPORT_TLS","authPassword":"a","headers":{"X-A":"b"}`: `200 \[\] .*kept`,
+		`"transport":"hunter2","media_encryption":"hunter2"`:                       `501 .*trunk.media_encryption.*trunk.transport`,
+		`"auth_pasword":"hunter2","media":{"encrypt":"hunter2"}`:                   `501 .*trunk.auth_pasword.*trunk.media.encrypt`,
+		`"later":false`: `200 \[299 .*trunk.later.*kept`,
+		`"numbers":1`:   `400 .*malformed`,
 	} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/a/B", strings.NewReader(`{"trunk":{"name":"kept",`+fields+`}}`))
 		r.Header.Set("Content-Type", typeJSON)
 		w := httptest.NewRecorder()
 		mux.ServeHTTP(w, r)
-		warnings := w.Header().Values("Warning")
-		if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "kept") || len(warnings) != len(names) {
-			t.Errorf("%s: %d %s, warnings %q", fields, w.Code, w.Body, warnings)
-		}
-		for _, name := range names {
-			if !strings.Contains(strings.Join(warnings, ""), name) || !strings.Contains(log.String(), name) {
-				t.Errorf("%s is not in %q, or not in the log", name, warnings)
-			}
+
+		got := fmt.Sprint(w.Code, " ", w.Header().Values("Warning"), " ", w.Body)
+		if !regexp.MustCompile("^"+want).MatchString(got) || strings.Contains(got, "hunter2") {
+			t.Errorf("%s: %s, want %s", fields, got, want)
 		}
 	}
-	if strings.Contains(log.String(), "hunter2") {
-		t.Errorf("the log has a value: %s", &log)
+	if !strings.Contains(log.String(), "trunk.later") || strings.Contains(log.String(), "hunter2") {
+		t.Errorf("the log lacks the ignored field, or has a value: %s", &log)
 	}
 }

@@ -7,11 +7,12 @@
 package lkpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -759,7 +760,7 @@ func (x StreamInfo_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StreamInfo_Status.Descriptor instead.
 func (StreamInfo_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{36, 0}
+	return file_lkegress_proto_rawDescGZIP(), []int{37, 0}
 }
 
 type RoomCompositeEgressRequest struct {
@@ -2830,6 +2831,7 @@ type StreamOutput struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Protocol      StreamProtocol         `protobuf:"varint,1,opt,name=protocol,proto3,enum=fjord.livekit.StreamProtocol" json:"protocol,omitempty"`
 	Urls          []string               `protobuf:"bytes,2,rep,name=urls,proto3" json:"urls,omitempty"`
+	Destinations  []*StreamDestination   `protobuf:"bytes,3,rep,name=destinations,proto3" json:"destinations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2878,6 +2880,65 @@ func (x *StreamOutput) GetUrls() []string {
 	return nil
 }
 
+func (x *StreamOutput) GetDestinations() []*StreamDestination {
+	if x != nil {
+		return x.Destinations
+	}
+	return nil
+}
+
+type StreamDestination struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamDestination) Reset() {
+	*x = StreamDestination{}
+	mi := &file_lkegress_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamDestination) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamDestination) ProtoMessage() {}
+
+func (x *StreamDestination) ProtoReflect() protoreflect.Message {
+	mi := &file_lkegress_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamDestination.ProtoReflect.Descriptor instead.
+func (*StreamDestination) Descriptor() ([]byte, []int) {
+	return file_lkegress_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *StreamDestination) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *StreamDestination) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
 type ImageOutput struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	CaptureInterval uint32                 `protobuf:"varint,1,opt,name=capture_interval,json=captureInterval,proto3" json:"capture_interval,omitempty"`
@@ -2899,7 +2960,7 @@ type ImageOutput struct {
 
 func (x *ImageOutput) Reset() {
 	*x = ImageOutput{}
-	mi := &file_lkegress_proto_msgTypes[20]
+	mi := &file_lkegress_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2911,7 +2972,7 @@ func (x *ImageOutput) String() string {
 func (*ImageOutput) ProtoMessage() {}
 
 func (x *ImageOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[20]
+	mi := &file_lkegress_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2924,7 +2985,7 @@ func (x *ImageOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageOutput.ProtoReflect.Descriptor instead.
 func (*ImageOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{20}
+	return file_lkegress_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImageOutput) GetCaptureInterval() uint32 {
@@ -3060,7 +3121,7 @@ type S3Upload struct {
 
 func (x *S3Upload) Reset() {
 	*x = S3Upload{}
-	mi := &file_lkegress_proto_msgTypes[21]
+	mi := &file_lkegress_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3133,7 @@ func (x *S3Upload) String() string {
 func (*S3Upload) ProtoMessage() {}
 
 func (x *S3Upload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[21]
+	mi := &file_lkegress_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3146,7 @@ func (x *S3Upload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use S3Upload.ProtoReflect.Descriptor instead.
 func (*S3Upload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{21}
+	return file_lkegress_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *S3Upload) GetAccessKey() string {
@@ -3194,7 +3255,7 @@ type SegmentedFileOutput struct {
 
 func (x *SegmentedFileOutput) Reset() {
 	*x = SegmentedFileOutput{}
-	mi := &file_lkegress_proto_msgTypes[22]
+	mi := &file_lkegress_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3206,7 +3267,7 @@ func (x *SegmentedFileOutput) String() string {
 func (*SegmentedFileOutput) ProtoMessage() {}
 
 func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[22]
+	mi := &file_lkegress_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3219,7 +3280,7 @@ func (x *SegmentedFileOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentedFileOutput.ProtoReflect.Descriptor instead.
 func (*SegmentedFileOutput) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{22}
+	return file_lkegress_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SegmentedFileOutput) GetProtocol() SegmentedFileProtocol {
@@ -3353,7 +3414,7 @@ type GCPUpload struct {
 
 func (x *GCPUpload) Reset() {
 	*x = GCPUpload{}
-	mi := &file_lkegress_proto_msgTypes[23]
+	mi := &file_lkegress_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3426,7 @@ func (x *GCPUpload) String() string {
 func (*GCPUpload) ProtoMessage() {}
 
 func (x *GCPUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[23]
+	mi := &file_lkegress_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3439,7 @@ func (x *GCPUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GCPUpload.ProtoReflect.Descriptor instead.
 func (*GCPUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{23}
+	return file_lkegress_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GCPUpload) GetCredentials() string {
@@ -3410,7 +3471,7 @@ type AzureBlobUpload struct {
 
 func (x *AzureBlobUpload) Reset() {
 	*x = AzureBlobUpload{}
-	mi := &file_lkegress_proto_msgTypes[24]
+	mi := &file_lkegress_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3483,7 @@ func (x *AzureBlobUpload) String() string {
 func (*AzureBlobUpload) ProtoMessage() {}
 
 func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[24]
+	mi := &file_lkegress_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3496,7 @@ func (x *AzureBlobUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AzureBlobUpload.ProtoReflect.Descriptor instead.
 func (*AzureBlobUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{24}
+	return file_lkegress_proto_rawDescGZIP(), []int{25}
 }
 
 type AliOSSUpload struct {
@@ -3446,7 +3507,7 @@ type AliOSSUpload struct {
 
 func (x *AliOSSUpload) Reset() {
 	*x = AliOSSUpload{}
-	mi := &file_lkegress_proto_msgTypes[25]
+	mi := &file_lkegress_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3519,7 @@ func (x *AliOSSUpload) String() string {
 func (*AliOSSUpload) ProtoMessage() {}
 
 func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[25]
+	mi := &file_lkegress_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3532,7 @@ func (x *AliOSSUpload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AliOSSUpload.ProtoReflect.Descriptor instead.
 func (*AliOSSUpload) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{25}
+	return file_lkegress_proto_rawDescGZIP(), []int{26}
 }
 
 type ProxyConfig struct {
@@ -3482,7 +3543,7 @@ type ProxyConfig struct {
 
 func (x *ProxyConfig) Reset() {
 	*x = ProxyConfig{}
-	mi := &file_lkegress_proto_msgTypes[26]
+	mi := &file_lkegress_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3555,7 @@ func (x *ProxyConfig) String() string {
 func (*ProxyConfig) ProtoMessage() {}
 
 func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[26]
+	mi := &file_lkegress_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3568,7 @@ func (x *ProxyConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProxyConfig.ProtoReflect.Descriptor instead.
 func (*ProxyConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{26}
+	return file_lkegress_proto_rawDescGZIP(), []int{27}
 }
 
 type WebhookConfig struct {
@@ -3521,7 +3582,7 @@ type WebhookConfig struct {
 
 func (x *WebhookConfig) Reset() {
 	*x = WebhookConfig{}
-	mi := &file_lkegress_proto_msgTypes[27]
+	mi := &file_lkegress_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3533,7 +3594,7 @@ func (x *WebhookConfig) String() string {
 func (*WebhookConfig) ProtoMessage() {}
 
 func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[27]
+	mi := &file_lkegress_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3546,7 +3607,7 @@ func (x *WebhookConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookConfig.ProtoReflect.Descriptor instead.
 func (*WebhookConfig) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{27}
+	return file_lkegress_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WebhookConfig) GetUrl() string {
@@ -3580,7 +3641,7 @@ type FilterParams struct {
 
 func (x *FilterParams) Reset() {
 	*x = FilterParams{}
-	mi := &file_lkegress_proto_msgTypes[28]
+	mi := &file_lkegress_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3592,7 +3653,7 @@ func (x *FilterParams) String() string {
 func (*FilterParams) ProtoMessage() {}
 
 func (x *FilterParams) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[28]
+	mi := &file_lkegress_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3605,7 +3666,7 @@ func (x *FilterParams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterParams.ProtoReflect.Descriptor instead.
 func (*FilterParams) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{28}
+	return file_lkegress_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FilterParams) GetIncludeEvents() []string {
@@ -3631,7 +3692,7 @@ type StopEgressRequest struct {
 
 func (x *StopEgressRequest) Reset() {
 	*x = StopEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[29]
+	mi := &file_lkegress_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3643,7 +3704,7 @@ func (x *StopEgressRequest) String() string {
 func (*StopEgressRequest) ProtoMessage() {}
 
 func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[29]
+	mi := &file_lkegress_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3656,7 +3717,7 @@ func (x *StopEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopEgressRequest.ProtoReflect.Descriptor instead.
 func (*StopEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{29}
+	return file_lkegress_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StopEgressRequest) GetEgressId() string {
@@ -3677,7 +3738,7 @@ type ListEgressRequest struct {
 
 func (x *ListEgressRequest) Reset() {
 	*x = ListEgressRequest{}
-	mi := &file_lkegress_proto_msgTypes[30]
+	mi := &file_lkegress_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +3750,7 @@ func (x *ListEgressRequest) String() string {
 func (*ListEgressRequest) ProtoMessage() {}
 
 func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[30]
+	mi := &file_lkegress_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +3763,7 @@ func (x *ListEgressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressRequest.ProtoReflect.Descriptor instead.
 func (*ListEgressRequest) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{30}
+	return file_lkegress_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListEgressRequest) GetRoomName() string {
@@ -3735,7 +3796,7 @@ type ListEgressResponse struct {
 
 func (x *ListEgressResponse) Reset() {
 	*x = ListEgressResponse{}
-	mi := &file_lkegress_proto_msgTypes[31]
+	mi := &file_lkegress_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3747,7 +3808,7 @@ func (x *ListEgressResponse) String() string {
 func (*ListEgressResponse) ProtoMessage() {}
 
 func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[31]
+	mi := &file_lkegress_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3760,7 +3821,7 @@ func (x *ListEgressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEgressResponse.ProtoReflect.Descriptor instead.
 func (*ListEgressResponse) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{31}
+	return file_lkegress_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListEgressResponse) GetItems() []*EgressInfo {
@@ -3806,7 +3867,7 @@ type EgressInfo struct {
 
 func (x *EgressInfo) Reset() {
 	*x = EgressInfo{}
-	mi := &file_lkegress_proto_msgTypes[32]
+	mi := &file_lkegress_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3818,7 +3879,7 @@ func (x *EgressInfo) String() string {
 func (*EgressInfo) ProtoMessage() {}
 
 func (x *EgressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[32]
+	mi := &file_lkegress_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3831,7 +3892,7 @@ func (x *EgressInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EgressInfo.ProtoReflect.Descriptor instead.
 func (*EgressInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{32}
+	return file_lkegress_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *EgressInfo) GetEgressId() string {
@@ -4091,7 +4152,7 @@ type SegmentsInfo struct {
 
 func (x *SegmentsInfo) Reset() {
 	*x = SegmentsInfo{}
-	mi := &file_lkegress_proto_msgTypes[33]
+	mi := &file_lkegress_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4164,7 @@ func (x *SegmentsInfo) String() string {
 func (*SegmentsInfo) ProtoMessage() {}
 
 func (x *SegmentsInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[33]
+	mi := &file_lkegress_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4177,7 @@ func (x *SegmentsInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentsInfo.ProtoReflect.Descriptor instead.
 func (*SegmentsInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{33}
+	return file_lkegress_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SegmentsInfo) GetPlaylistName() string {
@@ -4196,7 +4257,7 @@ type FileInfo struct {
 
 func (x *FileInfo) Reset() {
 	*x = FileInfo{}
-	mi := &file_lkegress_proto_msgTypes[34]
+	mi := &file_lkegress_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4208,7 +4269,7 @@ func (x *FileInfo) String() string {
 func (*FileInfo) ProtoMessage() {}
 
 func (x *FileInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[34]
+	mi := &file_lkegress_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +4282,7 @@ func (x *FileInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileInfo.ProtoReflect.Descriptor instead.
 func (*FileInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{34}
+	return file_lkegress_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FileInfo) GetFilename() string {
@@ -4275,7 +4336,7 @@ type StreamInfoList struct {
 
 func (x *StreamInfoList) Reset() {
 	*x = StreamInfoList{}
-	mi := &file_lkegress_proto_msgTypes[35]
+	mi := &file_lkegress_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4287,7 +4348,7 @@ func (x *StreamInfoList) String() string {
 func (*StreamInfoList) ProtoMessage() {}
 
 func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[35]
+	mi := &file_lkegress_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4361,7 @@ func (x *StreamInfoList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfoList.ProtoReflect.Descriptor instead.
 func (*StreamInfoList) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{35}
+	return file_lkegress_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StreamInfoList) GetInfo() []*StreamInfo {
@@ -4318,13 +4379,14 @@ type StreamInfo struct {
 	Duration      int64                  `protobuf:"varint,4,opt,name=duration,proto3" json:"duration,omitempty"`
 	Status        StreamInfo_Status      `protobuf:"varint,5,opt,name=status,proto3,enum=fjord.livekit.StreamInfo_Status" json:"status,omitempty"`
 	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`
+	Id            string                 `protobuf:"bytes,9,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StreamInfo) Reset() {
 	*x = StreamInfo{}
-	mi := &file_lkegress_proto_msgTypes[36]
+	mi := &file_lkegress_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4336,7 +4398,7 @@ func (x *StreamInfo) String() string {
 func (*StreamInfo) ProtoMessage() {}
 
 func (x *StreamInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkegress_proto_msgTypes[36]
+	mi := &file_lkegress_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4349,7 +4411,7 @@ func (x *StreamInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
 func (*StreamInfo) Descriptor() ([]byte, []int) {
-	return file_lkegress_proto_rawDescGZIP(), []int{36}
+	return file_lkegress_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StreamInfo) GetUrl() string {
@@ -4390,6 +4452,13 @@ func (x *StreamInfo) GetStatus() StreamInfo_Status {
 func (x *StreamInfo) GetError() string {
 	if x != nil {
 		return x.Error
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetId() string {
+	if x != nil {
+		return x.Id
 	}
 	return ""
 }
@@ -4564,10 +4633,14 @@ const file_lkegress_proto_rawDesc = "" +
 	"\x03gcp\x18\x04 \x01(\v2\x18.fjord.livekit.GCPUploadH\x00R\x03gcp\x126\n" +
 	"\x05azure\x18\x05 \x01(\v2\x1e.fjord.livekit.AzureBlobUploadH\x00R\x05azure\x125\n" +
 	"\x06aliOSS\x18\a \x01(\v2\x1b.fjord.livekit.AliOSSUploadH\x00R\x06aliOSSB\b\n" +
-	"\x06output\"]\n" +
+	"\x06output\"\xa3\x01\n" +
 	"\fStreamOutput\x129\n" +
 	"\bprotocol\x18\x01 \x01(\x0e2\x1d.fjord.livekit.StreamProtocolR\bprotocol\x12\x12\n" +
-	"\x04urls\x18\x02 \x03(\tR\x04urls\"\xd5\x03\n" +
+	"\x04urls\x18\x02 \x03(\tR\x04urls\x12D\n" +
+	"\fdestinations\x18\x03 \x03(\v2 .fjord.livekit.StreamDestinationR\fdestinations\"5\n" +
+	"\x11StreamDestination\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\"\xd5\x03\n" +
 	"\vImageOutput\x12)\n" +
 	"\x10capture_interval\x18\x01 \x01(\rR\x0fcaptureInterval\x12\x14\n" +
 	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
@@ -4687,7 +4760,7 @@ const file_lkegress_proto_rawDesc = "" +
 	"\blocation\x18\x05 \x01(\tR\blocation\x12\x1a\n" +
 	"\bduration\x18\x06 \x01(\x03R\bduration\"?\n" +
 	"\x0eStreamInfoList\x12-\n" +
-	"\x04info\x18\x01 \x03(\v2\x19.fjord.livekit.StreamInfoR\x04info\"\xf4\x01\n" +
+	"\x04info\x18\x01 \x03(\v2\x19.fjord.livekit.StreamInfoR\x04info\"\x84\x02\n" +
 	"\n" +
 	"StreamInfo\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
@@ -4696,7 +4769,8 @@ const file_lkegress_proto_rawDesc = "" +
 	"\bended_at\x18\x03 \x01(\x03R\aendedAt\x12\x1a\n" +
 	"\bduration\x18\x04 \x01(\x03R\bduration\x128\n" +
 	"\x06status\x18\x05 \x01(\x0e2 .fjord.livekit.StreamInfo.StatusR\x06status\x12\x14\n" +
-	"\x05error\x18\x06 \x01(\tR\x05error\".\n" +
+	"\x05error\x18\x06 \x01(\tR\x05error\x12\x0e\n" +
+	"\x02id\x18\t \x01(\tR\x02id\".\n" +
 	"\x06Status\x12\n" +
 	"\n" +
 	"\x06ACTIVE\x10\x00\x12\f\n" +
@@ -4784,7 +4858,7 @@ func file_lkegress_proto_rawDescGZIP() []byte {
 }
 
 var file_lkegress_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_lkegress_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_lkegress_proto_goTypes = []any{
 	(AudioChannel)(0),                   // 0: fjord.livekit.AudioChannel
 	(AudioMixing)(0),                    // 1: fjord.livekit.AudioMixing
@@ -4820,60 +4894,61 @@ var file_lkegress_proto_goTypes = []any{
 	(*EncodingOptions)(nil),             // 31: fjord.livekit.EncodingOptions
 	(*EncodedFileOutput)(nil),           // 32: fjord.livekit.EncodedFileOutput
 	(*StreamOutput)(nil),                // 33: fjord.livekit.StreamOutput
-	(*ImageOutput)(nil),                 // 34: fjord.livekit.ImageOutput
-	(*S3Upload)(nil),                    // 35: fjord.livekit.S3Upload
-	(*SegmentedFileOutput)(nil),         // 36: fjord.livekit.SegmentedFileOutput
-	(*GCPUpload)(nil),                   // 37: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),             // 38: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),                // 39: fjord.livekit.AliOSSUpload
-	(*ProxyConfig)(nil),                 // 40: fjord.livekit.ProxyConfig
-	(*WebhookConfig)(nil),               // 41: fjord.livekit.WebhookConfig
-	(*FilterParams)(nil),                // 42: fjord.livekit.FilterParams
-	(*StopEgressRequest)(nil),           // 43: fjord.livekit.StopEgressRequest
-	(*ListEgressRequest)(nil),           // 44: fjord.livekit.ListEgressRequest
-	(*ListEgressResponse)(nil),          // 45: fjord.livekit.ListEgressResponse
-	(*EgressInfo)(nil),                  // 46: fjord.livekit.EgressInfo
-	(*SegmentsInfo)(nil),                // 47: fjord.livekit.SegmentsInfo
-	(*FileInfo)(nil),                    // 48: fjord.livekit.FileInfo
-	(*StreamInfoList)(nil),              // 49: fjord.livekit.StreamInfoList
-	(*StreamInfo)(nil),                  // 50: fjord.livekit.StreamInfo
-	nil,                                 // 51: fjord.livekit.S3Upload.MetadataEntry
+	(*StreamDestination)(nil),           // 34: fjord.livekit.StreamDestination
+	(*ImageOutput)(nil),                 // 35: fjord.livekit.ImageOutput
+	(*S3Upload)(nil),                    // 36: fjord.livekit.S3Upload
+	(*SegmentedFileOutput)(nil),         // 37: fjord.livekit.SegmentedFileOutput
+	(*GCPUpload)(nil),                   // 38: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),             // 39: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),                // 40: fjord.livekit.AliOSSUpload
+	(*ProxyConfig)(nil),                 // 41: fjord.livekit.ProxyConfig
+	(*WebhookConfig)(nil),               // 42: fjord.livekit.WebhookConfig
+	(*FilterParams)(nil),                // 43: fjord.livekit.FilterParams
+	(*StopEgressRequest)(nil),           // 44: fjord.livekit.StopEgressRequest
+	(*ListEgressRequest)(nil),           // 45: fjord.livekit.ListEgressRequest
+	(*ListEgressResponse)(nil),          // 46: fjord.livekit.ListEgressResponse
+	(*EgressInfo)(nil),                  // 47: fjord.livekit.EgressInfo
+	(*SegmentsInfo)(nil),                // 48: fjord.livekit.SegmentsInfo
+	(*FileInfo)(nil),                    // 49: fjord.livekit.FileInfo
+	(*StreamInfoList)(nil),              // 50: fjord.livekit.StreamInfoList
+	(*StreamInfo)(nil),                  // 51: fjord.livekit.StreamInfo
+	nil,                                 // 52: fjord.livekit.S3Upload.MetadataEntry
 }
 var file_lkegress_proto_depIdxs = []int32{
 	32, // 0: fjord.livekit.RoomCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
 	33, // 1: fjord.livekit.RoomCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	36, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	37, // 2: fjord.livekit.RoomCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
 	2,  // 3: fjord.livekit.RoomCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
 	31, // 4: fjord.livekit.RoomCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
 	32, // 5: fjord.livekit.RoomCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
 	33, // 6: fjord.livekit.RoomCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	36, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	34, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	37, // 7: fjord.livekit.RoomCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	35, // 8: fjord.livekit.RoomCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
 	1,  // 9: fjord.livekit.RoomCompositeEgressRequest.audio_mixing:type_name -> fjord.livekit.AudioMixing
-	41, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	42, // 10: fjord.livekit.RoomCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
 	2,  // 11: fjord.livekit.ParticipantEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
 	31, // 12: fjord.livekit.ParticipantEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
 	32, // 13: fjord.livekit.ParticipantEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
 	33, // 14: fjord.livekit.ParticipantEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	36, // 15: fjord.livekit.ParticipantEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	34, // 16: fjord.livekit.ParticipantEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
-	41, // 17: fjord.livekit.ParticipantEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	37, // 15: fjord.livekit.ParticipantEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	35, // 16: fjord.livekit.ParticipantEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	42, // 17: fjord.livekit.ParticipantEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
 	32, // 18: fjord.livekit.TrackCompositeEgressRequest.file:type_name -> fjord.livekit.EncodedFileOutput
 	33, // 19: fjord.livekit.TrackCompositeEgressRequest.stream:type_name -> fjord.livekit.StreamOutput
-	36, // 20: fjord.livekit.TrackCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	37, // 20: fjord.livekit.TrackCompositeEgressRequest.segments:type_name -> fjord.livekit.SegmentedFileOutput
 	2,  // 21: fjord.livekit.TrackCompositeEgressRequest.preset:type_name -> fjord.livekit.EncodingOptionsPreset
 	31, // 22: fjord.livekit.TrackCompositeEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
 	32, // 23: fjord.livekit.TrackCompositeEgressRequest.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
 	33, // 24: fjord.livekit.TrackCompositeEgressRequest.stream_outputs:type_name -> fjord.livekit.StreamOutput
-	36, // 25: fjord.livekit.TrackCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	34, // 26: fjord.livekit.TrackCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
-	41, // 27: fjord.livekit.TrackCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	37, // 25: fjord.livekit.TrackCompositeEgressRequest.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	35, // 26: fjord.livekit.TrackCompositeEgressRequest.image_outputs:type_name -> fjord.livekit.ImageOutput
+	42, // 27: fjord.livekit.TrackCompositeEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
 	18, // 28: fjord.livekit.TrackEgressRequest.file:type_name -> fjord.livekit.DirectFileOutput
-	41, // 29: fjord.livekit.TrackEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
-	35, // 30: fjord.livekit.DirectFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	37, // 31: fjord.livekit.DirectFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	38, // 32: fjord.livekit.DirectFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	39, // 33: fjord.livekit.DirectFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	42, // 29: fjord.livekit.TrackEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	36, // 30: fjord.livekit.DirectFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	38, // 31: fjord.livekit.DirectFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	39, // 32: fjord.livekit.DirectFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	40, // 33: fjord.livekit.DirectFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	20, // 34: fjord.livekit.StartEgressRequest.template:type_name -> fjord.livekit.TemplateSource
 	21, // 35: fjord.livekit.StartEgressRequest.web:type_name -> fjord.livekit.WebSource
 	22, // 36: fjord.livekit.StartEgressRequest.media:type_name -> fjord.livekit.MediaSource
@@ -4881,7 +4956,7 @@ var file_lkegress_proto_depIdxs = []int32{
 	31, // 38: fjord.livekit.StartEgressRequest.advanced:type_name -> fjord.livekit.EncodingOptions
 	28, // 39: fjord.livekit.StartEgressRequest.outputs:type_name -> fjord.livekit.Output
 	30, // 40: fjord.livekit.StartEgressRequest.storage:type_name -> fjord.livekit.StorageConfig
-	41, // 41: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
+	42, // 41: fjord.livekit.StartEgressRequest.webhooks:type_name -> fjord.livekit.WebhookConfig
 	25, // 42: fjord.livekit.MediaSource.participant_video:type_name -> fjord.livekit.ParticipantVideo
 	23, // 43: fjord.livekit.MediaSource.videos:type_name -> fjord.livekit.VideoConfig
 	26, // 44: fjord.livekit.MediaSource.audio:type_name -> fjord.livekit.AudioConfig
@@ -4891,58 +4966,59 @@ var file_lkegress_proto_depIdxs = []int32{
 	0,  // 48: fjord.livekit.AudioRoute.channel:type_name -> fjord.livekit.AudioChannel
 	29, // 49: fjord.livekit.Output.file:type_name -> fjord.livekit.FileOutput
 	33, // 50: fjord.livekit.Output.stream:type_name -> fjord.livekit.StreamOutput
-	36, // 51: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
-	34, // 52: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
+	37, // 51: fjord.livekit.Output.segments:type_name -> fjord.livekit.SegmentedFileOutput
+	35, // 52: fjord.livekit.Output.images:type_name -> fjord.livekit.ImageOutput
 	30, // 53: fjord.livekit.Output.storage:type_name -> fjord.livekit.StorageConfig
 	5,  // 54: fjord.livekit.FileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	35, // 55: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
-	37, // 56: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
-	38, // 57: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
-	39, // 58: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	36, // 55: fjord.livekit.StorageConfig.s3:type_name -> fjord.livekit.S3Upload
+	38, // 56: fjord.livekit.StorageConfig.gcp:type_name -> fjord.livekit.GCPUpload
+	39, // 57: fjord.livekit.StorageConfig.azure:type_name -> fjord.livekit.AzureBlobUpload
+	40, // 58: fjord.livekit.StorageConfig.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	3,  // 59: fjord.livekit.EncodingOptions.audio_codec:type_name -> fjord.livekit.AudioCodec
 	4,  // 60: fjord.livekit.EncodingOptions.video_codec:type_name -> fjord.livekit.VideoCodec
 	5,  // 61: fjord.livekit.EncodedFileOutput.file_type:type_name -> fjord.livekit.EncodedFileType
-	35, // 62: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	37, // 63: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	38, // 64: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	39, // 65: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	36, // 62: fjord.livekit.EncodedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	38, // 63: fjord.livekit.EncodedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	39, // 64: fjord.livekit.EncodedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	40, // 65: fjord.livekit.EncodedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
 	6,  // 66: fjord.livekit.StreamOutput.protocol:type_name -> fjord.livekit.StreamProtocol
-	7,  // 67: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
-	35, // 68: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
-	37, // 69: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	38, // 70: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	39, // 71: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	51, // 72: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
-	40, // 73: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
-	8,  // 74: fjord.livekit.SegmentedFileOutput.protocol:type_name -> fjord.livekit.SegmentedFileProtocol
-	9,  // 75: fjord.livekit.SegmentedFileOutput.filename_suffix:type_name -> fjord.livekit.SegmentedFileSuffix
-	35, // 76: fjord.livekit.SegmentedFileOutput.s3:type_name -> fjord.livekit.S3Upload
-	37, // 77: fjord.livekit.SegmentedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
-	38, // 78: fjord.livekit.SegmentedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
-	39, // 79: fjord.livekit.SegmentedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	40, // 80: fjord.livekit.GCPUpload.proxy:type_name -> fjord.livekit.ProxyConfig
-	42, // 81: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
-	46, // 82: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
-	11, // 83: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
-	14, // 84: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	16, // 85: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
-	17, // 86: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
-	15, // 87: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
-	19, // 88: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
-	49, // 89: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
-	48, // 90: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
-	47, // 91: fjord.livekit.EgressInfo.segments:type_name -> fjord.livekit.SegmentsInfo
-	50, // 92: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
-	48, // 93: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
-	47, // 94: fjord.livekit.EgressInfo.segment_results:type_name -> fjord.livekit.SegmentsInfo
-	10, // 95: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
-	50, // 96: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
-	13, // 97: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	34, // 67: fjord.livekit.StreamOutput.destinations:type_name -> fjord.livekit.StreamDestination
+	7,  // 68: fjord.livekit.ImageOutput.filename_suffix:type_name -> fjord.livekit.ImageFileSuffix
+	36, // 69: fjord.livekit.ImageOutput.s3:type_name -> fjord.livekit.S3Upload
+	38, // 70: fjord.livekit.ImageOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	39, // 71: fjord.livekit.ImageOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	40, // 72: fjord.livekit.ImageOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	52, // 73: fjord.livekit.S3Upload.metadata:type_name -> fjord.livekit.S3Upload.MetadataEntry
+	41, // 74: fjord.livekit.S3Upload.proxy:type_name -> fjord.livekit.ProxyConfig
+	8,  // 75: fjord.livekit.SegmentedFileOutput.protocol:type_name -> fjord.livekit.SegmentedFileProtocol
+	9,  // 76: fjord.livekit.SegmentedFileOutput.filename_suffix:type_name -> fjord.livekit.SegmentedFileSuffix
+	36, // 77: fjord.livekit.SegmentedFileOutput.s3:type_name -> fjord.livekit.S3Upload
+	38, // 78: fjord.livekit.SegmentedFileOutput.gcp:type_name -> fjord.livekit.GCPUpload
+	39, // 79: fjord.livekit.SegmentedFileOutput.azure:type_name -> fjord.livekit.AzureBlobUpload
+	40, // 80: fjord.livekit.SegmentedFileOutput.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	41, // 81: fjord.livekit.GCPUpload.proxy:type_name -> fjord.livekit.ProxyConfig
+	43, // 82: fjord.livekit.WebhookConfig.filter_params:type_name -> fjord.livekit.FilterParams
+	47, // 83: fjord.livekit.ListEgressResponse.items:type_name -> fjord.livekit.EgressInfo
+	11, // 84: fjord.livekit.EgressInfo.status:type_name -> fjord.livekit.EgressStatus
+	14, // 85: fjord.livekit.EgressInfo.room_composite:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	16, // 86: fjord.livekit.EgressInfo.track_composite:type_name -> fjord.livekit.TrackCompositeEgressRequest
+	17, // 87: fjord.livekit.EgressInfo.track:type_name -> fjord.livekit.TrackEgressRequest
+	15, // 88: fjord.livekit.EgressInfo.participant:type_name -> fjord.livekit.ParticipantEgressRequest
+	19, // 89: fjord.livekit.EgressInfo.egress:type_name -> fjord.livekit.StartEgressRequest
+	50, // 90: fjord.livekit.EgressInfo.stream:type_name -> fjord.livekit.StreamInfoList
+	49, // 91: fjord.livekit.EgressInfo.file:type_name -> fjord.livekit.FileInfo
+	48, // 92: fjord.livekit.EgressInfo.segments:type_name -> fjord.livekit.SegmentsInfo
+	51, // 93: fjord.livekit.EgressInfo.stream_results:type_name -> fjord.livekit.StreamInfo
+	49, // 94: fjord.livekit.EgressInfo.file_results:type_name -> fjord.livekit.FileInfo
+	48, // 95: fjord.livekit.EgressInfo.segment_results:type_name -> fjord.livekit.SegmentsInfo
+	10, // 96: fjord.livekit.EgressInfo.source_type:type_name -> fjord.livekit.EgressSourceType
+	51, // 97: fjord.livekit.StreamInfoList.info:type_name -> fjord.livekit.StreamInfo
+	13, // 98: fjord.livekit.StreamInfo.status:type_name -> fjord.livekit.StreamInfo.Status
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_lkegress_proto_init() }
@@ -5013,19 +5089,19 @@ func file_lkegress_proto_init() {
 		(*EncodedFileOutput_Azure)(nil),
 		(*EncodedFileOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[20].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[21].OneofWrappers = []any{
 		(*ImageOutput_S3)(nil),
 		(*ImageOutput_Gcp)(nil),
 		(*ImageOutput_Azure)(nil),
 		(*ImageOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[22].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[23].OneofWrappers = []any{
 		(*SegmentedFileOutput_S3)(nil),
 		(*SegmentedFileOutput_Gcp)(nil),
 		(*SegmentedFileOutput_Azure)(nil),
 		(*SegmentedFileOutput_AliOSS)(nil),
 	}
-	file_lkegress_proto_msgTypes[32].OneofWrappers = []any{
+	file_lkegress_proto_msgTypes[33].OneofWrappers = []any{
 		(*EgressInfo_RoomComposite)(nil),
 		(*EgressInfo_TrackComposite)(nil),
 		(*EgressInfo_Track)(nil),
@@ -5041,7 +5117,7 @@ func file_lkegress_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkegress_proto_rawDesc), len(file_lkegress_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   38,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -7,11 +7,12 @@
 package lkpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -122,7 +123,7 @@ func (x IngressState_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use IngressState_Status.Descriptor instead.
 func (IngressState_Status) EnumDescriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{2, 0}
+	return file_lkingress_proto_rawDescGZIP(), []int{4, 0}
 }
 
 type CreateIngressRequest struct {
@@ -134,6 +135,8 @@ type CreateIngressRequest struct {
 	ParticipantName     string                 `protobuf:"bytes,5,opt,name=participant_name,json=participantName,proto3" json:"participant_name,omitempty"`
 	ParticipantMetadata string                 `protobuf:"bytes,10,opt,name=participant_metadata,json=participantMetadata,proto3" json:"participant_metadata,omitempty"`
 	Enabled             *bool                  `protobuf:"varint,12,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
+	Audio               *IngressAudioOptions   `protobuf:"bytes,6,opt,name=audio,proto3" json:"audio,omitempty"`
+	Video               *IngressVideoOptions   `protobuf:"bytes,7,opt,name=video,proto3" json:"video,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -217,6 +220,108 @@ func (x *CreateIngressRequest) GetEnabled() bool {
 	return false
 }
 
+func (x *CreateIngressRequest) GetAudio() *IngressAudioOptions {
+	if x != nil {
+		return x.Audio
+	}
+	return nil
+}
+
+func (x *CreateIngressRequest) GetVideo() *IngressVideoOptions {
+	if x != nil {
+		return x.Video
+	}
+	return nil
+}
+
+type IngressAudioOptions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        TrackSource            `protobuf:"varint,2,opt,name=source,proto3,enum=fjord.livekit.TrackSource" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IngressAudioOptions) Reset() {
+	*x = IngressAudioOptions{}
+	mi := &file_lkingress_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IngressAudioOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IngressAudioOptions) ProtoMessage() {}
+
+func (x *IngressAudioOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_lkingress_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IngressAudioOptions.ProtoReflect.Descriptor instead.
+func (*IngressAudioOptions) Descriptor() ([]byte, []int) {
+	return file_lkingress_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *IngressAudioOptions) GetSource() TrackSource {
+	if x != nil {
+		return x.Source
+	}
+	return TrackSource_UNKNOWN
+}
+
+type IngressVideoOptions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        TrackSource            `protobuf:"varint,2,opt,name=source,proto3,enum=fjord.livekit.TrackSource" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IngressVideoOptions) Reset() {
+	*x = IngressVideoOptions{}
+	mi := &file_lkingress_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IngressVideoOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IngressVideoOptions) ProtoMessage() {}
+
+func (x *IngressVideoOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_lkingress_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IngressVideoOptions.ProtoReflect.Descriptor instead.
+func (*IngressVideoOptions) Descriptor() ([]byte, []int) {
+	return file_lkingress_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *IngressVideoOptions) GetSource() TrackSource {
+	if x != nil {
+		return x.Source
+	}
+	return TrackSource_UNKNOWN
+}
+
 type IngressInfo struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	IngressId           string                 `protobuf:"bytes,1,opt,name=ingress_id,json=ingressId,proto3" json:"ingress_id,omitempty"`
@@ -236,7 +341,7 @@ type IngressInfo struct {
 
 func (x *IngressInfo) Reset() {
 	*x = IngressInfo{}
-	mi := &file_lkingress_proto_msgTypes[1]
+	mi := &file_lkingress_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -248,7 +353,7 @@ func (x *IngressInfo) String() string {
 func (*IngressInfo) ProtoMessage() {}
 
 func (x *IngressInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_lkingress_proto_msgTypes[1]
+	mi := &file_lkingress_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -261,7 +366,7 @@ func (x *IngressInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IngressInfo.ProtoReflect.Descriptor instead.
 func (*IngressInfo) Descriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{1}
+	return file_lkingress_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *IngressInfo) GetIngressId() string {
@@ -354,7 +459,7 @@ type IngressState struct {
 
 func (x *IngressState) Reset() {
 	*x = IngressState{}
-	mi := &file_lkingress_proto_msgTypes[2]
+	mi := &file_lkingress_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -366,7 +471,7 @@ func (x *IngressState) String() string {
 func (*IngressState) ProtoMessage() {}
 
 func (x *IngressState) ProtoReflect() protoreflect.Message {
-	mi := &file_lkingress_proto_msgTypes[2]
+	mi := &file_lkingress_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -379,7 +484,7 @@ func (x *IngressState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IngressState.ProtoReflect.Descriptor instead.
 func (*IngressState) Descriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{2}
+	return file_lkingress_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *IngressState) GetStatus() IngressState_Status {
@@ -427,7 +532,7 @@ type ListIngressRequest struct {
 
 func (x *ListIngressRequest) Reset() {
 	*x = ListIngressRequest{}
-	mi := &file_lkingress_proto_msgTypes[3]
+	mi := &file_lkingress_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +544,7 @@ func (x *ListIngressRequest) String() string {
 func (*ListIngressRequest) ProtoMessage() {}
 
 func (x *ListIngressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkingress_proto_msgTypes[3]
+	mi := &file_lkingress_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +557,7 @@ func (x *ListIngressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIngressRequest.ProtoReflect.Descriptor instead.
 func (*ListIngressRequest) Descriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{3}
+	return file_lkingress_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListIngressRequest) GetRoomName() string {
@@ -478,7 +583,7 @@ type ListIngressResponse struct {
 
 func (x *ListIngressResponse) Reset() {
 	*x = ListIngressResponse{}
-	mi := &file_lkingress_proto_msgTypes[4]
+	mi := &file_lkingress_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +595,7 @@ func (x *ListIngressResponse) String() string {
 func (*ListIngressResponse) ProtoMessage() {}
 
 func (x *ListIngressResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lkingress_proto_msgTypes[4]
+	mi := &file_lkingress_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +608,7 @@ func (x *ListIngressResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIngressResponse.ProtoReflect.Descriptor instead.
 func (*ListIngressResponse) Descriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{4}
+	return file_lkingress_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListIngressResponse) GetItems() []*IngressInfo {
@@ -522,7 +627,7 @@ type DeleteIngressRequest struct {
 
 func (x *DeleteIngressRequest) Reset() {
 	*x = DeleteIngressRequest{}
-	mi := &file_lkingress_proto_msgTypes[5]
+	mi := &file_lkingress_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +639,7 @@ func (x *DeleteIngressRequest) String() string {
 func (*DeleteIngressRequest) ProtoMessage() {}
 
 func (x *DeleteIngressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lkingress_proto_msgTypes[5]
+	mi := &file_lkingress_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +652,7 @@ func (x *DeleteIngressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIngressRequest.ProtoReflect.Descriptor instead.
 func (*DeleteIngressRequest) Descriptor() ([]byte, []int) {
-	return file_lkingress_proto_rawDescGZIP(), []int{5}
+	return file_lkingress_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DeleteIngressRequest) GetIngressId() string {
@@ -561,7 +666,7 @@ var File_lkingress_proto protoreflect.FileDescriptor
 
 const file_lkingress_proto_rawDesc = "" +
 	"\n" +
-	"\x0flkingress.proto\x12\rfjord.livekit\"\xbf\x02\n" +
+	"\x0flkingress.proto\x12\rfjord.livekit\x1a\x0elkmodels.proto\"\xb3\x03\n" +
 	"\x14CreateIngressRequest\x12:\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\x0e2\x1b.fjord.livekit.IngressInputR\tinputType\x12\x12\n" +
@@ -571,9 +676,15 @@ const file_lkingress_proto_rawDesc = "" +
 	"\x10participant_name\x18\x05 \x01(\tR\x0fparticipantName\x121\n" +
 	"\x14participant_metadata\x18\n" +
 	" \x01(\tR\x13participantMetadata\x12\x1d\n" +
-	"\aenabled\x18\f \x01(\bH\x00R\aenabled\x88\x01\x01B\n" +
+	"\aenabled\x18\f \x01(\bH\x00R\aenabled\x88\x01\x01\x128\n" +
+	"\x05audio\x18\x06 \x01(\v2\".fjord.livekit.IngressAudioOptionsR\x05audio\x128\n" +
+	"\x05video\x18\a \x01(\v2\".fjord.livekit.IngressVideoOptionsR\x05videoB\n" +
 	"\n" +
-	"\b_enabled\"\xaa\x03\n" +
+	"\b_enabled\"I\n" +
+	"\x13IngressAudioOptions\x122\n" +
+	"\x06source\x18\x02 \x01(\x0e2\x1a.fjord.livekit.TrackSourceR\x06source\"I\n" +
+	"\x13IngressVideoOptions\x122\n" +
+	"\x06source\x18\x02 \x01(\x0e2\x1a.fjord.livekit.TrackSourceR\x06source\"\xaa\x03\n" +
 	"\vIngressInfo\x12\x1d\n" +
 	"\n" +
 	"ingress_id\x18\x01 \x01(\tR\tingressId\x12\x12\n" +
@@ -632,28 +743,35 @@ func file_lkingress_proto_rawDescGZIP() []byte {
 }
 
 var file_lkingress_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_lkingress_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_lkingress_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_lkingress_proto_goTypes = []any{
 	(IngressInput)(0),            // 0: fjord.livekit.IngressInput
 	(IngressState_Status)(0),     // 1: fjord.livekit.IngressState.Status
 	(*CreateIngressRequest)(nil), // 2: fjord.livekit.CreateIngressRequest
-	(*IngressInfo)(nil),          // 3: fjord.livekit.IngressInfo
-	(*IngressState)(nil),         // 4: fjord.livekit.IngressState
-	(*ListIngressRequest)(nil),   // 5: fjord.livekit.ListIngressRequest
-	(*ListIngressResponse)(nil),  // 6: fjord.livekit.ListIngressResponse
-	(*DeleteIngressRequest)(nil), // 7: fjord.livekit.DeleteIngressRequest
+	(*IngressAudioOptions)(nil),  // 3: fjord.livekit.IngressAudioOptions
+	(*IngressVideoOptions)(nil),  // 4: fjord.livekit.IngressVideoOptions
+	(*IngressInfo)(nil),          // 5: fjord.livekit.IngressInfo
+	(*IngressState)(nil),         // 6: fjord.livekit.IngressState
+	(*ListIngressRequest)(nil),   // 7: fjord.livekit.ListIngressRequest
+	(*ListIngressResponse)(nil),  // 8: fjord.livekit.ListIngressResponse
+	(*DeleteIngressRequest)(nil), // 9: fjord.livekit.DeleteIngressRequest
+	(TrackSource)(0),             // 10: fjord.livekit.TrackSource
 }
 var file_lkingress_proto_depIdxs = []int32{
-	0, // 0: fjord.livekit.CreateIngressRequest.input_type:type_name -> fjord.livekit.IngressInput
-	0, // 1: fjord.livekit.IngressInfo.input_type:type_name -> fjord.livekit.IngressInput
-	4, // 2: fjord.livekit.IngressInfo.state:type_name -> fjord.livekit.IngressState
-	1, // 3: fjord.livekit.IngressState.status:type_name -> fjord.livekit.IngressState.Status
-	3, // 4: fjord.livekit.ListIngressResponse.items:type_name -> fjord.livekit.IngressInfo
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	0,  // 0: fjord.livekit.CreateIngressRequest.input_type:type_name -> fjord.livekit.IngressInput
+	3,  // 1: fjord.livekit.CreateIngressRequest.audio:type_name -> fjord.livekit.IngressAudioOptions
+	4,  // 2: fjord.livekit.CreateIngressRequest.video:type_name -> fjord.livekit.IngressVideoOptions
+	10, // 3: fjord.livekit.IngressAudioOptions.source:type_name -> fjord.livekit.TrackSource
+	10, // 4: fjord.livekit.IngressVideoOptions.source:type_name -> fjord.livekit.TrackSource
+	0,  // 5: fjord.livekit.IngressInfo.input_type:type_name -> fjord.livekit.IngressInput
+	6,  // 6: fjord.livekit.IngressInfo.state:type_name -> fjord.livekit.IngressState
+	1,  // 7: fjord.livekit.IngressState.status:type_name -> fjord.livekit.IngressState.Status
+	5,  // 8: fjord.livekit.ListIngressResponse.items:type_name -> fjord.livekit.IngressInfo
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_lkingress_proto_init() }
@@ -661,6 +779,7 @@ func file_lkingress_proto_init() {
 	if File_lkingress_proto != nil {
 		return
 	}
+	file_lkmodels_proto_init()
 	file_lkingress_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -668,7 +787,7 @@ func file_lkingress_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkingress_proto_rawDesc), len(file_lkingress_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -7,11 +7,12 @@
 package lkpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -1885,6 +1886,7 @@ type DataPacket struct {
 	DestinationIdentities []string               `protobuf:"bytes,5,rep,name=destination_identities,json=destinationIdentities,proto3" json:"destination_identities,omitempty"`
 	Sequence              uint32                 `protobuf:"varint,16,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	ParticipantSid        string                 `protobuf:"bytes,17,opt,name=participant_sid,json=participantSid,proto3" json:"participant_sid,omitempty"`
+	Metadata              map[string][]byte      `protobuf:"bytes,19,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Types that are valid to be assigned to Value:
 	//
 	//	*DataPacket_User
@@ -1964,6 +1966,13 @@ func (x *DataPacket) GetParticipantSid() string {
 		return x.ParticipantSid
 	}
 	return ""
+}
+
+func (x *DataPacket) GetMetadata() map[string][]byte {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
 }
 
 func (x *DataPacket) GetValue() isDataPacket_Value {
@@ -3289,14 +3298,15 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\anode_id\x18\x05 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
 	"debug_info\x18\x06 \x01(\tR\tdebugInfo\x12%\n" +
-	"\x0eagent_protocol\x18\a \x01(\x05R\ragentProtocol\"\xd7\x06\n" +
+	"\x0eagent_protocol\x18\a \x01(\x05R\ragentProtocol\"\xd9\a\n" +
 	"\n" +
 	"DataPacket\x122\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1e.fjord.livekit.DataPacket.KindR\x04kind\x121\n" +
 	"\x14participant_identity\x18\x04 \x01(\tR\x13participantIdentity\x125\n" +
 	"\x16destination_identities\x18\x05 \x03(\tR\x15destinationIdentities\x12\x1a\n" +
 	"\bsequence\x18\x10 \x01(\rR\bsequence\x12'\n" +
-	"\x0fparticipant_sid\x18\x11 \x01(\tR\x0eparticipantSid\x12/\n" +
+	"\x0fparticipant_sid\x18\x11 \x01(\tR\x0eparticipantSid\x12C\n" +
+	"\bmetadata\x18\x13 \x03(\v2'.fjord.livekit.DataPacket.MetadataEntryR\bmetadata\x12/\n" +
 	"\x04user\x18\x02 \x01(\v2\x19.fjord.livekit.UserPacketH\x00R\x04user\x12>\n" +
 	"\aspeaker\x18\x03 \x01(\v2\".fjord.livekit.ActiveSpeakerUpdateH\x00R\aspeaker\x123\n" +
 	"\bsip_dtmf\x18\x06 \x01(\v2\x16.fjord.livekit.SipDTMFH\x00R\asipDtmf\x12D\n" +
@@ -3305,7 +3315,10 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\fchat_message\x18\t \x01(\v2\x1a.fjord.livekit.ChatMessageH\x00R\vchatMessage\x12F\n" +
 	"\rstream_header\x18\r \x01(\v2\x1f.fjord.livekit.DataStreamHeaderH\x00R\fstreamHeader\x12C\n" +
 	"\fstream_chunk\x18\x0e \x01(\v2\x1e.fjord.livekit.DataStreamChunkH\x00R\vstreamChunk\x12I\n" +
-	"\x0estream_trailer\x18\x0f \x01(\v2 .fjord.livekit.DataStreamTrailerH\x00R\rstreamTrailer\"\x1f\n" +
+	"\x0estream_trailer\x18\x0f \x01(\v2 .fjord.livekit.DataStreamTrailerH\x00R\rstreamTrailer\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x1f\n" +
 	"\x04Kind\x12\f\n" +
 	"\bRELIABLE\x10\x00\x12\t\n" +
 	"\x05LOSSY\x10\x01B\a\n" +
@@ -3443,7 +3456,7 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 }
 
 var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_lkmodels_proto_goTypes = []any{
 	(TrackType)(0),                     // 0: fjord.livekit.TrackType
 	(TrackSource)(0),                   // 1: fjord.livekit.TrackSource
@@ -3488,17 +3501,18 @@ var file_lkmodels_proto_goTypes = []any{
 	(*RoomAgentDispatch)(nil),          // 40: fjord.livekit.RoomAgentDispatch
 	(*ParticipantTracks)(nil),          // 41: fjord.livekit.ParticipantTracks
 	nil,                                // 42: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                                // 43: fjord.livekit.RoomAgentDispatch.AttributesEntry
-	(*RoomCompositeEgressRequest)(nil), // 44: fjord.livekit.RoomCompositeEgressRequest
-	(*StartEgressRequest)(nil),         // 45: fjord.livekit.StartEgressRequest
-	(*S3Upload)(nil),                   // 46: fjord.livekit.S3Upload
-	(*GCPUpload)(nil),                  // 47: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),            // 48: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),               // 49: fjord.livekit.AliOSSUpload
-	(EncodingOptionsPreset)(0),         // 50: fjord.livekit.EncodingOptionsPreset
-	(*EncodingOptions)(nil),            // 51: fjord.livekit.EncodingOptions
-	(*EncodedFileOutput)(nil),          // 52: fjord.livekit.EncodedFileOutput
-	(*SegmentedFileOutput)(nil),        // 53: fjord.livekit.SegmentedFileOutput
+	nil,                                // 43: fjord.livekit.DataPacket.MetadataEntry
+	nil,                                // 44: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(*RoomCompositeEgressRequest)(nil), // 45: fjord.livekit.RoomCompositeEgressRequest
+	(*StartEgressRequest)(nil),         // 46: fjord.livekit.StartEgressRequest
+	(*S3Upload)(nil),                   // 47: fjord.livekit.S3Upload
+	(*GCPUpload)(nil),                  // 48: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),            // 49: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),               // 50: fjord.livekit.AliOSSUpload
+	(EncodingOptionsPreset)(0),         // 51: fjord.livekit.EncodingOptionsPreset
+	(*EncodingOptions)(nil),            // 52: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),          // 53: fjord.livekit.EncodedFileOutput
+	(*SegmentedFileOutput)(nil),        // 54: fjord.livekit.SegmentedFileOutput
 }
 var file_lkmodels_proto_depIdxs = []int32{
 	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
@@ -3523,38 +3537,39 @@ var file_lkmodels_proto_depIdxs = []int32{
 	12, // 19: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
 	11, // 20: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
 	13, // 21: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
-	26, // 22: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
-	27, // 23: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
-	25, // 24: fjord.livekit.DataPacket.sip_dtmf:type_name -> fjord.livekit.SipDTMF
-	28, // 25: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
-	29, // 26: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
-	30, // 27: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
-	31, // 28: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
-	32, // 29: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
-	33, // 30: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
-	35, // 31: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	40, // 32: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	44, // 33: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	38, // 34: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
-	39, // 35: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
-	45, // 36: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
-	36, // 37: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
-	37, // 38: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
-	46, // 39: fjord.livekit.AutoTrackEgress.s3:type_name -> fjord.livekit.S3Upload
-	47, // 40: fjord.livekit.AutoTrackEgress.gcp:type_name -> fjord.livekit.GCPUpload
-	48, // 41: fjord.livekit.AutoTrackEgress.azure:type_name -> fjord.livekit.AzureBlobUpload
-	49, // 42: fjord.livekit.AutoTrackEgress.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	50, // 43: fjord.livekit.AutoParticipantEgress.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	51, // 44: fjord.livekit.AutoParticipantEgress.advanced:type_name -> fjord.livekit.EncodingOptions
-	52, // 45: fjord.livekit.AutoParticipantEgress.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	53, // 46: fjord.livekit.AutoParticipantEgress.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	5,  // 47: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	43, // 48: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	49, // [49:49] is the sub-list for method output_type
-	49, // [49:49] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	43, // 22: fjord.livekit.DataPacket.metadata:type_name -> fjord.livekit.DataPacket.MetadataEntry
+	26, // 23: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
+	27, // 24: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
+	25, // 25: fjord.livekit.DataPacket.sip_dtmf:type_name -> fjord.livekit.SipDTMF
+	28, // 26: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
+	29, // 27: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
+	30, // 28: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
+	31, // 29: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
+	32, // 30: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
+	33, // 31: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
+	35, // 32: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
+	40, // 33: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	45, // 34: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	38, // 35: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
+	39, // 36: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
+	46, // 37: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
+	36, // 38: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
+	37, // 39: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
+	47, // 40: fjord.livekit.AutoTrackEgress.s3:type_name -> fjord.livekit.S3Upload
+	48, // 41: fjord.livekit.AutoTrackEgress.gcp:type_name -> fjord.livekit.GCPUpload
+	49, // 42: fjord.livekit.AutoTrackEgress.azure:type_name -> fjord.livekit.AzureBlobUpload
+	50, // 43: fjord.livekit.AutoTrackEgress.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	51, // 44: fjord.livekit.AutoParticipantEgress.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	52, // 45: fjord.livekit.AutoParticipantEgress.advanced:type_name -> fjord.livekit.EncodingOptions
+	53, // 46: fjord.livekit.AutoParticipantEgress.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	54, // 47: fjord.livekit.AutoParticipantEgress.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	5,  // 48: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	44, // 49: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3591,7 +3606,7 @@ func file_lkmodels_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
 			NumEnums:      14,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

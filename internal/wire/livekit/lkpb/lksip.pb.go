@@ -7,12 +7,13 @@
 package lkpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 )
 
 const (
@@ -123,6 +124,116 @@ func (SIPMediaEncryption) EnumDescriptor() ([]byte, []int) {
 	return file_lksip_proto_rawDescGZIP(), []int{1}
 }
 
+type SIPTransferStatus int32
+
+const (
+	SIPTransferStatus_STS_TRANSFER_ONGOING    SIPTransferStatus = 0
+	SIPTransferStatus_STS_TRANSFER_FAILED     SIPTransferStatus = 1
+	SIPTransferStatus_STS_TRANSFER_SUCCESSFUL SIPTransferStatus = 2
+)
+
+// Enum value maps for SIPTransferStatus.
+var (
+	SIPTransferStatus_name = map[int32]string{
+		0: "STS_TRANSFER_ONGOING",
+		1: "STS_TRANSFER_FAILED",
+		2: "STS_TRANSFER_SUCCESSFUL",
+	}
+	SIPTransferStatus_value = map[string]int32{
+		"STS_TRANSFER_ONGOING":    0,
+		"STS_TRANSFER_FAILED":     1,
+		"STS_TRANSFER_SUCCESSFUL": 2,
+	}
+)
+
+func (x SIPTransferStatus) Enum() *SIPTransferStatus {
+	p := new(SIPTransferStatus)
+	*p = x
+	return p
+}
+
+func (x SIPTransferStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SIPTransferStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_lksip_proto_enumTypes[2].Descriptor()
+}
+
+func (SIPTransferStatus) Type() protoreflect.EnumType {
+	return &file_lksip_proto_enumTypes[2]
+}
+
+func (x SIPTransferStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SIPTransferStatus.Descriptor instead.
+func (SIPTransferStatus) EnumDescriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{2}
+}
+
+type SIPTransferReason int32
+
+const (
+	SIPTransferReason_STR_UNSPECIFIED             SIPTransferReason = 0
+	SIPTransferReason_STR_COMPLETED               SIPTransferReason = 1
+	SIPTransferReason_STR_CALL_ENDED              SIPTransferReason = 2
+	SIPTransferReason_STR_REJECTED                SIPTransferReason = 3
+	SIPTransferReason_STR_RINGING_TIMEOUT         SIPTransferReason = 4
+	SIPTransferReason_STR_SUBSCRIPTION_TERMINATED SIPTransferReason = 5
+	SIPTransferReason_STR_CANCELED                SIPTransferReason = 6
+)
+
+// Enum value maps for SIPTransferReason.
+var (
+	SIPTransferReason_name = map[int32]string{
+		0: "STR_UNSPECIFIED",
+		1: "STR_COMPLETED",
+		2: "STR_CALL_ENDED",
+		3: "STR_REJECTED",
+		4: "STR_RINGING_TIMEOUT",
+		5: "STR_SUBSCRIPTION_TERMINATED",
+		6: "STR_CANCELED",
+	}
+	SIPTransferReason_value = map[string]int32{
+		"STR_UNSPECIFIED":             0,
+		"STR_COMPLETED":               1,
+		"STR_CALL_ENDED":              2,
+		"STR_REJECTED":                3,
+		"STR_RINGING_TIMEOUT":         4,
+		"STR_SUBSCRIPTION_TERMINATED": 5,
+		"STR_CANCELED":                6,
+	}
+)
+
+func (x SIPTransferReason) Enum() *SIPTransferReason {
+	p := new(SIPTransferReason)
+	*p = x
+	return p
+}
+
+func (x SIPTransferReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SIPTransferReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_lksip_proto_enumTypes[3].Descriptor()
+}
+
+func (SIPTransferReason) Type() protoreflect.EnumType {
+	return &file_lksip_proto_enumTypes[3]
+}
+
+func (x SIPTransferReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SIPTransferReason.Descriptor instead.
+func (SIPTransferReason) EnumDescriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{3}
+}
+
 type SIPHeaderOptions int32
 
 const (
@@ -156,11 +267,11 @@ func (x SIPHeaderOptions) String() string {
 }
 
 func (SIPHeaderOptions) Descriptor() protoreflect.EnumDescriptor {
-	return file_lksip_proto_enumTypes[2].Descriptor()
+	return file_lksip_proto_enumTypes[4].Descriptor()
 }
 
 func (SIPHeaderOptions) Type() protoreflect.EnumType {
-	return &file_lksip_proto_enumTypes[2]
+	return &file_lksip_proto_enumTypes[4]
 }
 
 func (x SIPHeaderOptions) Number() protoreflect.EnumNumber {
@@ -169,7 +280,7 @@ func (x SIPHeaderOptions) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SIPHeaderOptions.Descriptor instead.
 func (SIPHeaderOptions) EnumDescriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{2}
+	return file_lksip_proto_rawDescGZIP(), []int{4}
 }
 
 type SIPMediaConfig struct {
@@ -2256,6 +2367,58 @@ func (x *TransferSIPParticipantRequest) GetPlayDialtone() bool {
 	return false
 }
 
+type TransferSIPParticipantResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Status        SIPTransferStatus      `protobuf:"varint,2,opt,name=status,proto3,enum=fjord.livekit.SIPTransferStatus" json:"status,omitempty"`
+	Reason        SIPTransferReason      `protobuf:"varint,3,opt,name=reason,proto3,enum=fjord.livekit.SIPTransferReason" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TransferSIPParticipantResponse) Reset() {
+	*x = TransferSIPParticipantResponse{}
+	mi := &file_lksip_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransferSIPParticipantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransferSIPParticipantResponse) ProtoMessage() {}
+
+func (x *TransferSIPParticipantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lksip_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransferSIPParticipantResponse.ProtoReflect.Descriptor instead.
+func (*TransferSIPParticipantResponse) Descriptor() ([]byte, []int) {
+	return file_lksip_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *TransferSIPParticipantResponse) GetStatus() SIPTransferStatus {
+	if x != nil {
+		return x.Status
+	}
+	return SIPTransferStatus_STS_TRANSFER_ONGOING
+}
+
+func (x *TransferSIPParticipantResponse) GetReason() SIPTransferReason {
+	if x != nil {
+		return x.Reason
+	}
+	return SIPTransferReason_STR_UNSPECIFIED
+}
+
 type SIPCodec struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2264,7 +2427,7 @@ type SIPCodec struct {
 
 func (x *SIPCodec) Reset() {
 	*x = SIPCodec{}
-	mi := &file_lksip_proto_msgTypes[26]
+	mi := &file_lksip_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2439,7 @@ func (x *SIPCodec) String() string {
 func (*SIPCodec) ProtoMessage() {}
 
 func (x *SIPCodec) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[26]
+	mi := &file_lksip_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2452,7 @@ func (x *SIPCodec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPCodec.ProtoReflect.Descriptor instead.
 func (*SIPCodec) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{26}
+	return file_lksip_proto_rawDescGZIP(), []int{27}
 }
 
 type Destination struct {
@@ -2300,7 +2463,7 @@ type Destination struct {
 
 func (x *Destination) Reset() {
 	*x = Destination{}
-	mi := &file_lksip_proto_msgTypes[27]
+	mi := &file_lksip_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2312,7 +2475,7 @@ func (x *Destination) String() string {
 func (*Destination) ProtoMessage() {}
 
 func (x *Destination) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[27]
+	mi := &file_lksip_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2325,7 +2488,7 @@ func (x *Destination) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Destination.ProtoReflect.Descriptor instead.
 func (*Destination) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{27}
+	return file_lksip_proto_rawDescGZIP(), []int{28}
 }
 
 type SIPRequestDest struct {
@@ -2336,7 +2499,7 @@ type SIPRequestDest struct {
 
 func (x *SIPRequestDest) Reset() {
 	*x = SIPRequestDest{}
-	mi := &file_lksip_proto_msgTypes[28]
+	mi := &file_lksip_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2511,7 @@ func (x *SIPRequestDest) String() string {
 func (*SIPRequestDest) ProtoMessage() {}
 
 func (x *SIPRequestDest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[28]
+	mi := &file_lksip_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2524,7 @@ func (x *SIPRequestDest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPRequestDest.ProtoReflect.Descriptor instead.
 func (*SIPRequestDest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{28}
+	return file_lksip_proto_rawDescGZIP(), []int{29}
 }
 
 type SIPNamedDest struct {
@@ -2372,7 +2535,7 @@ type SIPNamedDest struct {
 
 func (x *SIPNamedDest) Reset() {
 	*x = SIPNamedDest{}
-	mi := &file_lksip_proto_msgTypes[29]
+	mi := &file_lksip_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2384,7 +2547,7 @@ func (x *SIPNamedDest) String() string {
 func (*SIPNamedDest) ProtoMessage() {}
 
 func (x *SIPNamedDest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[29]
+	mi := &file_lksip_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2397,7 +2560,7 @@ func (x *SIPNamedDest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPNamedDest.ProtoReflect.Descriptor instead.
 func (*SIPNamedDest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{29}
+	return file_lksip_proto_rawDescGZIP(), []int{30}
 }
 
 type Pagination struct {
@@ -2410,7 +2573,7 @@ type Pagination struct {
 
 func (x *Pagination) Reset() {
 	*x = Pagination{}
-	mi := &file_lksip_proto_msgTypes[30]
+	mi := &file_lksip_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2585,7 @@ func (x *Pagination) String() string {
 func (*Pagination) ProtoMessage() {}
 
 func (x *Pagination) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[30]
+	mi := &file_lksip_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2598,7 @@ func (x *Pagination) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pagination.ProtoReflect.Descriptor instead.
 func (*Pagination) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{30}
+	return file_lksip_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Pagination) GetAfterId() string {
@@ -2464,7 +2627,7 @@ type ListUpdate struct {
 
 func (x *ListUpdate) Reset() {
 	*x = ListUpdate{}
-	mi := &file_lksip_proto_msgTypes[31]
+	mi := &file_lksip_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2476,7 +2639,7 @@ func (x *ListUpdate) String() string {
 func (*ListUpdate) ProtoMessage() {}
 
 func (x *ListUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[31]
+	mi := &file_lksip_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2489,7 +2652,7 @@ func (x *ListUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUpdate.ProtoReflect.Descriptor instead.
 func (*ListUpdate) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{31}
+	return file_lksip_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListUpdate) GetSet() []string {
@@ -2529,7 +2692,7 @@ type ListSIPTrunkRequest struct {
 
 func (x *ListSIPTrunkRequest) Reset() {
 	*x = ListSIPTrunkRequest{}
-	mi := &file_lksip_proto_msgTypes[32]
+	mi := &file_lksip_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2704,7 @@ func (x *ListSIPTrunkRequest) String() string {
 func (*ListSIPTrunkRequest) ProtoMessage() {}
 
 func (x *ListSIPTrunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[32]
+	mi := &file_lksip_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2717,7 @@ func (x *ListSIPTrunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSIPTrunkRequest.ProtoReflect.Descriptor instead.
 func (*ListSIPTrunkRequest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{32}
+	return file_lksip_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListSIPTrunkRequest) GetPage() *Pagination {
@@ -2573,7 +2736,7 @@ type GetSIPInboundTrunkRequest struct {
 
 func (x *GetSIPInboundTrunkRequest) Reset() {
 	*x = GetSIPInboundTrunkRequest{}
-	mi := &file_lksip_proto_msgTypes[33]
+	mi := &file_lksip_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +2748,7 @@ func (x *GetSIPInboundTrunkRequest) String() string {
 func (*GetSIPInboundTrunkRequest) ProtoMessage() {}
 
 func (x *GetSIPInboundTrunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[33]
+	mi := &file_lksip_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +2761,7 @@ func (x *GetSIPInboundTrunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSIPInboundTrunkRequest.ProtoReflect.Descriptor instead.
 func (*GetSIPInboundTrunkRequest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{33}
+	return file_lksip_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetSIPInboundTrunkRequest) GetSipTrunkId() string {
@@ -2617,7 +2780,7 @@ type GetSIPInboundTrunkResponse struct {
 
 func (x *GetSIPInboundTrunkResponse) Reset() {
 	*x = GetSIPInboundTrunkResponse{}
-	mi := &file_lksip_proto_msgTypes[34]
+	mi := &file_lksip_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2792,7 @@ func (x *GetSIPInboundTrunkResponse) String() string {
 func (*GetSIPInboundTrunkResponse) ProtoMessage() {}
 
 func (x *GetSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[34]
+	mi := &file_lksip_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2805,7 @@ func (x *GetSIPInboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSIPInboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*GetSIPInboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{34}
+	return file_lksip_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GetSIPInboundTrunkResponse) GetTrunk() *SIPInboundTrunkInfo {
@@ -2661,7 +2824,7 @@ type GetSIPOutboundTrunkRequest struct {
 
 func (x *GetSIPOutboundTrunkRequest) Reset() {
 	*x = GetSIPOutboundTrunkRequest{}
-	mi := &file_lksip_proto_msgTypes[35]
+	mi := &file_lksip_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2673,7 +2836,7 @@ func (x *GetSIPOutboundTrunkRequest) String() string {
 func (*GetSIPOutboundTrunkRequest) ProtoMessage() {}
 
 func (x *GetSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[35]
+	mi := &file_lksip_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2686,7 +2849,7 @@ func (x *GetSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSIPOutboundTrunkRequest.ProtoReflect.Descriptor instead.
 func (*GetSIPOutboundTrunkRequest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{35}
+	return file_lksip_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetSIPOutboundTrunkRequest) GetSipTrunkId() string {
@@ -2705,7 +2868,7 @@ type GetSIPOutboundTrunkResponse struct {
 
 func (x *GetSIPOutboundTrunkResponse) Reset() {
 	*x = GetSIPOutboundTrunkResponse{}
-	mi := &file_lksip_proto_msgTypes[36]
+	mi := &file_lksip_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2880,7 @@ func (x *GetSIPOutboundTrunkResponse) String() string {
 func (*GetSIPOutboundTrunkResponse) ProtoMessage() {}
 
 func (x *GetSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[36]
+	mi := &file_lksip_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2730,7 +2893,7 @@ func (x *GetSIPOutboundTrunkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSIPOutboundTrunkResponse.ProtoReflect.Descriptor instead.
 func (*GetSIPOutboundTrunkResponse) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{36}
+	return file_lksip_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetSIPOutboundTrunkResponse) GetTrunk() *SIPOutboundTrunkInfo {
@@ -2758,7 +2921,7 @@ type SIPInboundTrunkUpdate struct {
 
 func (x *SIPInboundTrunkUpdate) Reset() {
 	*x = SIPInboundTrunkUpdate{}
-	mi := &file_lksip_proto_msgTypes[37]
+	mi := &file_lksip_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2770,7 +2933,7 @@ func (x *SIPInboundTrunkUpdate) String() string {
 func (*SIPInboundTrunkUpdate) ProtoMessage() {}
 
 func (x *SIPInboundTrunkUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[37]
+	mi := &file_lksip_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2783,7 +2946,7 @@ func (x *SIPInboundTrunkUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPInboundTrunkUpdate.ProtoReflect.Descriptor instead.
 func (*SIPInboundTrunkUpdate) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{37}
+	return file_lksip_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SIPInboundTrunkUpdate) GetNumbers() *ListUpdate {
@@ -2875,7 +3038,7 @@ type SIPOutboundTrunkUpdate struct {
 
 func (x *SIPOutboundTrunkUpdate) Reset() {
 	*x = SIPOutboundTrunkUpdate{}
-	mi := &file_lksip_proto_msgTypes[38]
+	mi := &file_lksip_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +3050,7 @@ func (x *SIPOutboundTrunkUpdate) String() string {
 func (*SIPOutboundTrunkUpdate) ProtoMessage() {}
 
 func (x *SIPOutboundTrunkUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[38]
+	mi := &file_lksip_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +3063,7 @@ func (x *SIPOutboundTrunkUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPOutboundTrunkUpdate.ProtoReflect.Descriptor instead.
 func (*SIPOutboundTrunkUpdate) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{38}
+	return file_lksip_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SIPOutboundTrunkUpdate) GetAddress() string {
@@ -2994,7 +3157,7 @@ type UpdateSIPOutboundTrunkRequest struct {
 
 func (x *UpdateSIPOutboundTrunkRequest) Reset() {
 	*x = UpdateSIPOutboundTrunkRequest{}
-	mi := &file_lksip_proto_msgTypes[39]
+	mi := &file_lksip_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3169,7 @@ func (x *UpdateSIPOutboundTrunkRequest) String() string {
 func (*UpdateSIPOutboundTrunkRequest) ProtoMessage() {}
 
 func (x *UpdateSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[39]
+	mi := &file_lksip_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3182,7 @@ func (x *UpdateSIPOutboundTrunkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSIPOutboundTrunkRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSIPOutboundTrunkRequest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{39}
+	return file_lksip_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UpdateSIPOutboundTrunkRequest) GetSipTrunkId() string {
@@ -3085,7 +3248,7 @@ type SIPDispatchRuleUpdate struct {
 
 func (x *SIPDispatchRuleUpdate) Reset() {
 	*x = SIPDispatchRuleUpdate{}
-	mi := &file_lksip_proto_msgTypes[40]
+	mi := &file_lksip_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3097,7 +3260,7 @@ func (x *SIPDispatchRuleUpdate) String() string {
 func (*SIPDispatchRuleUpdate) ProtoMessage() {}
 
 func (x *SIPDispatchRuleUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[40]
+	mi := &file_lksip_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3110,7 +3273,7 @@ func (x *SIPDispatchRuleUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SIPDispatchRuleUpdate.ProtoReflect.Descriptor instead.
 func (*SIPDispatchRuleUpdate) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{40}
+	return file_lksip_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SIPDispatchRuleUpdate) GetTrunkIds() *ListUpdate {
@@ -3176,7 +3339,7 @@ type UpdateSIPDispatchRuleRequest struct {
 
 func (x *UpdateSIPDispatchRuleRequest) Reset() {
 	*x = UpdateSIPDispatchRuleRequest{}
-	mi := &file_lksip_proto_msgTypes[41]
+	mi := &file_lksip_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3351,7 @@ func (x *UpdateSIPDispatchRuleRequest) String() string {
 func (*UpdateSIPDispatchRuleRequest) ProtoMessage() {}
 
 func (x *UpdateSIPDispatchRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lksip_proto_msgTypes[41]
+	mi := &file_lksip_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3364,7 @@ func (x *UpdateSIPDispatchRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSIPDispatchRuleRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSIPDispatchRuleRequest) Descriptor() ([]byte, []int) {
-	return file_lksip_proto_rawDescGZIP(), []int{41}
+	return file_lksip_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UpdateSIPDispatchRuleRequest) GetSipDispatchRuleId() string {
@@ -3487,7 +3650,10 @@ const file_lksip_proto_rawDesc = "" +
 	"\rplay_dialtone\x18\x04 \x01(\bR\fplayDialtone\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x94\x01\n" +
+	"\x1eTransferSIPParticipantResponse\x128\n" +
+	"\x06status\x18\x02 \x01(\x0e2 .fjord.livekit.SIPTransferStatusR\x06status\x128\n" +
+	"\x06reason\x18\x03 \x01(\x0e2 .fjord.livekit.SIPTransferReasonR\x06reason\"\n" +
 	"\n" +
 	"\bSIPCodec\"\r\n" +
 	"\vDestination\"\x10\n" +
@@ -3594,7 +3760,19 @@ const file_lksip_proto_rawDesc = "" +
 	"\x12SIPMediaEncryption\x12\x1d\n" +
 	"\x19SIP_MEDIA_ENCRYPT_DISABLE\x10\x00\x12\x1b\n" +
 	"\x17SIP_MEDIA_ENCRYPT_ALLOW\x10\x01\x12\x1d\n" +
-	"\x19SIP_MEDIA_ENCRYPT_REQUIRE\x10\x02*N\n" +
+	"\x19SIP_MEDIA_ENCRYPT_REQUIRE\x10\x02*c\n" +
+	"\x11SIPTransferStatus\x12\x18\n" +
+	"\x14STS_TRANSFER_ONGOING\x10\x00\x12\x17\n" +
+	"\x13STS_TRANSFER_FAILED\x10\x01\x12\x1b\n" +
+	"\x17STS_TRANSFER_SUCCESSFUL\x10\x02*\xad\x01\n" +
+	"\x11SIPTransferReason\x12\x13\n" +
+	"\x0fSTR_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rSTR_COMPLETED\x10\x01\x12\x12\n" +
+	"\x0eSTR_CALL_ENDED\x10\x02\x12\x10\n" +
+	"\fSTR_REJECTED\x10\x03\x12\x17\n" +
+	"\x13STR_RINGING_TIMEOUT\x10\x04\x12\x1f\n" +
+	"\x1bSTR_SUBSCRIPTION_TERMINATED\x10\x05\x12\x10\n" +
+	"\fSTR_CANCELED\x10\x06*N\n" +
 	"\x10SIPHeaderOptions\x12\x12\n" +
 	"\x0eSIP_NO_HEADERS\x10\x00\x12\x11\n" +
 	"\rSIP_X_HEADERS\x10\x01\x12\x13\n" +
@@ -3612,156 +3790,161 @@ func file_lksip_proto_rawDescGZIP() []byte {
 	return file_lksip_proto_rawDescData
 }
 
-var file_lksip_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_lksip_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_lksip_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_lksip_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_lksip_proto_goTypes = []any{
-	(SIPTransport)(0),                     // 0: fjord.livekit.SIPTransport
-	(SIPMediaEncryption)(0),               // 1: fjord.livekit.SIPMediaEncryption
-	(SIPHeaderOptions)(0),                 // 2: fjord.livekit.SIPHeaderOptions
-	(*SIPMediaConfig)(nil),                // 3: fjord.livekit.SIPMediaConfig
-	(*SIPTrunkInfo)(nil),                  // 4: fjord.livekit.SIPTrunkInfo
-	(*ListSIPTrunkResponse)(nil),          // 5: fjord.livekit.ListSIPTrunkResponse
-	(*DeleteSIPTrunkRequest)(nil),         // 6: fjord.livekit.DeleteSIPTrunkRequest
-	(*SIPInboundTrunkInfo)(nil),           // 7: fjord.livekit.SIPInboundTrunkInfo
-	(*SIPOutboundTrunkInfo)(nil),          // 8: fjord.livekit.SIPOutboundTrunkInfo
-	(*CreateSIPInboundTrunkRequest)(nil),  // 9: fjord.livekit.CreateSIPInboundTrunkRequest
-	(*ListSIPInboundTrunkRequest)(nil),    // 10: fjord.livekit.ListSIPInboundTrunkRequest
-	(*ListSIPInboundTrunkResponse)(nil),   // 11: fjord.livekit.ListSIPInboundTrunkResponse
-	(*CreateSIPOutboundTrunkRequest)(nil), // 12: fjord.livekit.CreateSIPOutboundTrunkRequest
-	(*ListSIPOutboundTrunkRequest)(nil),   // 13: fjord.livekit.ListSIPOutboundTrunkRequest
-	(*ListSIPOutboundTrunkResponse)(nil),  // 14: fjord.livekit.ListSIPOutboundTrunkResponse
-	(*UpdateSIPInboundTrunkRequest)(nil),  // 15: fjord.livekit.UpdateSIPInboundTrunkRequest
-	(*SIPDispatchRuleDirect)(nil),         // 16: fjord.livekit.SIPDispatchRuleDirect
-	(*SIPDispatchRuleIndividual)(nil),     // 17: fjord.livekit.SIPDispatchRuleIndividual
-	(*SIPDispatchRuleCallee)(nil),         // 18: fjord.livekit.SIPDispatchRuleCallee
-	(*SIPDispatchRule)(nil),               // 19: fjord.livekit.SIPDispatchRule
-	(*SIPDispatchRuleInfo)(nil),           // 20: fjord.livekit.SIPDispatchRuleInfo
-	(*CreateSIPDispatchRuleRequest)(nil),  // 21: fjord.livekit.CreateSIPDispatchRuleRequest
-	(*ListSIPDispatchRuleRequest)(nil),    // 22: fjord.livekit.ListSIPDispatchRuleRequest
-	(*ListSIPDispatchRuleResponse)(nil),   // 23: fjord.livekit.ListSIPDispatchRuleResponse
-	(*DeleteSIPDispatchRuleRequest)(nil),  // 24: fjord.livekit.DeleteSIPDispatchRuleRequest
-	(*SIPOutboundConfig)(nil),             // 25: fjord.livekit.SIPOutboundConfig
-	(*CreateSIPParticipantRequest)(nil),   // 26: fjord.livekit.CreateSIPParticipantRequest
-	(*SIPParticipantInfo)(nil),            // 27: fjord.livekit.SIPParticipantInfo
-	(*TransferSIPParticipantRequest)(nil), // 28: fjord.livekit.TransferSIPParticipantRequest
-	(*SIPCodec)(nil),                      // 29: fjord.livekit.SIPCodec
-	(*Destination)(nil),                   // 30: fjord.livekit.Destination
-	(*SIPRequestDest)(nil),                // 31: fjord.livekit.SIPRequestDest
-	(*SIPNamedDest)(nil),                  // 32: fjord.livekit.SIPNamedDest
-	(*Pagination)(nil),                    // 33: fjord.livekit.Pagination
-	(*ListUpdate)(nil),                    // 34: fjord.livekit.ListUpdate
-	(*ListSIPTrunkRequest)(nil),           // 35: fjord.livekit.ListSIPTrunkRequest
-	(*GetSIPInboundTrunkRequest)(nil),     // 36: fjord.livekit.GetSIPInboundTrunkRequest
-	(*GetSIPInboundTrunkResponse)(nil),    // 37: fjord.livekit.GetSIPInboundTrunkResponse
-	(*GetSIPOutboundTrunkRequest)(nil),    // 38: fjord.livekit.GetSIPOutboundTrunkRequest
-	(*GetSIPOutboundTrunkResponse)(nil),   // 39: fjord.livekit.GetSIPOutboundTrunkResponse
-	(*SIPInboundTrunkUpdate)(nil),         // 40: fjord.livekit.SIPInboundTrunkUpdate
-	(*SIPOutboundTrunkUpdate)(nil),        // 41: fjord.livekit.SIPOutboundTrunkUpdate
-	(*UpdateSIPOutboundTrunkRequest)(nil), // 42: fjord.livekit.UpdateSIPOutboundTrunkRequest
-	(*SIPDispatchRuleUpdate)(nil),         // 43: fjord.livekit.SIPDispatchRuleUpdate
-	(*UpdateSIPDispatchRuleRequest)(nil),  // 44: fjord.livekit.UpdateSIPDispatchRuleRequest
-	nil,                                   // 45: fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
-	nil,                                   // 46: fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
-	nil,                                   // 47: fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
-	nil,                                   // 48: fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
-	nil,                                   // 49: fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
-	nil,                                   // 50: fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
-	nil,                                   // 51: fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
-	nil,                                   // 52: fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
-	nil,                                   // 53: fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
-	nil,                                   // 54: fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
-	nil,                                   // 55: fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
-	nil,                                   // 56: fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
-	nil,                                   // 57: fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
-	nil,                                   // 58: fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
-	(*durationpb.Duration)(nil),           // 59: google.protobuf.Duration
-	(*RoomConfiguration)(nil),             // 60: fjord.livekit.RoomConfiguration
+	(SIPTransport)(0),                      // 0: fjord.livekit.SIPTransport
+	(SIPMediaEncryption)(0),                // 1: fjord.livekit.SIPMediaEncryption
+	(SIPTransferStatus)(0),                 // 2: fjord.livekit.SIPTransferStatus
+	(SIPTransferReason)(0),                 // 3: fjord.livekit.SIPTransferReason
+	(SIPHeaderOptions)(0),                  // 4: fjord.livekit.SIPHeaderOptions
+	(*SIPMediaConfig)(nil),                 // 5: fjord.livekit.SIPMediaConfig
+	(*SIPTrunkInfo)(nil),                   // 6: fjord.livekit.SIPTrunkInfo
+	(*ListSIPTrunkResponse)(nil),           // 7: fjord.livekit.ListSIPTrunkResponse
+	(*DeleteSIPTrunkRequest)(nil),          // 8: fjord.livekit.DeleteSIPTrunkRequest
+	(*SIPInboundTrunkInfo)(nil),            // 9: fjord.livekit.SIPInboundTrunkInfo
+	(*SIPOutboundTrunkInfo)(nil),           // 10: fjord.livekit.SIPOutboundTrunkInfo
+	(*CreateSIPInboundTrunkRequest)(nil),   // 11: fjord.livekit.CreateSIPInboundTrunkRequest
+	(*ListSIPInboundTrunkRequest)(nil),     // 12: fjord.livekit.ListSIPInboundTrunkRequest
+	(*ListSIPInboundTrunkResponse)(nil),    // 13: fjord.livekit.ListSIPInboundTrunkResponse
+	(*CreateSIPOutboundTrunkRequest)(nil),  // 14: fjord.livekit.CreateSIPOutboundTrunkRequest
+	(*ListSIPOutboundTrunkRequest)(nil),    // 15: fjord.livekit.ListSIPOutboundTrunkRequest
+	(*ListSIPOutboundTrunkResponse)(nil),   // 16: fjord.livekit.ListSIPOutboundTrunkResponse
+	(*UpdateSIPInboundTrunkRequest)(nil),   // 17: fjord.livekit.UpdateSIPInboundTrunkRequest
+	(*SIPDispatchRuleDirect)(nil),          // 18: fjord.livekit.SIPDispatchRuleDirect
+	(*SIPDispatchRuleIndividual)(nil),      // 19: fjord.livekit.SIPDispatchRuleIndividual
+	(*SIPDispatchRuleCallee)(nil),          // 20: fjord.livekit.SIPDispatchRuleCallee
+	(*SIPDispatchRule)(nil),                // 21: fjord.livekit.SIPDispatchRule
+	(*SIPDispatchRuleInfo)(nil),            // 22: fjord.livekit.SIPDispatchRuleInfo
+	(*CreateSIPDispatchRuleRequest)(nil),   // 23: fjord.livekit.CreateSIPDispatchRuleRequest
+	(*ListSIPDispatchRuleRequest)(nil),     // 24: fjord.livekit.ListSIPDispatchRuleRequest
+	(*ListSIPDispatchRuleResponse)(nil),    // 25: fjord.livekit.ListSIPDispatchRuleResponse
+	(*DeleteSIPDispatchRuleRequest)(nil),   // 26: fjord.livekit.DeleteSIPDispatchRuleRequest
+	(*SIPOutboundConfig)(nil),              // 27: fjord.livekit.SIPOutboundConfig
+	(*CreateSIPParticipantRequest)(nil),    // 28: fjord.livekit.CreateSIPParticipantRequest
+	(*SIPParticipantInfo)(nil),             // 29: fjord.livekit.SIPParticipantInfo
+	(*TransferSIPParticipantRequest)(nil),  // 30: fjord.livekit.TransferSIPParticipantRequest
+	(*TransferSIPParticipantResponse)(nil), // 31: fjord.livekit.TransferSIPParticipantResponse
+	(*SIPCodec)(nil),                       // 32: fjord.livekit.SIPCodec
+	(*Destination)(nil),                    // 33: fjord.livekit.Destination
+	(*SIPRequestDest)(nil),                 // 34: fjord.livekit.SIPRequestDest
+	(*SIPNamedDest)(nil),                   // 35: fjord.livekit.SIPNamedDest
+	(*Pagination)(nil),                     // 36: fjord.livekit.Pagination
+	(*ListUpdate)(nil),                     // 37: fjord.livekit.ListUpdate
+	(*ListSIPTrunkRequest)(nil),            // 38: fjord.livekit.ListSIPTrunkRequest
+	(*GetSIPInboundTrunkRequest)(nil),      // 39: fjord.livekit.GetSIPInboundTrunkRequest
+	(*GetSIPInboundTrunkResponse)(nil),     // 40: fjord.livekit.GetSIPInboundTrunkResponse
+	(*GetSIPOutboundTrunkRequest)(nil),     // 41: fjord.livekit.GetSIPOutboundTrunkRequest
+	(*GetSIPOutboundTrunkResponse)(nil),    // 42: fjord.livekit.GetSIPOutboundTrunkResponse
+	(*SIPInboundTrunkUpdate)(nil),          // 43: fjord.livekit.SIPInboundTrunkUpdate
+	(*SIPOutboundTrunkUpdate)(nil),         // 44: fjord.livekit.SIPOutboundTrunkUpdate
+	(*UpdateSIPOutboundTrunkRequest)(nil),  // 45: fjord.livekit.UpdateSIPOutboundTrunkRequest
+	(*SIPDispatchRuleUpdate)(nil),          // 46: fjord.livekit.SIPDispatchRuleUpdate
+	(*UpdateSIPDispatchRuleRequest)(nil),   // 47: fjord.livekit.UpdateSIPDispatchRuleRequest
+	nil,                                    // 48: fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
+	nil,                                    // 49: fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
+	nil,                                    // 50: fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
+	nil,                                    // 51: fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
+	nil,                                    // 52: fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
+	nil,                                    // 53: fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
+	nil,                                    // 54: fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
+	nil,                                    // 55: fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
+	nil,                                    // 56: fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
+	nil,                                    // 57: fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
+	nil,                                    // 58: fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
+	nil,                                    // 59: fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
+	nil,                                    // 60: fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
+	nil,                                    // 61: fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
+	(*durationpb.Duration)(nil),            // 62: google.protobuf.Duration
+	(*RoomConfiguration)(nil),              // 63: fjord.livekit.RoomConfiguration
 }
 var file_lksip_proto_depIdxs = []int32{
 	1,  // 0: fjord.livekit.SIPMediaConfig.encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	29, // 1: fjord.livekit.SIPMediaConfig.codecs:type_name -> fjord.livekit.SIPCodec
-	59, // 2: fjord.livekit.SIPMediaConfig.media_timeout:type_name -> google.protobuf.Duration
-	4,  // 3: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
-	59, // 4: fjord.livekit.SIPInboundTrunkInfo.max_call_duration:type_name -> google.protobuf.Duration
+	32, // 1: fjord.livekit.SIPMediaConfig.codecs:type_name -> fjord.livekit.SIPCodec
+	62, // 2: fjord.livekit.SIPMediaConfig.media_timeout:type_name -> google.protobuf.Duration
+	6,  // 3: fjord.livekit.ListSIPTrunkResponse.items:type_name -> fjord.livekit.SIPTrunkInfo
+	62, // 4: fjord.livekit.SIPInboundTrunkInfo.max_call_duration:type_name -> google.protobuf.Duration
 	1,  // 5: fjord.livekit.SIPInboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 6: fjord.livekit.SIPInboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	45, // 7: fjord.livekit.SIPInboundTrunkInfo.headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
-	46, // 8: fjord.livekit.SIPInboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
-	59, // 9: fjord.livekit.SIPInboundTrunkInfo.ringing_timeout:type_name -> google.protobuf.Duration
-	47, // 10: fjord.livekit.SIPInboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
-	2,  // 11: fjord.livekit.SIPInboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	5,  // 6: fjord.livekit.SIPInboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	48, // 7: fjord.livekit.SIPInboundTrunkInfo.headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersEntry
+	49, // 8: fjord.livekit.SIPInboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPInboundTrunkInfo.HeadersToAttributesEntry
+	62, // 9: fjord.livekit.SIPInboundTrunkInfo.ringing_timeout:type_name -> google.protobuf.Duration
+	50, // 10: fjord.livekit.SIPInboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPInboundTrunkInfo.AttributesToHeadersEntry
+	4,  // 11: fjord.livekit.SIPInboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
 	0,  // 12: fjord.livekit.SIPOutboundTrunkInfo.transport:type_name -> fjord.livekit.SIPTransport
-	48, // 13: fjord.livekit.SIPOutboundTrunkInfo.headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
+	51, // 13: fjord.livekit.SIPOutboundTrunkInfo.headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersEntry
 	1,  // 14: fjord.livekit.SIPOutboundTrunkInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 15: fjord.livekit.SIPOutboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	49, // 16: fjord.livekit.SIPOutboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
-	50, // 17: fjord.livekit.SIPOutboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
-	2,  // 18: fjord.livekit.SIPOutboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
-	7,  // 19: fjord.livekit.CreateSIPInboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	33, // 20: fjord.livekit.ListSIPInboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
-	7,  // 21: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	8,  // 22: fjord.livekit.CreateSIPOutboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	33, // 23: fjord.livekit.ListSIPOutboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
-	8,  // 24: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	7,  // 25: fjord.livekit.UpdateSIPInboundTrunkRequest.replace:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	40, // 26: fjord.livekit.UpdateSIPInboundTrunkRequest.update:type_name -> fjord.livekit.SIPInboundTrunkUpdate
-	16, // 27: fjord.livekit.SIPDispatchRule.dispatch_rule_direct:type_name -> fjord.livekit.SIPDispatchRuleDirect
-	17, // 28: fjord.livekit.SIPDispatchRule.dispatch_rule_individual:type_name -> fjord.livekit.SIPDispatchRuleIndividual
-	18, // 29: fjord.livekit.SIPDispatchRule.dispatch_rule_callee:type_name -> fjord.livekit.SIPDispatchRuleCallee
-	19, // 30: fjord.livekit.SIPDispatchRuleInfo.rule:type_name -> fjord.livekit.SIPDispatchRule
-	51, // 31: fjord.livekit.SIPDispatchRuleInfo.attributes:type_name -> fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
-	60, // 32: fjord.livekit.SIPDispatchRuleInfo.room_config:type_name -> fjord.livekit.RoomConfiguration
+	5,  // 15: fjord.livekit.SIPOutboundTrunkInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	52, // 16: fjord.livekit.SIPOutboundTrunkInfo.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundTrunkInfo.HeadersToAttributesEntry
+	53, // 17: fjord.livekit.SIPOutboundTrunkInfo.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundTrunkInfo.AttributesToHeadersEntry
+	4,  // 18: fjord.livekit.SIPOutboundTrunkInfo.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	9,  // 19: fjord.livekit.CreateSIPInboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	36, // 20: fjord.livekit.ListSIPInboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	9,  // 21: fjord.livekit.ListSIPInboundTrunkResponse.items:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	10, // 22: fjord.livekit.CreateSIPOutboundTrunkRequest.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	36, // 23: fjord.livekit.ListSIPOutboundTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	10, // 24: fjord.livekit.ListSIPOutboundTrunkResponse.items:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	9,  // 25: fjord.livekit.UpdateSIPInboundTrunkRequest.replace:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	43, // 26: fjord.livekit.UpdateSIPInboundTrunkRequest.update:type_name -> fjord.livekit.SIPInboundTrunkUpdate
+	18, // 27: fjord.livekit.SIPDispatchRule.dispatch_rule_direct:type_name -> fjord.livekit.SIPDispatchRuleDirect
+	19, // 28: fjord.livekit.SIPDispatchRule.dispatch_rule_individual:type_name -> fjord.livekit.SIPDispatchRuleIndividual
+	20, // 29: fjord.livekit.SIPDispatchRule.dispatch_rule_callee:type_name -> fjord.livekit.SIPDispatchRuleCallee
+	21, // 30: fjord.livekit.SIPDispatchRuleInfo.rule:type_name -> fjord.livekit.SIPDispatchRule
+	54, // 31: fjord.livekit.SIPDispatchRuleInfo.attributes:type_name -> fjord.livekit.SIPDispatchRuleInfo.AttributesEntry
+	63, // 32: fjord.livekit.SIPDispatchRuleInfo.room_config:type_name -> fjord.livekit.RoomConfiguration
 	1,  // 33: fjord.livekit.SIPDispatchRuleInfo.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 34: fjord.livekit.SIPDispatchRuleInfo.media:type_name -> fjord.livekit.SIPMediaConfig
-	19, // 35: fjord.livekit.CreateSIPDispatchRuleRequest.rule:type_name -> fjord.livekit.SIPDispatchRule
-	52, // 36: fjord.livekit.CreateSIPDispatchRuleRequest.attributes:type_name -> fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
-	60, // 37: fjord.livekit.CreateSIPDispatchRuleRequest.room_config:type_name -> fjord.livekit.RoomConfiguration
-	20, // 38: fjord.livekit.CreateSIPDispatchRuleRequest.dispatch_rule:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	33, // 39: fjord.livekit.ListSIPDispatchRuleRequest.page:type_name -> fjord.livekit.Pagination
-	20, // 40: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	5,  // 34: fjord.livekit.SIPDispatchRuleInfo.media:type_name -> fjord.livekit.SIPMediaConfig
+	21, // 35: fjord.livekit.CreateSIPDispatchRuleRequest.rule:type_name -> fjord.livekit.SIPDispatchRule
+	55, // 36: fjord.livekit.CreateSIPDispatchRuleRequest.attributes:type_name -> fjord.livekit.CreateSIPDispatchRuleRequest.AttributesEntry
+	63, // 37: fjord.livekit.CreateSIPDispatchRuleRequest.room_config:type_name -> fjord.livekit.RoomConfiguration
+	22, // 38: fjord.livekit.CreateSIPDispatchRuleRequest.dispatch_rule:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	36, // 39: fjord.livekit.ListSIPDispatchRuleRequest.page:type_name -> fjord.livekit.Pagination
+	22, // 40: fjord.livekit.ListSIPDispatchRuleResponse.items:type_name -> fjord.livekit.SIPDispatchRuleInfo
 	0,  // 41: fjord.livekit.SIPOutboundConfig.transport:type_name -> fjord.livekit.SIPTransport
-	53, // 42: fjord.livekit.SIPOutboundConfig.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
-	54, // 43: fjord.livekit.SIPOutboundConfig.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
-	55, // 44: fjord.livekit.CreateSIPParticipantRequest.participant_attributes:type_name -> fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
-	59, // 45: fjord.livekit.CreateSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
-	59, // 46: fjord.livekit.CreateSIPParticipantRequest.max_call_duration:type_name -> google.protobuf.Duration
-	56, // 47: fjord.livekit.CreateSIPParticipantRequest.headers:type_name -> fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
+	56, // 42: fjord.livekit.SIPOutboundConfig.headers_to_attributes:type_name -> fjord.livekit.SIPOutboundConfig.HeadersToAttributesEntry
+	57, // 43: fjord.livekit.SIPOutboundConfig.attributes_to_headers:type_name -> fjord.livekit.SIPOutboundConfig.AttributesToHeadersEntry
+	58, // 44: fjord.livekit.CreateSIPParticipantRequest.participant_attributes:type_name -> fjord.livekit.CreateSIPParticipantRequest.ParticipantAttributesEntry
+	62, // 45: fjord.livekit.CreateSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
+	62, // 46: fjord.livekit.CreateSIPParticipantRequest.max_call_duration:type_name -> google.protobuf.Duration
+	59, // 47: fjord.livekit.CreateSIPParticipantRequest.headers:type_name -> fjord.livekit.CreateSIPParticipantRequest.HeadersEntry
 	1,  // 48: fjord.livekit.CreateSIPParticipantRequest.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	25, // 49: fjord.livekit.CreateSIPParticipantRequest.trunk:type_name -> fjord.livekit.SIPOutboundConfig
-	3,  // 50: fjord.livekit.CreateSIPParticipantRequest.media:type_name -> fjord.livekit.SIPMediaConfig
-	2,  // 51: fjord.livekit.CreateSIPParticipantRequest.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
-	30, // 52: fjord.livekit.CreateSIPParticipantRequest.destination:type_name -> fjord.livekit.Destination
-	31, // 53: fjord.livekit.CreateSIPParticipantRequest.sip_request_uri:type_name -> fjord.livekit.SIPRequestDest
-	32, // 54: fjord.livekit.CreateSIPParticipantRequest.sip_to_header:type_name -> fjord.livekit.SIPNamedDest
-	32, // 55: fjord.livekit.CreateSIPParticipantRequest.sip_from_header:type_name -> fjord.livekit.SIPNamedDest
-	57, // 56: fjord.livekit.TransferSIPParticipantRequest.headers:type_name -> fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
-	59, // 57: fjord.livekit.TransferSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
-	33, // 58: fjord.livekit.ListSIPTrunkRequest.page:type_name -> fjord.livekit.Pagination
-	7,  // 59: fjord.livekit.GetSIPInboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
-	8,  // 60: fjord.livekit.GetSIPOutboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	34, // 61: fjord.livekit.SIPInboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
-	34, // 62: fjord.livekit.SIPInboundTrunkUpdate.allowed_addresses:type_name -> fjord.livekit.ListUpdate
-	34, // 63: fjord.livekit.SIPInboundTrunkUpdate.allowed_numbers:type_name -> fjord.livekit.ListUpdate
-	1,  // 64: fjord.livekit.SIPInboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 65: fjord.livekit.SIPInboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
-	0,  // 66: fjord.livekit.SIPOutboundTrunkUpdate.transport:type_name -> fjord.livekit.SIPTransport
-	34, // 67: fjord.livekit.SIPOutboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
-	1,  // 68: fjord.livekit.SIPOutboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 69: fjord.livekit.SIPOutboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
-	8,  // 70: fjord.livekit.UpdateSIPOutboundTrunkRequest.replace:type_name -> fjord.livekit.SIPOutboundTrunkInfo
-	41, // 71: fjord.livekit.UpdateSIPOutboundTrunkRequest.update:type_name -> fjord.livekit.SIPOutboundTrunkUpdate
-	34, // 72: fjord.livekit.SIPDispatchRuleUpdate.trunk_ids:type_name -> fjord.livekit.ListUpdate
-	19, // 73: fjord.livekit.SIPDispatchRuleUpdate.rule:type_name -> fjord.livekit.SIPDispatchRule
-	58, // 74: fjord.livekit.SIPDispatchRuleUpdate.attributes:type_name -> fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
-	1,  // 75: fjord.livekit.SIPDispatchRuleUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
-	3,  // 76: fjord.livekit.SIPDispatchRuleUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
-	20, // 77: fjord.livekit.UpdateSIPDispatchRuleRequest.replace:type_name -> fjord.livekit.SIPDispatchRuleInfo
-	43, // 78: fjord.livekit.UpdateSIPDispatchRuleRequest.update:type_name -> fjord.livekit.SIPDispatchRuleUpdate
-	79, // [79:79] is the sub-list for method output_type
-	79, // [79:79] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	27, // 49: fjord.livekit.CreateSIPParticipantRequest.trunk:type_name -> fjord.livekit.SIPOutboundConfig
+	5,  // 50: fjord.livekit.CreateSIPParticipantRequest.media:type_name -> fjord.livekit.SIPMediaConfig
+	4,  // 51: fjord.livekit.CreateSIPParticipantRequest.include_headers:type_name -> fjord.livekit.SIPHeaderOptions
+	33, // 52: fjord.livekit.CreateSIPParticipantRequest.destination:type_name -> fjord.livekit.Destination
+	34, // 53: fjord.livekit.CreateSIPParticipantRequest.sip_request_uri:type_name -> fjord.livekit.SIPRequestDest
+	35, // 54: fjord.livekit.CreateSIPParticipantRequest.sip_to_header:type_name -> fjord.livekit.SIPNamedDest
+	35, // 55: fjord.livekit.CreateSIPParticipantRequest.sip_from_header:type_name -> fjord.livekit.SIPNamedDest
+	60, // 56: fjord.livekit.TransferSIPParticipantRequest.headers:type_name -> fjord.livekit.TransferSIPParticipantRequest.HeadersEntry
+	62, // 57: fjord.livekit.TransferSIPParticipantRequest.ringing_timeout:type_name -> google.protobuf.Duration
+	2,  // 58: fjord.livekit.TransferSIPParticipantResponse.status:type_name -> fjord.livekit.SIPTransferStatus
+	3,  // 59: fjord.livekit.TransferSIPParticipantResponse.reason:type_name -> fjord.livekit.SIPTransferReason
+	36, // 60: fjord.livekit.ListSIPTrunkRequest.page:type_name -> fjord.livekit.Pagination
+	9,  // 61: fjord.livekit.GetSIPInboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPInboundTrunkInfo
+	10, // 62: fjord.livekit.GetSIPOutboundTrunkResponse.trunk:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	37, // 63: fjord.livekit.SIPInboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
+	37, // 64: fjord.livekit.SIPInboundTrunkUpdate.allowed_addresses:type_name -> fjord.livekit.ListUpdate
+	37, // 65: fjord.livekit.SIPInboundTrunkUpdate.allowed_numbers:type_name -> fjord.livekit.ListUpdate
+	1,  // 66: fjord.livekit.SIPInboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	5,  // 67: fjord.livekit.SIPInboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	0,  // 68: fjord.livekit.SIPOutboundTrunkUpdate.transport:type_name -> fjord.livekit.SIPTransport
+	37, // 69: fjord.livekit.SIPOutboundTrunkUpdate.numbers:type_name -> fjord.livekit.ListUpdate
+	1,  // 70: fjord.livekit.SIPOutboundTrunkUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	5,  // 71: fjord.livekit.SIPOutboundTrunkUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	10, // 72: fjord.livekit.UpdateSIPOutboundTrunkRequest.replace:type_name -> fjord.livekit.SIPOutboundTrunkInfo
+	44, // 73: fjord.livekit.UpdateSIPOutboundTrunkRequest.update:type_name -> fjord.livekit.SIPOutboundTrunkUpdate
+	37, // 74: fjord.livekit.SIPDispatchRuleUpdate.trunk_ids:type_name -> fjord.livekit.ListUpdate
+	21, // 75: fjord.livekit.SIPDispatchRuleUpdate.rule:type_name -> fjord.livekit.SIPDispatchRule
+	61, // 76: fjord.livekit.SIPDispatchRuleUpdate.attributes:type_name -> fjord.livekit.SIPDispatchRuleUpdate.AttributesEntry
+	1,  // 77: fjord.livekit.SIPDispatchRuleUpdate.media_encryption:type_name -> fjord.livekit.SIPMediaEncryption
+	5,  // 78: fjord.livekit.SIPDispatchRuleUpdate.media:type_name -> fjord.livekit.SIPMediaConfig
+	22, // 79: fjord.livekit.UpdateSIPDispatchRuleRequest.replace:type_name -> fjord.livekit.SIPDispatchRuleInfo
+	46, // 80: fjord.livekit.UpdateSIPDispatchRuleRequest.update:type_name -> fjord.livekit.SIPDispatchRuleUpdate
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_lksip_proto_init() }
@@ -3781,14 +3964,14 @@ func file_lksip_proto_init() {
 		(*SIPDispatchRule_DispatchRuleCallee)(nil),
 	}
 	file_lksip_proto_msgTypes[23].OneofWrappers = []any{}
-	file_lksip_proto_msgTypes[37].OneofWrappers = []any{}
 	file_lksip_proto_msgTypes[38].OneofWrappers = []any{}
-	file_lksip_proto_msgTypes[39].OneofWrappers = []any{
+	file_lksip_proto_msgTypes[39].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[40].OneofWrappers = []any{
 		(*UpdateSIPOutboundTrunkRequest_Replace)(nil),
 		(*UpdateSIPOutboundTrunkRequest_Update)(nil),
 	}
-	file_lksip_proto_msgTypes[40].OneofWrappers = []any{}
-	file_lksip_proto_msgTypes[41].OneofWrappers = []any{
+	file_lksip_proto_msgTypes[41].OneofWrappers = []any{}
+	file_lksip_proto_msgTypes[42].OneofWrappers = []any{
 		(*UpdateSIPDispatchRuleRequest_Replace)(nil),
 		(*UpdateSIPDispatchRuleRequest_Update)(nil),
 	}
@@ -3797,8 +3980,8 @@ func file_lksip_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lksip_proto_rawDesc), len(file_lksip_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   56,
+			NumEnums:      5,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

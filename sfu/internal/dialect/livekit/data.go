@@ -163,6 +163,8 @@ func sign(p *lkpb.DataPacket, sender *lkpb.ParticipantInfo, reliable bool) error
 	case p.GetTranscription() != nil && !agent:
 		return errors.New("only an agent may send transcriptions")
 	}
+	p.Metadata = nil // receivers trust it to come from the server
+
 	identity, sid := sender.Identity, sender.Sid
 	if sender.Permission.Hidden {
 		identity, sid = "", ""

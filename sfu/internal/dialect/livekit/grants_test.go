@@ -56,14 +56,14 @@ func TestBackendsRestrictionReachesTheRefreshToken(t *testing.T) {
 	}
 }
 
-func TestHiddenParticipantIsCountedButNotNamed(t *testing.T) {
+func TestHiddenParticipantIsNeitherCountedNorNamed(t *testing.T) {
 	c := newClient(t, everything())
 	c.room(dialect.EndpointUpdated{Endpoint: dialect.EndpointInfo{ID: me, Identity: dialect.Identity{Subject: "ana", Hidden: true}}})
 	var packet lkpb.DataPacket
 	if err := proto.Unmarshal(c.forwards(&lkpb.UserPacket{})[0].Payload, &packet); err != nil || packet.ParticipantIdentity+packet.ParticipantSid != "" {
 		t.Errorf("%v, %v", &packet, err)
 	}
-	if count := c.call().roster.describeRoom().NumParticipants; count != 1 {
+	if count := c.call().roster.describeRoom().NumParticipants; count != 0 {
 		t.Errorf("%d participants", count)
 	}
 }
@@ -125,4 +125,24 @@ func TestPublisherRemainsOneUntilItLosesThePermission(t *testing.T) {
 	expect("after the track", true)
 	c.room(dialect.PermissionsChanged{})
 	expect("without the permission", false)
+}
+
+func TestSourceMustFitItsTrack(t *testing.T) {
+	for fields, want := range map[string]int{
+		"type: VIDEO source: MICROPHONE": 0, "type: VIDEO source: SCREEN_SHARE_AUDIO": 0, "type: AUDIO source: CAMERA": 0, "type: AUDIO source: SCREEN_SHARE": 0,
+		"type: VIDEO source: CAMERA": 1, "type: AUDIO source: MICROPHONE": 1, "type: VIDEO": 1,
+	} {
+		c := newClient(t, everything())
+		c.say("add_track {" + fields + "}")
+		if got := len(c.call().publications.Tracks); got != want {
+			t.Errorf("%s: %d tracks", fields, got)
+		}
+	}
+}
+
+func TestClientCannotSetTheServersMetadata(t *testing.T) {
+	packet := &lkpb.DataPacket{Metadata: map[string][]byte{"a": nil}}
+	if err := sign(packet, &lkpb.ParticipantInfo{Permission: everything()}, true); err != nil || packet.Metadata != nil {
+		t.Error(packet, err)
+	}
 }

@@ -106,6 +106,8 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 	switch {
 	case r.Type != lkpb.TrackType_AUDIO && r.Type != lkpb.TrackType_VIDEO:
 		p.refuse(r, t, lkpb.RequestResponse_UNSUPPORTED_TYPE, fmt.Sprintf("Fjord does not support tracks of the type %v", r.Type))
+	case !sourceFits(r):
+		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, fmt.Sprintf("the source %v has no %v", r.Source, r.Type))
 	case !p.permits(t.Info) && p.call.self.Identity.Hidden:
 		p.refuse(r, t, lkpb.RequestResponse_NOT_ALLOWED, "Fjord does not let hidden participants publish tracks")
 	case !p.permits(t.Info):
@@ -121,6 +123,17 @@ func (p *publications) add(r *lkpb.AddTrackRequest) {
 		p.confirm(t.CID, t)
 		p.rematch() // while it resumes, an SDK sends offers ahead of its other requests
 	}
+}
+
+// sourceFits keeps the permission for one source from covering the other kind of media.
+func sourceFits(r *lkpb.AddTrackRequest) bool {
+	switch r.Source {
+	case lkpb.TrackSource_MICROPHONE, lkpb.TrackSource_SCREEN_SHARE_AUDIO:
+		return r.Type == lkpb.TrackType_AUDIO
+	case lkpb.TrackSource_CAMERA, lkpb.TrackSource_SCREEN_SHARE:
+		return r.Type == lkpb.TrackType_VIDEO
+	}
+	return true
 }
 
 func (p *publications) refuseLarge(r *lkpb.AddTrackRequest, t *publication) {

@@ -43,7 +43,12 @@ func (r *roster) setRole(p *participant, to role) {
 
 func (r *roster) describeRoom() *lkpb.Room {
 	self, all := r.call.self.endpoint(), r.counts
-	all.add(&participant{description: &description{listed: true, dependent: self.Dependent()}, Role: roleOf(self.Describe(r.call.self.Profile))}, 1)
+	own := &participant{description: &description{listed: true, dependent: self.Dependent()}, Role: roleOf(self.Describe(r.call.self.Profile))}
+	if self.Identity.Hidden { // no count has it, not even its own
+		own.dependent, own.Role.Publishes = true, false
+	}
+	all.add(own, 1)
+
 	room := lk.Room(r.call.socket.peer.Options().Room, r.attributes)
 	room.NumParticipants, room.NumPublishers = uint32(all.participants), uint32(all.publishers)
 	room.ActiveRecording = all.recorders > 0 || r.Recording.Active
