@@ -24,8 +24,8 @@ func TestRoomConfigurationOfAToken(t *testing.T) {
 		`"roomConfig":{"name":"a","minPlayoutDelay":0,"tags":{},"agents":[{"threadId":"","later":"LATER_OFF"}]}`: "<nil>",
 		`"roomConfig":{"agents":[{"threadId":"AT_a"}]}`:                                                          "agents.thread_id",
 		`"roomConfig":{"later":true}`:                                                                            `"later"`,
-		`"roomConfig":{"minPlayoutDelay":9}`:                                                                     "min_playout_delay",
-		`"roomConfig":{"minPlayoutDelay":9},"fjord":{"peer":"p"}`:                                                "<nil>",
+		`"roomConfig":{"minPlayoutDelay":9}`:                                                                     "<nil>",
+		`"roomConfig":{"later":true},"fjord":{"peer":"p"}`:                                                       "<nil>",
 		`"roomConfig":{"agents":1},"fjord":{"peer":"p"}`:                                                         "roomConfig",
 	} {
 		var c auth.Claims
