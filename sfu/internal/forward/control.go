@@ -39,6 +39,7 @@ func (s Side) Tick(now int64) {
 	if s.downlink {
 		s.link.down.tick(now)
 		s.link.noteSilence(now)
+		s.link.down.sampleLine(now)
 	}
 }
 

@@ -34,6 +34,7 @@ type downlink struct {
 	numbers   []uint16
 	rrtrAt    int64 // when the next reference time report is answered
 	bandwidth bandwidth
+	sampled   lineCursor
 
 	pacing   pacing
 	delivery delivery

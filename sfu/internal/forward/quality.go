@@ -3,6 +3,7 @@ package forward
 import (
 	"cmp"
 	"math"
+	"time"
 )
 
 // Quality is how a peer's media have fared. A nil field was not measured, which differs from zero.
@@ -14,11 +15,65 @@ type Quality struct {
 	Uplink             *PacketLoss `json:"uplink"`
 	Downlink           *PacketLoss `json:"downlink"`
 	RoundTrip          *RoundTrip  `json:"roundTrip"`
+
+	LongestOutage   *Outage      `json:"longestOutage"`   // also nil if there was none
+	WorstTenSeconds *LossyPeriod `json:"worstTenSeconds"` // also nil without a loss
+	// ConnectMs runs from the first negotiation to the client's first packet of any kind, and OutageSince
+	// is set if an outage lasts. They join the parts of an outage that outlasts a connection.
+	ConnectMs   *int64     `json:"connectMs"`
+	OutageSince *time.Time `json:"outageSince"`
+
 	// Only a client with Playback reports the rest.
 	Audio     *AudioPlayback `json:"audio"`
 	Video     *VideoPlayback `json:"video"`
 	UserAgent *string        `json:"userAgent"`
 }
+
+// Direction is seen from the client.
+type Direction string
+
+// The directions of a trouble.
+const (
+	Uplink   Direction = "uplink"
+	Downlink Direction = "downlink"
+	Both     Direction = "both"
+)
+
+// Outage is a time in which no packet got through.
+type Outage struct {
+	At         time.Time `json:"at"`
+	DurationMs int64     `json:"durationMs"`
+	Direction  Direction `json:"direction"`
+}
+
+// NewOutage has the precision of a report.
+func NewOutage(from, to time.Time, direction Direction) *Outage {
+	return &Outage{reportTime(from), to.Sub(from).Milliseconds(), direction}
+}
+
+// Longer prefers o to an equal one. Either may be nil.
+func (o *Outage) Longer(other *Outage) *Outage {
+	if o == nil || (other != nil && other.DurationMs > o.DurationMs) {
+		return other
+	}
+	return o
+}
+
+// LossyPeriod is the loss of one direction in the ten seconds from At.
+type LossyPeriod struct {
+	At        time.Time `json:"at"`
+	Direction Direction `json:"direction"`
+	PacketLoss
+}
+
+func (p *LossyPeriod) worse(other *LossyPeriod) *LossyPeriod {
+	if p == nil || (other != nil && other.Loss > p.Loss) {
+		return other
+	}
+	return p
+}
+
+func reportTime(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
 // PacketLoss counts packets before retransmission and redundancy repair them.
 type PacketLoss struct {
@@ -63,6 +118,10 @@ func (q Quality) Then(next Quality) Quality {
 		TimeToFirstMediaMs: cmp.Or(q.TimeToFirstMediaMs, next.TimeToFirstMediaMs),
 		Transport:          cmp.Or(next.Transport, q.Transport),
 		UserAgent:          cmp.Or(next.UserAgent, q.UserAgent),
+		LongestOutage:      q.LongestOutage.Longer(next.LongestOutage),
+		WorstTenSeconds:    q.WorstTenSeconds.worse(next.WorstTenSeconds),
+		ConnectMs:          cmp.Or(q.ConnectMs, next.ConnectMs),
+		OutageSince:        next.OutageSince,
 		Uplink:             combine(q.Uplink, next.Uplink, addLoss),
 		Downlink:           combine(q.Downlink, next.Downlink, addLoss),
 		RoundTrip: combine(q.RoundTrip, next.RoundTrip, func(a, b RoundTrip) RoundTrip {

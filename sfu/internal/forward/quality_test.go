@@ -34,7 +34,7 @@ func TestQualityAddsUp(t *testing.T) {
 	m.roundTrip(50 * time.Millisecond)
 	text, _ := json.Marshal(first.Quality().Then(second.Quality()))
 	const want = `"uplink":{"packets":100,"lost":0,"loss":0},"downlink":{"packets":400,"lost":40,"loss":0.1},` +
-		`"roundTrip":{"meanMs":30,"maxMs":50,"samples":3},"audio":{"playedMs":2500,"concealedMs":35},"video":null`
+		`"roundTrip":{"meanMs":30,"maxMs":50,"samples":3},"longestOutage":null,"worstTenSeconds":null,"connectMs":null,"outageSince":null,"audio":{"playedMs":2500,"concealedMs":35},"video":null`
 	if !strings.Contains(string(text), want) {
 		t.Error(string(text))
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pion/rtcp"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/sfu/transport"
 )
 
@@ -26,6 +27,9 @@ type Meter struct {
 	rttSum, rttMax      time.Duration
 	rttSamples          int64
 	playback, inSession Playback // in total; the last report of the current session
+	connect             *int64
+	outages             outages
+	worst               worstPeriod
 }
 
 type packetCount struct{ packets, lost int64 }
@@ -67,6 +71,8 @@ func (m *Meter) Quality() Quality {
 		// Receiver reports count retransmitted audio as received, so transport-wide feedback comes first.
 		Downlink: cmp.Or(packetLoss(m.byFeedback.packets, m.byFeedback.lost), packetLoss(m.byRR.packets, m.byRR.lost)),
 	}
+	q.LongestOutage, q.OutageSince = m.outages.result(), m.outages.since()
+	q.WorstTenSeconds, q.ConnectMs = m.worst.worst, m.connect
 	if m.transport != "" {
 		q.Transport = new(m.transport)
 	}
@@ -149,6 +155,51 @@ func (d *downlink) sampleQuality() {
 		packets, lost := d.bandwidth.estimator.TakeCounts()
 		m.count(&m.byFeedback, packets, lost)
 	}
+}
+
+// linePeriod is the least time between two samples of a line, and so the precision of an outage's end.
+const linePeriod = int64(250 * time.Millisecond)
+
+// lineCursor is what the previous sample of a link has seen. It belongs to the media goroutine.
+type lineCursor struct {
+	due      int64
+	sent     uint32
+	answered uint16
+	answers  bool // the client sends transport-wide feedback
+}
+
+// sampleLine follows Link.noteSilence.
+func (d *downlink) sampleLine(now int64) {
+	c, m := &d.sampled, d.link.meter
+	heard := m.LastPacket()
+	if now < c.due || heard == 0 {
+		return
+	}
+
+	at, sent := time.Now(), d.sequence.Load()
+	age := time.Duration(d.link.Now() - heard)
+	s := lineSample{at: at, heard: at.Add(-age), answered: d.stall.next != c.answered}
+	if c.answers {
+		s.sent = int64(sent - c.sent)
+	}
+	*c = lineCursor{due: now + linePeriod, sent: sent, answered: d.stall.next, answers: c.answers || s.answered}
+	m.sample(s)
+}
+
+func (m *Meter) sample(s lineSample) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	previous := m.outages.last
+	if m.connect == nil {
+		m.connect = new(max(0, s.heard.Sub(m.negotiatedAt).Milliseconds()))
+	} else {
+		s.paused = run.SilentSince(previous.at).After(previous.at)
+	}
+
+	s.totals = lineTotals{m.uplink, m.byFeedback, m.byRR}
+	m.outages.add(s)
+	m.worst.add(s)
 }
 
 func (m *Meter) noteTransport(t *transport.Session) {
