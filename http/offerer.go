@@ -28,12 +28,13 @@ const (
 
 // offerer is a WHIP or WHEP client as its room sees it: a room.PeerSink and a room.OneOffer.
 type offerer struct {
-	peer   room.PeerSession
-	addr   netip.Addr // see room.Client
-	ticket admit.Ticket
-	forget func()
-	once   sync.Once
-	over   chan struct{}
+	peer    room.PeerSession
+	addr    netip.Addr // see room.Client
+	details room.ClientDetails
+	ticket  admit.Ticket
+	forget  func()
+	once    sync.Once
+	over    chan struct{}
 
 	negotiating sync.Mutex // one request at a time
 	metadata    []byte     // guarded by it; nil: the name of the protocol
@@ -95,7 +96,7 @@ func (o *offerer) stop() {
 
 // Client implements room.ClientSink.
 func (o *offerer) Client() room.Client {
-	return room.Client{Dialect: whipframe.Dialect, OneOffer: o, Addr: o.addr}
+	return room.Client{Dialect: whipframe.Dialect, OneOffer: o, Addr: o.addr, Details: o.details}
 }
 
 // Ticket is read by admit.TicketOf.

@@ -19,7 +19,7 @@ type CallReports interface {
 // showCallReport is GET /room/:room_id/report. A room id without calls is not a 404, because the
 // response also says whether nodes are missing or reports were evicted.
 func (a *operatorAPI) showCallReport(c *gin.Context) {
-	writeJSON(c.Writer, http.StatusOK, data{a.CallReports.Report(c.Request.Context(), room.ID(c.Param("room_id")))})
+	writeJSON(c.Writer, http.StatusOK, data{a.CallReports.Report(c.Request.Context(), room.Resolve(c.Param("room_id")))})
 }
 
 // listCallReports is GET /report.

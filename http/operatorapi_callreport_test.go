@@ -17,11 +17,13 @@ import (
 // measuredConnection has every field, so that all are checked against the OpenAPI file.
 func measuredConnection() room.PeerReport {
 	r := room.PeerReport{ID: "r", Connection: room.Connection{
-		ID: "c", Peer: "p", JoinedAt: time.Now(), LeftAt: new(time.Now()), Reason: new(room.Left),
+		ID: "c", Peer: "p", RoomName: "acme:r", JoinedAt: time.Now(), LeftAt: new(time.Now()), Reason: new(room.Left),
 		Participant: room.Participant{Identity: "ana", Attributes: json.RawMessage(`{"name":"Ana"}`), ClientName: "A"},
 	}}
 	_ = json.Unmarshal([]byte(`{"timeToFirstMediaMs":80,"transport":"udp","uplink":{"packets":9,"lost":1,"loss":0.11},"downlink":{"packets":9},
-		"roundTrip":{"meanMs":1.5,"maxMs":2,"samples":3},"audio":{"playedMs":9000,"concealedMs":30},"video":{"playedMs":9000},"userAgent":"x"}`), &r.Connection.Quality)
+		"roundTrip":{"meanMs":1.5,"maxMs":2,"samples":3},"audio":{"playedMs":9000,"concealedMs":30},"video":{"playedMs":9000},"userAgent":"x",
+		"connectMs":40,"outageSince":"2027-01-05T10:00:00Z","longestOutage":{"at":"2027-01-05T10:00:00Z","durationMs":9000,"direction":"both"},
+		"worstTenSeconds":{"at":"2027-01-05T10:00:00Z","direction":"uplink","packets":9,"lost":1,"loss":0.11}}`), &r.Connection.Quality)
 	return r
 }
 
@@ -34,7 +36,7 @@ func (withSilentNode) AskAll(context.Context, string, []byte) []callreport.Reply
 
 func testCallReports() *callreport.Service {
 	s := callreport.New(callreport.Options{
-		Limit: 1 << 20, Cluster: withSilentNode{}, Logger: slog.New(slog.DiscardHandler), Publish: func(room.PeerReport) {},
+		Limit: 1 << 20, Retention: time.Hour, Cluster: withSilentNode{}, Logger: slog.New(slog.DiscardHandler), Publish: func(room.PeerReport) {},
 		Connections: func() []room.PeerReport {
 			return []room.PeerReport{{ID: "r", Connection: room.Connection{ID: "unmeasured", Peer: "q", JoinedAt: time.Now()}}}
 		},

@@ -9,6 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/room"
+
 	"github.com/fjord-media/fjord/http/internal/fields"
 )
 
@@ -42,7 +44,7 @@ func roomFilter(c *gin.Context, name, alias string) (id string, ok bool) {
 	case slices.ContainsFunc(given, func(other string) bool { return other != id }):
 		writeError(c.Writer, http.StatusBadRequest, "the query names several rooms; send '"+name+"' once")
 	default:
-		return id, true
+		return string(room.Resolve(id)), true
 	}
 	return "", false
 }

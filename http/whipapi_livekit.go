@@ -85,6 +85,7 @@ func (a *whipAPI) takeLiveKitOffer(ctx context.Context, w http.ResponseWriter, r
 	request := offerRequest{claims: token.Claims{Room: string(e.RoomID()), Peer: join.Peer}, location: "/whip/" + liveKitWHIP}
 	o := newOfferer()
 	o.addr, o.ticket, o.metadata = access.ClientAddr(r), join.Ticket, join.Profile.Encode()
+	o.details = e.Details()
 	o.forget = func() { a.Offers.forget(request.claims, o) }
 	if o.peer, err = a.Sockets.Join(ctx, e.RoomID(), join.Peer, o); err != nil {
 		return err

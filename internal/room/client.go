@@ -31,6 +31,8 @@ type Client struct {
 	// Entered is when its peer first connected, on any node. A media node sets it, because its part of
 	// the room does not know. It is not sent to other nodes.
 	Entered time.Time
+	// Details go into the report of its connection.
+	Details ClientDetails
 }
 
 // NeededDialect is the one that a node must advertise in order to take the client. It is empty for

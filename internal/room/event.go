@@ -12,6 +12,8 @@ type Event interface {
 // RoomCreated is dispatched before Create returns.
 type RoomCreated struct {
 	ID ID
+	// Name is the one that its user gave it; "" if that is the id.
+	Name string `json:",omitzero"`
 	// WebhookURL is Config.Webhook; "" when there is none, or when it is not known: nodes of
 	// the original don't tell theirs.
 	WebhookURL string

@@ -16,6 +16,8 @@ type Connection struct {
 	ID   string `json:"id"`
 	Peer string `json:"peerId"`
 	Node string `json:"node"` // its media node; empty if that is not distributed
+	// RoomName is the name that the room's user gave it; empty if that is the id.
+	RoomName string `json:"roomName,omitempty"`
 	Participant
 	JoinedAt time.Time   `json:"joinedAt"`
 	LeftAt   *time.Time  `json:"leftAt"` // when the client last sent anything, within 2 s; nil: it lasts

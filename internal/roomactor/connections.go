@@ -24,6 +24,8 @@ type connections struct {
 // stay is the part of a session that its report needs.
 type stay struct {
 	id, webhook string
+	roomName    string
+	details     room.ClientDetails // of its first websocket
 	life        int64
 	joinedAt    time.Time
 	media       MediaPeer
@@ -55,6 +57,7 @@ func (l *Local) SetPartLife(id room.ID, life int64) {
 func (s *session) begin(media MediaPeer) {
 	e := s.member.room
 	s.stay = &stay{id: rand.Text(), life: e.life, joinedAt: reportTime(time.Now()), media: media}
+	s.stay.roomName, s.stay.details = e.name(), s.client.Details
 	s.watch()
 	if e.isPart {
 		s.stay.life = e.wholeLife.Load()
@@ -82,9 +85,13 @@ func (s *session) describe() room.PeerReport {
 		who.PeerType = room.PeerAgent
 	}
 	m.mu.Unlock()
-	c := room.Connection{ID: s.stay.id, Peer: m.id, Participant: who, JoinedAt: s.stay.joinedAt}
+	who.Attributes = s.stay.details.With(room.Attributes(who.Attributes))
+	c := room.Connection{ID: s.stay.id, Peer: m.id, RoomName: s.stay.roomName, Participant: who, JoinedAt: s.stay.joinedAt}
 	if media, ok := s.stay.media.(interface{ Quality() room.Quality }); ok {
 		c.Quality = media.Quality()
+	}
+	if c.Quality.UserAgent == nil && s.stay.details.UserAgent != "" {
+		c.Quality.UserAgent = &s.stay.details.UserAgent
 	}
 	return room.PeerReport{ID: m.room.id, Life: s.stay.life, Connection: c, Webhook: s.stay.webhook}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 )
 
 // entry is what the node knows of a room without asking its actor. It is
@@ -28,6 +29,7 @@ type entry struct {
 	header    atomic.Pointer[roomrecord.Header] // as it was last stored
 	final     atomic.Pointer[snapshot]          // the last snapshot, while the end is announced
 	snap      atomic.Pointer[snapshot]          // published by the actor, never changed; nil before and after
+	knownName atomic.Pointer[string]            // see name
 
 	mu        sync.Mutex
 	pid       actor.PID
@@ -71,7 +73,7 @@ func (e *entry) started(r *snapshot, dispatch func(room.Event)) {
 	e.mu.Lock()
 	e.created = true
 	e.mu.Unlock()
-	dispatch(room.RoomCreated{ID: e.id, WebhookURL: r.header.Config.Webhook(), Restored: e.restored})
+	dispatch(room.RoomCreated{ID: e.id, Name: e.name(), WebhookURL: r.header.Config.Webhook(), Restored: e.restored})
 	e.mu.Lock()
 	e.announced = true
 	e.mu.Unlock()
@@ -270,6 +272,22 @@ func (e *entry) hasEnded() bool {
 	return e.ended
 }
 
+// name is roomattr.Name. It never changes, but a part gets its attributes after its start, and an
+// ended room has none.
+func (e *entry) name() string {
+	if known := e.knownName.Load(); known != nil {
+		return *known
+	}
+
+	r := e.snap.Load()
+	if r == nil || r.header.Attributes[roomattr.Description] == "" {
+		return ""
+	}
+	name := roomattr.Name(string(e.id), r.header.Attributes)
+	e.knownName.Store(&name)
+	return name
+}
+
 // log writes a line with the room's id, formatted only when it is wanted.
 func (e *entry) log(level slog.Level, format string, args ...any) {
 	if e.logs(level) {
@@ -297,5 +315,5 @@ func (e *entry) logs(level slog.Level) bool {
 }
 
 func (e *entry) write(level slog.Level, line string, attrs ...slog.Attr) {
-	e.local.logger.LogAttrs(context.Background(), level, line, append([]slog.Attr{slog.String("room_id", string(e.id))}, attrs...)...)
+	e.local.logger.LogAttrs(context.Background(), level, line, append([]slog.Attr{slog.String("room_id", string(e.id)), room.NameAttr(e.name())}, attrs...)...)
 }

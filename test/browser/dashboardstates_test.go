@@ -126,8 +126,11 @@ func (v *visitor) searchRooms() {
 const poorCall = `void (globalThis.fetch = ((send) => async (url, options) => {
 	const at = new Date().toISOString();
 	const quality = { timeToFirstMediaMs: 300, transport: "udp", uplink: { loss: 0.2 }, downlink: { loss: 0.01 }, roundTrip: { meanMs: 300, maxMs: 400 }, audio: null, video: null };
+	quality.longestOutage = { at, durationMs: 10200, direction: "both" };
+	quality.worstTenSeconds = { at, direction: "uplink", loss: 0.4 };
+	quality.userAgent = "livekit-js/2.25.0 Mozilla/5.0 (Linux; Android 10) AppleWebKit/537.36 Chrome/140.0.0.0 Mobile Safari/537.36";
 	const participants = [{ identity: "Ana", quality, connections: [{ peerId: "1", joinedAt: at, leftAt: at, reason: "left" }] }];
-	if (/report.limit=20&search=(Les-son)?$/.test(url)) return Response.json({ data: { rooms: [{ roomId: "Les-son", endedAt: at }], missingNodes: [] } });
+	if (/report.limit=20&search=(Les-son)?$/.test(url)) return Response.json({ data: { rooms: [{ roomId: "Les-son", roomName: "acme:<b>Maths</b>", endedAt: at }], missingNodes: [] } });
 	if (url.endsWith("/Les-son/report")) return Response.json({ data: { calls: [{ startedAt: at, endedAt: at, participants }] } });
 	return send(url, options);
 })(fetch))`
@@ -138,6 +141,7 @@ func (v *visitor) searchReports() {
 	v.activate("#reports-rooms button")
 	v.until("the report has the focus", `document.activeElement.id === "report-title"`)
 	v.says("#report", "20 %, bad", "300 ms, fair")
+	v.says("#report li", "Ana", "had no connection for 10 s at ", " and lost 40 % of the sent packets in the 10 s from ", ", using Chrome 140 on Android.")
 	v.look("report")
 
 	v.enterText("#reports-search", "nowhere")
@@ -145,7 +149,7 @@ func (v *visitor) searchReports() {
 	v.until("the other room's report is gone", `document.querySelector("#report-title").hidden && !document.querySelector("#report").innerText`)
 	v.look("noreport")
 	v.enterText("#reports-search", "Lés son")
-	v.says("#report-title", "Les-son")
+	v.says("#report-title", "Calls in acme:<b>Maths</b>")
 }
 
 func (v *visitor) drainBoth(nodes ...*testkit.Fjord) {

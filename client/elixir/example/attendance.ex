@@ -26,8 +26,8 @@ defmodule MyApp.Attendance do
   end
 
   defp store(:peer_report, %{room_id: room_id, report: report}) do
-    visit = Map.take(report, [:id, :peer_id, :identity, :joined_at, :left_at])
-    Visits.put(Map.put(visit, :room_id, room_id))
+    visit = Map.take(report, [:id, :peer_id, :identity, :attributes, :joined_at, :left_at])
+    Visits.put(Map.merge(visit, %{room_id: room_id, room_name: report[:room_name] || room_id}))
   end
 
   # All events before this cursor have been stored.

@@ -210,7 +210,8 @@ func (s *PubSub) Event(e room.Event) {
 // extended reports whether an event has more than Fishjam's term can carry.
 func (s *PubSub) extended(e room.Event) bool {
 	deleted, _ := e.(room.PeerDeleted)
-	return deleted.Requested || room.IdentityOf(e) != room.Identity{} || room.ReasonOf(e) != ""
+	created, _ := e.(room.RoomCreated)
+	return deleted.Requested || created.Name != "" || room.IdentityOf(e) != room.Identity{} || room.ReasonOf(e) != ""
 }
 
 // sendEach sends an event to other nodes, with the identity of its peer to those that can read it.

@@ -30,8 +30,9 @@ type joining struct {
 	Optional   bool   `json:",omitzero"` // a full node is to decline, because another may have space
 	Continues  bool   `json:",omitzero"` // its client can only resume, and its signaling node expects the session here
 
-	ResumeGrace time.Duration `json:",omitzero"`
-	ClientAddr  netip.Addr    `json:",omitzero"`
+	ResumeGrace time.Duration      `json:",omitzero"`
+	ClientAddr  netip.Addr         `json:",omitzero"`
+	Details     room.ClientDetails `json:",omitzero"`
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
 	Standbys   []string      `json:",omitzero"`
@@ -42,11 +43,14 @@ type joining struct {
 // newJoining and joining.client convert a room.Client to and from the flat fields that go between
 // nodes. Client.OneOffer is left out, because such a client never joins another node.
 func newJoining(id room.ID, peer string, client room.Client) joining {
-	return joining{Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace, ClientAddr: client.Addr}
+	return joining{
+		Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace,
+		ClientAddr: client.Addr, Details: client.Details,
+	}
 }
 
 func (j joining) client() room.Client {
-	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace, Addr: j.ClientAddr}
+	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace, Addr: j.ClientAddr, Details: j.Details}
 }
 
 // joinMedia joins a websocket, of this node or another, to the media of this one.

@@ -58,11 +58,12 @@ type opening struct {
 	Room        room.ID
 	Peer        string
 	ClientID    string
-	Dialect     string        `json:",omitzero"`
-	ResumeGrace time.Duration `json:",omitzero"`
-	ClientAddr  netip.Addr    `json:",omitzero"`
-	Agent       bool          `json:",omitzero"`
-	Ticket      admit.Ticket  `json:",omitzero"`
+	Dialect     string             `json:",omitzero"`
+	ResumeGrace time.Duration      `json:",omitzero"`
+	ClientAddr  netip.Addr         `json:",omitzero"`
+	Details     room.ClientDetails `json:",omitzero"`
+	Agent       bool               `json:",omitzero"`
+	Ticket      admit.Ticket       `json:",omitzero"`
 }
 
 type closing struct {

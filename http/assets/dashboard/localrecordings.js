@@ -4,6 +4,7 @@ import { $, el } from "./dom.js";
 import { bytes, dateTime } from "./format.js";
 import { pager } from "./pager.js";
 import { deleteRecording } from "./recordings.js";
+import { nameOf } from "./roomnames.js";
 import { find } from "./search.js";
 import { request } from "./session.js";
 import { action, fill, guarded, mark, showMissing } from "./view.js";
@@ -32,9 +33,9 @@ export async function refreshLocalRecordings() {
 
 function card({ node, roomId, path, startedAt, state, size, files, parts }) {
   const started = dateTime(startedAt);
-  const remove = () => deleteRecording(`the recording of ${roomId} from ${started}`, path, refreshLocalRecordings);
+  const remove = () => deleteRecording(`the recording of ${nameOf(roomId)} from ${started}`, path, refreshLocalRecordings);
   return el("li", {},
-    el("h3", { className: "id" }, roomId),
+    el("h3", { className: "id", title: roomId }, nameOf(roomId)),
     el("div", {}, mark(marks[state], state), ` · ${bytes(size)}`),
     el("div", { className: "dim" }, node ? `${started} on ${node}` : started),
     ...(parts ? parts.flatMap(partItems) : [fileList(files)]),

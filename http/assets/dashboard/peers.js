@@ -12,7 +12,7 @@ const paths = { udp: "UDP", tcp: "TCP", tls: "TLS" };
 // The columns: a heading, and what stands below it. Peers send what the node counts as in.
 const columns = [
   ["Quality", (p) => [p.noMedia ? mark("bad", "no media") : mark(kinds[p.quality] ?? "dim", p.quality || "not known"), p.why ? el("div", { className: "why" }, p.why) : ""]],
-  ["Peer", (p) => [p.name ? el("span", { title: p.peer }, peerName(p.name, p.verified)) : el("span", { className: "id", title: p.peer }, short(p.peer)), el("div", { className: "dim" }, "room ", el("span", { className: "id", title: p.room }, short(p.room)), p.node && ` on ${p.node}`)]],
+  ["Peer", (p) => [p.name ? el("span", { title: p.peer }, peerName(p.name, p.verified)) : el("span", { className: "id", title: p.peer }, short(p.peer)), el("div", { className: "dim" }, "room ", el("span", { className: "id", title: p.room }, short(p.roomName ?? p.room)), p.node && ` on ${p.node}`)]],
   ["Sends", (p) => [rate(p.bitsIn)]],
   ["Loss", (p) => [share(p.lossIn)]],
   ["Receives", (p) => [rate(p.bitsOut)]],

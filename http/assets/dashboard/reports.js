@@ -1,7 +1,9 @@
-// Call reports: the rooms that had calls in the last day, and the calls of one of them.
+// Call reports: the rooms that had calls, and the calls of one of them.
 import { clusterView } from "./cluster.js";
 import { $, el } from "./dom.js";
 import { clock, count, dateTime, delay, figure, share, short } from "./format.js";
+import { learnName, nameOf } from "./roomnames.js";
+import { troubleOf } from "./reportsentence.js";
 import { find, nothingFound } from "./search.js";
 import { request } from "./session.js";
 import { action, fill, guarded, mark, peerName, showMissing, unfold } from "./view.js";
@@ -38,11 +40,19 @@ const columns = [
 
 // participant shows what the backend has set before what the client calls itself.
 function participant({ identity, attributes, clientName, quality, connections: [{ peerId }] }) {
-  const given = typeof attributes?.name === "string" && attributes.name.slice(0, 100);
+  const given = givenName(attributes);
   const name = given || identity || clientName;
   return el("div", { title: quality.userAgent ?? "" },
     name && peerName(name, Boolean(given || identity)),
     el("div", { className: "id dim", title: peerId }, el("bdi", {}, (given && identity) || short(peerId))));
+}
+
+const givenName = (attributes) => typeof attributes?.name === "string" && attributes.name.slice(0, 100);
+
+function troubleItem({ identity, attributes, clientName, quality, connections: [{ peerId }] }) {
+  const sentence = troubleOf(quality, clusterView().qualityLimits?.loss?.fair);
+  const verified = givenName(attributes) || identity;
+  return sentence ? [el("li", {}, peerName(verified || clientName || short(peerId), Boolean(verified)), sentence)] : [];
 }
 
 function stay({ joinedAt, leftAt, reason, node }) {
@@ -56,17 +66,20 @@ const more = ({ connections }) =>
 
 function callSection({ startedAt, endedAt, participants }) {
   const title = `${dateTime(startedAt)} to ${endedAt ? clock(endedAt, true) : "now"}, ${count(participants.length, "participant")}`;
+  const troubles = participants.flatMap(troubleItem);
   const row = (p) => el("tr", {}, ...columns.map(([, content]) => el("td", {}, content(p))));
   return el("section", {},
     el("h4", {}, title),
+    troubles.length ? el("ul", {}, ...troubles) : "",
     el("div", { className: "scroll", tabIndex: 0, role: "group", ariaLabel: title },
       el("table", {},
         el("thead", {}, el("tr", {}, ...columns.map(([heading]) => el("th", { scope: "col" }, heading)))),
         el("tbody", {}, ...participants.map(row)))));
 }
 
-function roomItem({ roomId, endedAt }) {
-  const button = action(`report ${roomId}`, roomId, () => guarded(() => choose(roomId)), "id small");
+function roomItem({ roomId, roomName, endedAt }) {
+  learnName(roomId, roomName);
+  const button = action(`report ${roomId}`, nameOf(roomId), () => guarded(() => choose(roomId)), "id small");
   button.ariaPressed = String(roomId === chosen);
   return el("li", {}, button, " ", endedAt ? el("span", { className: "dim" }, `until ${dateTime(endedAt)}`) : mark("good", "in a call"));
 }
@@ -86,7 +99,7 @@ function closeReport() {
 }
 
 function showRooms({ rooms, more, missingNodes, evictedUntil }) {
-  const none = nothingFound($("reports-search"), missingNodes, "No calls in the last day. A room is listed as soon as someone joins it.");
+  const none = nothingFound($("reports-search"), missingNodes, "No recent calls. A room is listed as soon as someone joins it.");
   const evicted = evictedUntil && `Some reports up to ${dateTime(evictedUntil)} were evicted. To keep more, raise FJ_REPORT_MEMORY.`;
   fill($("reports-rooms"), rooms.map(roomItem));
   $("reports-note").textContent = more ? "Search to find older rooms." : rooms.length ? "" : none;
@@ -105,7 +118,7 @@ export async function refreshReports() {
   const report = await request("GET", `/room/${encodeURIComponent(roomId)}/report`);
   if (roomId !== chosen) return;
   $("report-title").hidden = false;
-  $("report-title").textContent = `Calls in ${roomId}`;
+  $("report-title").textContent = `Calls in ${nameOf(roomId)}`;
   fill($("report"), report.calls.length ? report.calls.map(callSection) : [el("p", { className: "dim" }, "Its calls have expired, or are on a missing node. Choose another room.")]);
 }
 

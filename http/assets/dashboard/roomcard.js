@@ -4,6 +4,7 @@ import { el } from "./dom.js";
 import { short } from "./format.js";
 import { peerTable } from "./peertable.js";
 import { rateText } from "./rates.js";
+import { nameOf } from "./roomnames.js";
 import { action, fill, mark, peerName, unfold } from "./view.js";
 
 const most = 8; // a room with more peers gets a table
@@ -13,7 +14,7 @@ const large = new Map();
 
 function largeCard(key, id, above, rows, below) {
   if (!large.has(key)) {
-    const table = peerTable(id, ["Peer", "Tracks", "Permissions", "Actions"]);
+    const table = peerTable(nameOf(id), ["Peer", "Tracks", "Permissions", "Actions"]);
     large.set(key, { table, item: el("li", { className: "large" }, el("div"), table.element, el("div")) });
   }
   const { table, item } = large.get(key);
@@ -35,7 +36,7 @@ export function roomCard(place, room, { join, invite, streamKey, add, watch, cha
   }));
   const list = (items) => el("ul", { className: "peers" }, ...items);
   const above = [
-    el("h3", { className: "id" }, room.id),
+    el("h3", { className: "id", title: room.id }, nameOf(room.id)),
     el("div", { className: "dim" }, place && `on ${place}`, room.config.videoCodec ? `, ${room.config.videoCodec}` : ""),
     ...(room.locked || room.waitingRoom ? [el("div", {}, mark("warn", room.locked ? "locked: new guests are refused" : "waiting room is on"))] : []),
   ];

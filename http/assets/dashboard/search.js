@@ -3,8 +3,8 @@
 // idOf turns a room's name into its id, such as "Café Q3/Q4" into "Cafe-Q3-Q4".
 export const idOf = (name) => name.normalize("NFKD").replace(/\p{M}/gu, "").split(/[^\p{L}\p{N}_-]+/u).filter(Boolean).join("-");
 
-// find calls list with the text of a search field, and with its id if that finds nothing: a LiveKit
-// room keeps its name as its id. It resolves to nothing if the text has changed meanwhile.
+// find calls list with the text of a search field, and with its id if that finds nothing: a room
+// that this page has created has only that. It resolves to nothing if the text has changed meanwhile.
 export async function find(field, list, isEmpty) {
   const typed = field.value.trim();
   const id = idOf(typed);

@@ -45,6 +45,6 @@ func (p *peerSession) authenticateAgent(ctx context.Context, message []byte) boo
 		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), true)
 	}
 	authenticated, _ := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_Authenticated_{Authenticated: &pb.AgentResponse_Authenticated{}}})
-	client := room.Client{Agent: true, Dialect: agentwire.Dialect(request.GetAuthRequest())}
+	client := room.Client{Agent: true, Dialect: agentwire.Dialect(request.GetAuthRequest()), Details: p.details}
 	return p.open(ctx, text, &peerSink{socket: p.socket, client: client}, authenticated)
 }

@@ -39,7 +39,7 @@ func (s *Sockets) serveSession(w http.ResponseWriter, r *http.Request, name stri
 		return
 	}
 	socket.setBudget(s.Budgets.Client("", r.RemoteAddr), false) // until it has a peer
-	peer := peerSession{sockets: s, socket: socket, log: s.Logger, addr: access.ClientAddr(r)}
+	peer := peerSession{sockets: s, socket: socket, log: s.Logger, addr: access.ClientAddr(r), details: room.NewClientDetails(r.UserAgent(), nil)}
 	defer peer.end()
 	ctx := context.WithoutCancel(r.Context())
 	for {
@@ -60,7 +60,8 @@ type peerSession struct {
 	sockets *Sockets
 	socket  *socket
 	log     *slog.Logger
-	addr    netip.Addr       // see room.Client
+	addr    netip.Addr // see room.Client
+	details room.ClientDetails
 	room    room.PeerSession // nil: not authenticated
 	reason  error            // why the socket ended
 
@@ -129,7 +130,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 	p.lastPeer = request.GetLastPeerId()
 	p.wantsHosts = request.GetWantsHosts()
 	authenticated := encodePeer(&pb.PeerMessage{Content: &pb.PeerMessage_Authenticated_{Authenticated: &pb.PeerMessage_Authenticated{}}})
-	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId(), Addr: p.addr}}, authenticated)
+	return p.open(ctx, request.GetToken(), &peerSink{socket: p.socket, client: room.Client{ID: request.GetClientId(), Addr: p.addr, Details: p.details}}, authenticated)
 }
 
 // open responds to the token of a peer or an agent, and reports whether the socket stays open.

@@ -9,12 +9,8 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
-const (
-	// Retention is how long after its end a call is served.
-	Retention = 24 * time.Hour
-	// callGap is how long a room has to be empty for the next join to begin another call.
-	callGap = 5 * time.Minute
-)
+// callGap is how long a room has to be empty for the next join to begin another call.
+const callGap = 5 * time.Minute
 
 // Call is a period in which a room was in use.
 type Call struct {
@@ -63,7 +59,7 @@ func merge(reports, copies []room.PeerReport) []room.PeerReport {
 }
 
 // callsOf groups the merged connections of a room id into calls, newest first.
-func callsOf(reports []room.PeerReport, now time.Time) []Call {
+func callsOf(reports []room.PeerReport) []Call {
 	var all []*growingCall
 	latest := map[int64]*growingCall{} // by the room's life
 	for _, r := range reports {
@@ -76,9 +72,11 @@ func callsOf(reports []room.PeerReport, now time.Time) []Call {
 	}
 	calls := []Call{}
 	for _, call := range slices.Backward(all) {
-		if call.EndedAt == nil || now.Sub(*call.EndedAt) < Retention {
-			calls = append(calls, call.Call)
+		for i := range call.Participants {
+			p := &call.Participants[i]
+			p.Quality.LongestOutage = p.Quality.LongestOutage.Longer(longestBreak(p.Connections))
 		}
+		calls = append(calls, call.Call)
 	}
 	return calls
 }
@@ -107,6 +105,6 @@ func (g *growingCall) add(c room.Connection) {
 	p := &g.Participants[i]
 	c.ClientName = cmp.Or(c.ClientName, p.ClientName)
 	p.Participant, p.Quality = c.Participant, p.Quality.Then(c.Quality)
-	c.Participant = room.Participant{}
+	c.Participant, c.RoomName = room.Participant{}, ""
 	p.Connections = append(p.Connections, c)
 }

@@ -32,8 +32,9 @@ type MissingNode = nodes.Missing
 
 // Report is the calls under one room id, newest first.
 type Report struct {
-	RoomID room.ID `json:"roomId"`
-	Calls  []Call  `json:"calls"`
+	RoomID   room.ID `json:"roomId"`
+	RoomName string  `json:"roomName,omitempty"` // see ListedRoom
+	Calls    []Call  `json:"calls"`
 	Gaps
 }
 
@@ -46,8 +47,9 @@ type RoomList struct {
 
 // ListedRoom is a room id that has a report.
 type ListedRoom struct {
-	RoomID  room.ID    `json:"roomId"`
-	EndedAt *time.Time `json:"endedAt"` // of its last call; nil while a participant is connected
+	RoomID   room.ID    `json:"roomId"`
+	RoomName string     `json:"roomName,omitempty"` // the one that its user gave it, if that is not the id
+	EndedAt  *time.Time `json:"endedAt"`            // of its last call; nil while a participant is connected
 }
 
 type query struct {
@@ -86,18 +88,22 @@ func (s *Service) ownRoom(q query) share {
 	return share{Reports: append(live, s.store.of(q.Room)...), Copies: copies, EvictedUntil: s.Usage().EvictedUntil}
 }
 
+// termsOf is the text in which a search finds a connection.
+func termsOf(r room.PeerReport) string {
+	c := r.Connection
+	return strings.ToLower(strings.Join([]string{string(r.ID), c.RoomName, c.Identity, c.ClientName}, "\n"))
+}
+
 func (s *Service) ownRooms(q query) share {
-	var rooms []ListedRoom
-	for _, r := range s.Connections() {
-		rooms = append(rooms, ListedRoom{RoomID: r.ID})
-	}
-	for id, at := range s.store.lastLeaves() {
-		if time.Since(at) < Retention {
-			rooms = append(rooms, ListedRoom{id, &at})
+	search, live := strings.ToLower(q.Search), s.Connections()
+	found := s.store.matching(search)
+	for _, r := range live {
+		if _, known := found[r.ID]; known || strings.Contains(termsOf(r), search) {
+			found[r.ID] = ListedRoom{RoomID: r.ID, RoomName: r.Connection.RoomName}
 		}
 	}
-	search := strings.ToLower(q.Search)
-	rooms = newestFirst(slices.DeleteFunc(rooms, func(r ListedRoom) bool { return !strings.Contains(strings.ToLower(string(r.RoomID)), search) }))
+
+	rooms := newestFirst(slices.Collect(maps.Values(found)))
 	return share{Rooms: rooms[:min(len(rooms), max(q.Most, 0))], EvictedUntil: s.Usage().EvictedUntil}
 }
 
@@ -109,9 +115,13 @@ func newestFirst(rooms []ListedRoom) []ListedRoom {
 	}
 	newest := map[room.ID]ListedRoom{}
 	for _, r := range rooms {
-		if known, ok := newest[r.RoomID]; !ok || order(r, known) < 0 {
-			newest[r.RoomID] = r
+		known, ok := newest[r.RoomID]
+		name := cmp.Or(r.RoomName, known.RoomName) // a report of an earlier release has none
+		if !ok || order(r, known) < 0 {
+			known = r
 		}
+		known.RoomName = name
+		newest[r.RoomID] = known
 	}
 	return slices.SortedFunc(maps.Values(newest), order)
 }
@@ -128,7 +138,7 @@ func (s *Service) gather(ctx context.Context, request string, q query, own func(
 		}
 	}
 	gaps := Gaps{MissingNodes: missing}
-	if time.Since(all.EvictedUntil) < Retention {
+	if time.Since(all.EvictedUntil) < s.Retention {
 		gaps.EvictedUntil = &all.EvictedUntil
 	}
 	return all, gaps
@@ -137,10 +147,16 @@ func (s *Service) gather(ctx context.Context, request string, q query, own func(
 // Report merges what all nodes have of a room id.
 func (s *Service) Report(ctx context.Context, id room.ID) Report {
 	all, gaps := s.gather(ctx, requestRoom, query{Room: id}, s.ownRoom)
-	return Report{RoomID: id, Calls: callsOf(merge(all.Reports, all.Copies), time.Now()), Gaps: gaps}
+	connections := merge(all.Reports, all.Copies)
+
+	report := Report{RoomID: id, Calls: callsOf(connections), Gaps: gaps}
+	for _, r := range connections {
+		report.RoomName = cmp.Or(r.Connection.RoomName, report.RoomName)
+	}
+	return report
 }
 
-// Rooms lists a page of the room ids that contain search.
+// Rooms lists a page of the rooms that have search in their id or name, or in the identity or name of a participant.
 func (s *Service) Rooms(ctx context.Context, search string, offset, limit int) RoomList {
 	all, gaps := s.gather(ctx, requestRooms, query{Search: search, Most: offset + limit + 1}, s.ownRooms)
 	rooms := newestFirst(all.Rooms)

@@ -8,7 +8,6 @@
 package callreport
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -31,10 +30,10 @@ type Cluster = nodes.Cluster
 // Options of New.
 type Options struct {
 	Limit int // bytes of ended connections
-	// Erase is how long after its end a connection is dropped, if that is sooner than usual. 0: it is not.
-	Erase   time.Duration
-	Cluster Cluster
-	Store   *statestore.Store // for the open connections; nil: none
+	// Retention is that of the event log, which counts from the end of a connection too.
+	Retention time.Duration
+	Cluster   Cluster
+	Store     *statestore.Store // for the open connections; nil: none
 	// Connections are those that last on this node.
 	Connections func() []room.PeerReport
 	// Publish notifies backends and the other nodes. It must not block.
@@ -51,7 +50,7 @@ type Service struct {
 
 // New makes one. Run has to follow.
 func New(o Options) *Service {
-	return &Service{Options: o, store: newStore(o.Limit), standby: standby{copies: map[string]liveCopy{}}}
+	return &Service{Options: o, store: newStore(o.Limit, o.Retention), standby: standby{copies: map[string]liveCopy{}}}
 }
 
 // Usage is the state of this node's store.
@@ -107,13 +106,13 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-time.After(run.UntilAligned(time.Second)):
 		}
 		now := time.Now()
-		s.store.expire(s.Store.ExpiryTime(), min(keepFor, cmp.Or(s.Erase, keepFor)))
+		s.store.expire(s.Store.ExpiryTime())
 		for _, r := range s.standby.orphans(s.Cluster, now) {
 			_ = run.Item("connection", r.Connection.ID, func() { s.finish(r) })
 		}
 		sender.send(ctx, s, now)
 		if n := s.Usage().Evicted; n > warned && s.Limit > 0 && now.Sub(warnedAt) >= time.Hour {
-			s.Logger.Warn("call reports were evicted within a day; raise FJ_REPORT_MEMORY, or store them from the report notifications", "connections", n-warned)
+			s.Logger.Warn("call reports were evicted before their retention ended; raise FJ_REPORT_MEMORY, or store them from the report notifications", "connections", n-warned)
 			warned, warnedAt = n, now
 		}
 	}
@@ -122,7 +121,7 @@ func (s *Service) Run(ctx context.Context) error {
 // logAttrs leaves out what was not measured.
 func logAttrs(r room.PeerReport) []slog.Attr {
 	c, q := r.Connection, r.Connection.Quality
-	attrs := []slog.Attr{slog.String("room_id", string(r.ID)), slog.String("peer_id", c.Peer), slog.String("connection_id", c.ID)}
+	attrs := []slog.Attr{slog.String("room_id", string(r.ID)), slog.String("peer_id", c.Peer), room.NameAttr(c.RoomName), slog.String("connection_id", c.ID)}
 	if c.Identity != "" {
 		attrs = append(attrs, slog.String("identity", c.Identity))
 	}
@@ -138,6 +137,9 @@ func logAttrs(r room.PeerReport) []slog.Attr {
 	}
 	if q.Downlink != nil {
 		attrs = append(attrs, slog.Float64("downlink_loss", q.Downlink.Loss))
+	}
+	if o := q.LongestOutage; o != nil {
+		attrs = append(attrs, slog.Time("outage_at", o.At), slog.Int64("outage_ms", o.DurationMs))
 	}
 	if q.RoundTrip != nil {
 		attrs = append(attrs, slog.Float64("rtt_ms", q.RoundTrip.MeanMs), slog.Float64("max_rtt_ms", q.RoundTrip.MaxMs))

@@ -15,6 +15,8 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
+const retention = 7 * 24 * time.Hour
+
 // lab is a cluster on simulated time.
 type lab struct {
 	t     *testing.T
@@ -39,7 +41,7 @@ func inLab(t *testing.T, nodes, limit int, test func(*lab)) {
 		l := &lab{t: t}
 		for i := range nodes {
 			n := &node{lab: l, name: fmt.Sprint("n", i)}
-			n.Service = New(Options{Limit: limit, Cluster: n, Connections: n.connections, Publish: n.publish, Logger: slog.New(slog.DiscardHandler)})
+			n.Service = New(Options{Limit: limit, Retention: retention, Cluster: n, Connections: n.connections, Publish: n.publish, Logger: slog.New(slog.DiscardHandler)})
 			l.nodes = append(l.nodes, n)
 		}
 		test(l)
@@ -171,7 +173,7 @@ func TestCallsAndParticipants(t *testing.T) {
 		b.join("r", 1, "ana", "p2")(room.RoomEnded)
 		b.join("r", 2, "ana", "p3")(room.Left) // the room was created again
 		a.join("other", 1, "ana", "p4")
-		time.Sleep(Retention - callGap - time.Minute)
+		time.Sleep(retention - 21*time.Hour)
 		l.run(time.Second)
 		a.expect("ana:left", "ana:room_ended", first)
 		if list := b.Rooms(t.Context(), "R", 0, 1); len(list.Rooms) != 1 || list.Rooms[0] != (ListedRoom{RoomID: "other"}) || !list.More {
@@ -180,12 +182,13 @@ func TestCallsAndParticipants(t *testing.T) {
 		if list := b.Rooms(t.Context(), "", 1, 5); len(list.Rooms) != 1 || list.Rooms[0].RoomID != "r" || list.More {
 			t.Errorf("second page: %+v", list)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(21*time.Hour - time.Minute)
+		l.run(time.Second)
 		a.expect("ana:left", "ana:room_ended")
-		time.Sleep(Retention + callGap)
+		time.Sleep(time.Minute)
 		l.run(time.Second)
 		if r := a.expect(); r.EvictedUntil != nil || a.Usage().Bytes != 0 || len(a.store.rooms) != 0 {
-			t.Errorf("after two days: %+v, %+v", r, a.Usage())
+			t.Errorf("after the retention: %+v, %+v", r, a.Usage())
 		}
 	})
 }

@@ -162,6 +162,7 @@ func (b *standby) orphans(cluster Cluster, now time.Time) (reports []room.PeerRe
 func lostWithNode(r room.PeerReport, alive time.Time) room.PeerReport {
 	r.Inferred, r.Connection.LeftAt, r.Connection.Reason = true, new(cmp.Or(r.SilentSince, alive)), new(room.NodeLost)
 	r.SilentSince = time.Time{}
+	r.Connection.Quality.OutageSince = nil // it may have ended since the copy
 	return r
 }
 

@@ -3,6 +3,7 @@ package callreport
 import (
 	"container/list"
 	"encoding/json"
+	"strings"
 	"sync"
 	"time"
 
@@ -10,8 +11,6 @@ import (
 )
 
 const (
-	// keepFor lets a call of up to a day be served whole for Retention after its end.
-	keepFor = 2 * Retention
 	// maxPerRoom bounds a response, and what a client that reconnects in a loop can displace.
 	maxPerRoom = 5000
 	// overhead is what a record takes beside its JSON, in bytes, if it is the only one of its room.
@@ -22,18 +21,19 @@ const (
 type record struct {
 	id            string
 	room          room.ID
+	name, terms   string // see ListedRoom.RoomName and termsOf
 	leftAt        time.Time
 	own, inferred bool
 	json          []byte
 	byAge, byRoom *list.Element
 }
 
-func (r *record) size() int { return cap(r.json) + len(r.room) + overhead }
+func (r *record) size() int { return cap(r.json) + len(r.room) + len(r.name) + len(r.terms) + overhead }
 
 // Usage is the state of a node's store.
 type Usage struct {
 	Bytes, Connections int
-	// Evicted counts the connections of this node that were dropped within Retention, and
+	// Evicted counts the connections of this node that were dropped before their retention ended, and
 	// EvictedCopies those of other nodes.
 	Evicted, EvictedCopies int64
 	EvictedUntil           time.Time // when the newest of the former ended
@@ -42,7 +42,8 @@ type Usage struct {
 // store keeps ended connections within a memory limit. Copies from other nodes are evicted first,
 // because their nodes have them too.
 type store struct {
-	limit int
+	limit     int
+	retention time.Duration
 
 	mu          sync.Mutex
 	byID        map[string]*record
@@ -51,8 +52,8 @@ type store struct {
 	usage       Usage
 }
 
-func newStore(limit int) *store {
-	return &store{limit: limit, byID: map[string]*record{}, rooms: map[room.ID]*list.List{}}
+func newStore(limit int, retention time.Duration) *store {
+	return &store{limit: limit, retention: retention, byID: map[string]*record{}, rooms: map[room.ID]*list.List{}}
 }
 
 func (s *store) ages(own bool) *list.List {
@@ -71,6 +72,7 @@ func (s *store) add(report room.PeerReport, own bool, now time.Time) {
 		return
 	}
 	r := &record{id: report.Connection.ID, room: report.ID, leftAt: *report.Connection.LeftAt, own: own, inferred: report.Inferred, json: text}
+	r.name, r.terms = report.Connection.RoomName, termsOf(report)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known := s.byID[r.id]; known != nil {
@@ -94,7 +96,7 @@ func (s *store) add(report room.PeerReport, own bool, now time.Time) {
 
 func (s *store) evict(r *record, now time.Time) {
 	switch s.remove(r); {
-	case now.Sub(r.leftAt) >= Retention:
+	case now.Sub(r.leftAt) >= s.retention:
 	case !r.own:
 		s.usage.EvictedCopies++
 	default:
@@ -113,11 +115,11 @@ func (s *store) remove(r *record) {
 	s.usage.Bytes -= r.size()
 }
 
-func (s *store) expire(now time.Time, after time.Duration) {
+func (s *store) expire(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range []*list.List{&s.own, &s.copies} {
-		for l.Len() > 0 && now.Sub(oldest(l).leftAt) >= after {
+		for l.Len() > 0 && now.Sub(oldest(l).leftAt) >= s.retention {
 			s.remove(oldest(l))
 		}
 	}
@@ -157,13 +159,19 @@ func (s *store) encoded(id room.ID) (texts [][]byte) {
 	return texts
 }
 
-// lastLeaves returns when the last connection of each room id ended.
-func (s *store) lastLeaves() map[room.ID]time.Time {
+// matching lists the rooms with a connection whose terms contain search, each with the end of its last one.
+func (s *store) matching(search string) map[room.ID]ListedRoom {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	times := make(map[room.ID]time.Time, len(s.rooms))
+
+	found := map[room.ID]ListedRoom{}
 	for id, l := range s.rooms {
-		times[id] = l.Back().Value.(*record).leftAt
+		for e := l.Back(); e != nil; e = e.Prev() {
+			if r := e.Value.(*record); strings.Contains(r.terms, search) {
+				found[id] = ListedRoom{RoomID: id, RoomName: r.name, EndedAt: new(l.Back().Value.(*record).leftAt)}
+				break
+			}
+		}
 	}
-	return times
+	return found
 }

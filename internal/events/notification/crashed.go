@@ -25,14 +25,14 @@ func (c Crashed) Add(r eventlog.Record, local bool) {
 
 // Return returns the room_created and the peer_added of a room that runs again. Their ids derive from
 // that of the crash, so a start that repeats them sends nothing new.
-func (c Crashed) Return(id room.ID, peers []room.PeerAdded) (records []eventlog.Record) {
+func (c Crashed) Return(id room.ID, name string, peers []room.PeerAdded) (records []eventlog.Record) {
 	crash := c[string(id)]
 	add := func(key string, e room.Event) {
 		r, _ := RecordOf(e)
 		r.ID, r.URL = derivedID(key+crash.ID), crash.URL
 		records = append(records, r)
 	}
-	add("return after ", room.RoomCreated{ID: id, Restored: true})
+	add("return after ", room.RoomCreated{ID: id, Name: name, Restored: true})
 	for _, p := range peers {
 		add("return of "+p.Peer+" after ", p)
 	}

@@ -33,6 +33,9 @@ func JSON(record eventlog.Record) ([]byte, bool) {
 		if d.Reason != "" {
 			data["reason"] = d.Reason
 		}
+		if d.RoomName != "" {
+			data["roomName"] = d.RoomName
+		}
 		if d.Metadata != "" {
 			data["metadata"] = json.RawMessage(d.Metadata)
 		}

@@ -25,6 +25,7 @@ type detail struct {
 	Inferred bool            `json:",omitzero"`        // of PeerReport
 	Restored bool            `json:",omitzero"`        // of RoomCreated
 	Metadata string          `json:",omitzero"`        // of PeerAdded, as JSON
+	RoomName string          `json:",omitzero"`        // of RoomCreated and PeerReport
 }
 
 func (d detail) encode() []byte {
@@ -56,13 +57,13 @@ func RecordOf(e room.Event) (eventlog.Record, bool) {
 	case room.TrackMetadataUpdated:
 		r.Class, r.Subject = eventlog.Routine, "track "+e.Track.ID
 	case room.RoomCreated:
-		if e.Restored {
-			r.Detail = detail{Restored: true}.encode()
+		if e.Restored || e.Name != "" {
+			r.Detail = detail{Restored: e.Restored, RoomName: e.Name}.encode()
 		}
 	case room.RoomCrashed:
 		r.Detail = detail{Reason: room.EndReason(e.Reason)}.encode()
 	case room.PeerReport:
-		r.Detail = detail{Life: e.Life, Inferred: e.Inferred}.encode()
+		r.Detail = detail{Life: e.Life, Inferred: e.Inferred, RoomName: e.Connection.RoomName}.encode()
 	}
 	return r, ok
 }

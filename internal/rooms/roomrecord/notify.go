@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 )
 
 // Audience is a set of those who hear of events.
@@ -60,7 +61,7 @@ func (e *Edit) notifier(to Audience) func(room.Event) {
 func (s *Record) webhook() string { return s.Config().Webhook() }
 
 func (s *Record) tellStart(tell func(room.Event)) {
-	tell(room.RoomCreated{ID: s.ID, WebhookURL: s.webhook()})
+	tell(room.RoomCreated{ID: s.ID, Name: roomattr.Name(string(s.ID), s.Attributes()), WebhookURL: s.webhook()})
 	for _, p := range s.index.present {
 		tellPeer(tell, s.ID, Peer{}, p.Peer)
 	}

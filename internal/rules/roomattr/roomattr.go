@@ -25,6 +25,19 @@ const (
 	Implicit = "fjord.implicit"
 )
 
+// Description is the attribute whose JSON object has the name that a room's user gave it.
+const Description = "livekit.room"
+
+// Name is the name that a room's user gave it. It is empty if that is the room's id.
+func Name(id string, attributes map[string]string) string {
+	var description struct{ Name string }
+	text := attributes[Description]
+	if text == "" || json.Unmarshal([]byte(text), &description) != nil || description.Name == id {
+		return ""
+	}
+	return description.Name
+}
+
 // AuxiliaryMark is a verified attribute. In a room with any Auxiliary, a peer for which it is true is
 // auxiliary too. A token that overrides others (admit.Entry.Overrides) sets or clears it.
 const AuxiliaryMark = "fjordAuxiliary"

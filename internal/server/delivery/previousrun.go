@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 )
 
 // The notes that a spanning node leaves in its log when it stops. They are stored. A node's log may lack
@@ -120,8 +121,9 @@ func (p *previousRun) findReturned(crashed notification.Crashed) error {
 					peers = append(peers, room.PeerAdded{ID: r.ID, Peer: peer.ID, Identity: shown.Identity, Metadata: shown.Metadata})
 				}
 			}
+			described := map[string]string{roomattr.Description: r.Attributes[roomattr.Description].Value}
 			if r.Persistent(p.opts.Store.ExpiryTime()) {
-				p.returned = append(p.returned, crashed.Return(r.ID, peers)...)
+				p.returned = append(p.returned, crashed.Return(r.ID, roomattr.Name(string(r.ID), described), peers)...)
 			}
 		})
 	}

@@ -10,7 +10,7 @@ import (
 // newCallReports comes before the rooms and the cluster, which it uses only once they report or ask.
 func (s *Service) newCallReports() *callreport.Service {
 	return callreport.New(callreport.Options{
-		Limit: s.opts.Config.ReportMemory << 20, Erase: s.opts.Config.EventRetention, Cluster: s.opts.Nodes, Store: s.opts.Store, Logger: s.opts.Logger.Slog("report"),
+		Limit: s.opts.Config.ReportMemory << 20, Retention: s.opts.Config.EventRetention, Cluster: s.opts.Nodes, Store: s.opts.Store, Logger: s.opts.Logger.Slog("report"),
 		Connections: func() []room.PeerReport { return s.opts.Rooms().Connections() },
 		Publish:     func(r room.PeerReport) { s.Publish(r.Webhook, r) },
 	})
@@ -28,9 +28,9 @@ func reportMetrics(r *callreport.Service) []prometheus.Collector {
 			func() float64 { return float64(r.Usage().Bytes) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "fjord_report_standby_connections", Help: "Connections of other nodes that this node reports if their node is lost."},
 			func() float64 { return float64(r.Copies()) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_report_evicted_total", Help: "Reports of this node's connections that were dropped within a day."},
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_report_evicted_total", Help: "Reports of this node's connections that were dropped before their retention ended."},
 			func() float64 { return float64(r.Usage().Evicted) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_report_evicted_copies_total", Help: "Copies of other nodes' reports that were dropped within a day."},
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "fjord_report_evicted_copies_total", Help: "Copies of other nodes' reports that were dropped before their retention ended."},
 			func() float64 { return float64(r.Usage().EvictedCopies) }),
 	}
 }

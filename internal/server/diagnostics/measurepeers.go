@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -43,6 +45,17 @@ func (m *measurer) measurePeers(rooms []sfu.RoomStats, elapsed float64, first bo
 	m.before = now
 	slices.SortFunc(found, overview.WorstFirst)
 	return found
+}
+
+// nameRooms gives each peer the name of its room.
+func (m *measurer) nameRooms(peers []overview.Peer) {
+	names := map[string]string{}
+	for i, p := range peers {
+		if _, known := names[p.Room]; !known {
+			names[p.Room] = roomattr.Name(p.Room, m.s.in.Rooms.Header(room.ID(p.Room)).Attributes)
+		}
+		peers[i].RoomName = names[p.Room]
+	}
 }
 
 // countOf adds up the tracks of a peer.

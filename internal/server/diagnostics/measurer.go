@@ -82,6 +82,7 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 	}
 	m.total, m.latency = stats.Total, stats.Path.Latency
 	found := m.measurePeers(stats.Rooms, elapsed, first)
+	m.nameRooms(found)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.peers, m.delay = found, values["delayP99"]

@@ -9,6 +9,7 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -30,17 +31,20 @@ func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
 
 func (v roomPages) own(ctx context.Context, q overview.RoomQuery) overview.RoomList {
 	rooms, _ := v.s.in.Cluster().Hosted().List(ctx) // never fails
-	list := q.Find(idsOf(rooms))
+	list := find(q, rooms)
 	list.Node = v.s.name()
 	return list
 }
 
-func idsOf(rooms []room.Room) []string {
-	ids := make([]string, len(rooms))
+func find(q overview.RoomQuery, rooms []room.Room) overview.RoomList {
+	ids, names := make([]string, len(rooms)), map[string]string{}
 	for i, r := range rooms {
 		ids[i] = string(r.ID)
+		if q.Search != "" {
+			names[ids[i]] = roomattr.Name(ids[i], r.Attributes)
+		}
 	}
-	return ids
+	return q.Find(ids, names)
 }
 
 // RoomPage implements httpapi.RoomPager. Fjord nodes tell the ids that can be on the page, and
@@ -118,7 +122,7 @@ func take(n cluster.NodeRooms, q overview.RoomQuery, whole map[overview.RoomRef]
 	for _, r := range n.Rooms {
 		whole[overview.RoomRef{Node: n.Node, ID: string(r.ID)}] = httpapi.NodeRoom{Node: n.Node, Address: n.Address, Room: r}
 	}
-	list := q.Find(idsOf(n.Rooms))
+	list := find(q, n.Rooms)
 	list.Node = n.Node
 	return list
 }

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // listing is the newest recordings of a node, and how many it has.
@@ -26,8 +28,10 @@ func (n *Node) listFrom(r request, offset int) (listing, error) {
 		return listing{}, err
 	}
 	all := n.whole(continued, r.Part, directories)
-	search := strings.ToLower(r.Search)
-	all = slices.DeleteFunc(all, func(found Recording) bool { return !strings.Contains(strings.ToLower(found.Room), search) })
+	search, named := strings.ToLower(r.Search), string(room.Resolve(r.Search))
+	all = slices.DeleteFunc(all, func(found Recording) bool {
+		return found.Room != named && !strings.Contains(strings.ToLower(found.Room), search)
+	})
 	slices.SortFunc(all, newestFirst)
 	l := listing{Recordings: []Recording{}, Total: len(all)}
 	for i, found := range all {

@@ -3,6 +3,8 @@ package archive
 import (
 	"fmt"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 func TestRequestsReadOnlyTheirRecordings(t *testing.T) {
@@ -44,6 +46,17 @@ func TestRequestsReadOnlyTheirRecordings(t *testing.T) {
 	reads("the last page", 50, 2)
 
 	if page := archive.List(ctx, "", "MAL", 0, 10); page.Total != 1 || page.Recordings[0].Room != "small" {
+		t.Errorf("the search finds %+v", page)
+	}
+}
+
+func TestSearchTakesTheNameOfARoom(t *testing.T) {
+	archive, a, b, _, _ := threeNodes(t)
+	id := string(room.IDOfName("acme:Maths 5b"))
+	a.record("other", "a", 1, Finished)
+	b.record(id, "b", 2, Finished)
+
+	if page := archive.List(t.Context(), "", "acme:Maths 5b", 0, 10); page.Total != 1 || page.Recordings[0].Room != id {
 		t.Errorf("the search finds %+v", page)
 	}
 }

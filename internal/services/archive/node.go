@@ -57,7 +57,7 @@ type request struct {
 	Room   string `json:"room"`
 	Part   string `json:"part,omitempty"` // "": the room's persistent stream
 	Name   string `json:"name,omitempty"`
-	Search string `json:"search,omitempty"` // a list has only the rooms whose id contains it, in any case
+	Search string `json:"search,omitempty"` // a list has only the rooms with this name, or whose id contains it in any case
 	Force  bool   `json:"force,omitempty"`
 	Whole  bool   `json:"whole,omitempty"`  // list recordings with their parts, not directories
 	Any    bool   `json:"any,omitempty"`    // the file is opened with OpenAny

@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"encoding/json"
 
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 // The attributes of a room that LiveKit's API sets.
 const (
 	// RoomAttribute is the JSON of an lkpb.Room with what never changes: sid, name, creation time and limits.
-	RoomAttribute = "livekit.room"
+	RoomAttribute = roomattr.Description
 	// MetadataAttribute is the room's metadata text.
 	MetadataAttribute = "livekit.metadata"
 )

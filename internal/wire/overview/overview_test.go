@@ -101,7 +101,7 @@ func TestPages(t *testing.T) {
 		q := RoomQuery{Search: search, First: offset + limit}
 		var lists []RoomList
 		for node, ids := range byNode {
-			l := q.Find(ids)
+			l := q.Find(ids, nil)
 			l.Node = node
 			lists = append(lists, l)
 		}

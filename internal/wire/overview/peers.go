@@ -11,6 +11,7 @@ import (
 type Peer struct {
 	Node      string         `json:"node"` // "" without a cluster
 	Room      string         `json:"room"`
+	RoomName  string         `json:"roomName,omitempty"`
 	Peer      string         `json:"peer"`
 	Name      string         `json:"name,omitempty"`     // see NameOf
 	Verified  bool           `json:"verified,omitempty"` // the backend has set Name

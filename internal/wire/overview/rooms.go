@@ -14,16 +14,18 @@ type RoomList struct {
 	IDs   []string `json:"ids"`
 }
 
-// RoomQuery asks for rooms whose id contains Search, in upper or lower case.
+// RoomQuery asks for rooms whose id or name contains Search, in upper or lower case.
 type RoomQuery struct {
 	Search string `json:"search"`
 	First  int    `json:"first"` // so many ids are enough
 }
 
-// Find answers a query out of all ids of a node.
-func (q RoomQuery) Find(ids []string) RoomList {
+// Find answers a query out of all ids of a node. names has those of the rooms that have one, by id.
+func (q RoomQuery) Find(ids []string, names map[string]string) RoomList {
 	search := strings.ToLower(q.Search)
-	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !strings.Contains(strings.ToLower(id), search) })
+	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		return !strings.Contains(strings.ToLower(id), search) && !strings.Contains(strings.ToLower(names[id]), search)
+	})
 	slices.Sort(found)
 	return RoomList{Total: len(found), IDs: slices.Clone(found[:min(len(found), max(q.First, 0))])}
 }

@@ -41,6 +41,8 @@ func (c Claims) Details() (details []lkpb.ParticipantInfo_KindDetail) {
 
 // Refresh marks a token that Fjord has sent to a participant.
 type Refresh struct {
+	Signed
+
 	Peer   string `json:"peer"`
 	Issued int64  `json:"issued"` // in Unix milliseconds
 	// First is the time of the backend's token that it continues. Tokens of release 0.4.0 lack it.

@@ -28,6 +28,7 @@ type Keys []Key
 
 // Sign makes a token that is valid from now. It uses the key that c.Issuer names, or else the first.
 func (k Keys) Sign(c Claims, life time.Duration) (string, error) {
+	c.noteChanges()
 	if len(k) == 0 {
 		return "", errors.New("FJ_LIVEKIT_KEYS is not set")
 	}

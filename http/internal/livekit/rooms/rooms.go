@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -28,21 +26,10 @@ const (
 	emptyTimeout     = 300 // seconds
 	departureTimeout = 20  // seconds
 	peerTimeout      = 30  // seconds for which a disconnected peer is kept
-	// A name that is no valid id has this prefix and a digest as its id.
-	digestPrefix = "lk_"
-	digestBytes  = 20
 )
 
-// ID is the id of the room with a name. Different names have different ids, so a name that has the
-// form of a digest is hashed too: otherwise its token would open another room.
-func ID(name string) room.ID {
-	isDigest := len(name) == len(digestPrefix)+2*digestBytes && name[:len(digestPrefix)] == digestPrefix
-	if id := room.ID(name); id.Valid() && len(id) <= room.MaxID && !isDigest {
-		return id
-	}
-	sum := sha256.Sum256([]byte(name))
-	return room.ID(digestPrefix + hex.EncodeToString(sum[:digestBytes]))
-}
+// ID is the id of the room with a name.
+func ID(name string) room.ID { return room.IDOfName(name) }
 
 // CheckName returns a *room.InputError for a name that no room can have.
 func CheckName(name string) error {

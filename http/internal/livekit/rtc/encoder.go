@@ -32,6 +32,7 @@ func (h *Handler) ReadEncoder(r *http.Request) (*Encoder, error) {
 	j, err := readToken(h.Keys, r)
 	if err == nil {
 		j.request = &lkpb.JoinRequest{ClientInfo: &lkpb.ClientInfo{}}
+		j.details = room.NewClientDetails(r.UserAgent(), j.claims.SignedAttributes())
 		err = j.readClaims()
 	}
 	if err == nil {
@@ -42,6 +43,9 @@ func (h *Handler) ReadEncoder(r *http.Request) (*Encoder, error) {
 
 // RoomID is that of the token's room, which may not exist.
 func (e *Encoder) RoomID() room.ID { return e.join.room }
+
+// Details are those of its report.
+func (e *Encoder) Details() room.ClientDetails { return e.join.details }
 
 // Identity is the token's.
 func (e *Encoder) Identity() string { return e.join.claims.Subject }

@@ -28,6 +28,7 @@ type join struct {
 	request       *lkpb.JoinRequest
 	oneConnection bool
 	addr          netip.Addr // see room.Client
+	details       room.ClientDetails
 
 	room    room.ID
 	create  *lkpb.CreateRoomRequest
@@ -59,6 +60,7 @@ func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
 	if j.request, err = readQuery(q); err != nil {
 		return j, refusal{http.StatusBadRequest, err}
 	}
+	j.details = room.NewClientDetails(describeClient(j.request.ClientInfo, r.UserAgent()), j.claims.SignedAttributes())
 	completeClient(j.request.ClientInfo, r.UserAgent())
 	if q.Get("publish") != "" { // as an ordinary join, it would replace the participant's main connection
 		return j, refusal{http.StatusBadRequest, errors.New("the parameter publish is not supported: use a token with another identity")}

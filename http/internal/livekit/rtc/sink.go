@@ -65,5 +65,5 @@ func (k *sink) Answers(ctx context.Context) bool { return k.session.client.Answe
 func (k *sink) Ticket() admit.Ticket             { return k.ticket }
 
 func (k *sink) Client() room.Client {
-	return room.Client{Dialect: livekit.Dialect, ID: k.session.sid, ResumeGrace: resumeGrace, Addr: k.session.join.addr}
+	return room.Client{Dialect: livekit.Dialect, ID: k.session.sid, ResumeGrace: resumeGrace, Addr: k.session.join.addr, Details: k.session.join.details}
 }

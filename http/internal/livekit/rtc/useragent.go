@@ -30,3 +30,15 @@ func completeClient(client *lkpb.ClientInfo, userAgent string) {
 		}
 	}
 }
+
+// describeClient is the user agent of a call report: the SDK, what it says about its device, and the header.
+func describeClient(client *lkpb.ClientInfo, userAgent string) string {
+	var parts []string
+	if sdk := client.GetSdk(); sdk != lkpb.ClientInfo_UNKNOWN {
+		parts = append(parts, strings.TrimSuffix("livekit-"+strings.ToLower(sdk.String())+"/"+client.GetVersion(), "/"))
+	}
+	if device := strings.Fields(client.GetOs() + " " + client.GetDeviceModel()); len(device) > 0 {
+		parts = append(parts, "("+strings.Join(device, " ")+")")
+	}
+	return strings.TrimSpace(strings.Join(append(parts, userAgent), " "))
+}

@@ -1,7 +1,7 @@
 # Runs the example with its cursor in a file, and prints the peer of each visit.
 defmodule MyApp.Visits do
   def put(visit) do
-    IO.puts("stored #{visit.peer_id}")
+    IO.puts("stored #{visit.peer_id} in #{visit.room_name} for #{inspect(visit.attributes)}")
   end
 
   def put_cursor(cursor) do
