@@ -15,10 +15,14 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
 type LiveKitKey = auth.Key
+
+// LiveKitSessions are the websockets of LiveKit's clients on this node.
+type LiveKitSessions = rtc.Sessions
 
 // LiveKitRoomDefaults are the settings of a room whose creation names none.
 type LiveKitRoomDefaults = rooms.Defaults
@@ -59,6 +63,9 @@ type LiveKit struct {
 	Egress      *LiveKitEgress  // nil: none
 	Ingress     *LiveKitIngress // nil: none
 	Joining     *atomic.Int64   // see rtc.Handler.Joining
+	// Sessions and Nodes let MoveParticipant reach a client.
+	Sessions *LiveKitSessions
+	Nodes    nodes.Cluster
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
@@ -71,7 +78,7 @@ func (a *api) liveKitAPI() http.Handler {
 	all := egresses.Rooms
 	all.Egress = egresses
 	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute})
-	roomservice.Mover{Rooms: all, Phones: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
+	roomservice.Mover{Rooms: all, Phones: a.Telephony, Clients: a.LiveKit.Sessions, Nodes: a.LiveKit.Nodes, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	egresses.Register(mux)
 	a.LiveKit.Ingress.Register(mux)

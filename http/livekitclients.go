@@ -16,7 +16,7 @@ func (a *api) liveKitClients() *rtc.Handler {
 	all := a.Admission.liveKitRooms()
 	all.Egress = a.liveKitEgress()
 	return &rtc.Handler{
-		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: a.LiveKit.Joining,
+		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: a.LiveKit.Joining, Sessions: a.LiveKit.Sessions,
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
 			Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate,

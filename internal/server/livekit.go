@@ -19,6 +19,7 @@ func (s *server) liveKit() *httpapi.LiveKit {
 	return &httpapi.LiveKit{
 		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
 		Ingress: s.frontend.encoders.ingress, RemoteUnmute: s.cfg.LiveKit.RemoteUnmute, Joining: &s.liveKitJoins,
+		Sessions: &s.liveKitSessions, Nodes: &s.nodes,
 	}
 }
 

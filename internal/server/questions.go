@@ -21,6 +21,7 @@ func (s *server) questions() cluster.Questions {
 	if s.frontend.telephony != nil {
 		maps.Copy(questions, s.frontend.telephony.Handlers())
 	}
+	maps.Copy(questions, s.liveKitSessions.Handlers())
 	maps.Copy(questions, s.revocations.Handlers())
 	maps.Copy(questions, s.keys.Handlers())
 	maps.Copy(questions, s.recordings.Handlers())

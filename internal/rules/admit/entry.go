@@ -36,6 +36,9 @@ type Entry struct {
 	Signed int64
 	// Decided is what Deletions has about the identity.
 	Decided grant.Summary
+	// MovedOut is set while the backend moves a participant back, to when it has moved it out of this room, in
+	// Unix milliseconds. It passes the lock and the waiting room, unless a host has ended the meeting since.
+	MovedOut int64 `json:",omitzero"`
 }
 
 // Arrival is a request for a peer that the room does not have.
@@ -75,6 +78,7 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	case a.Exempt || !m.Restricted() || status == admitted:
 	case status == denied:
 		return Decision{Err: ErrDenied}
+	case a.MovedOut*1000 > m.Settings[lastEnd].At:
 	case m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
 		return Decision{Err: ErrLocked}
 	case a.ByBackend:

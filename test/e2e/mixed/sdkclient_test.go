@@ -40,6 +40,8 @@ type sdkOptions struct {
 	talks     bool
 	// onStep may be nil. It gets "dial", "response", "answer" and "connected", in a join and in each resume.
 	onStep func(step string)
+	// onResponse may be nil. It gets each message of the server.
+	onResponse func(*lkpb.SignalResponse)
 }
 
 // sdkClient has one connection, with a data channel in place of media. It records a problem and ends where an SDK
@@ -191,6 +193,9 @@ func (c *sdkClient) converse(ctx context.Context) (responded bool, err error) {
 	})
 	for {
 		r, err := readResponse(open, ws)
+		if err == nil && c.onResponse != nil {
+			c.onResponse(r)
+		}
 		switch {
 		case err != nil:
 			return responded, fmt.Errorf("%w: %w", errResume, err)

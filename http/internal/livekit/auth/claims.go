@@ -47,6 +47,23 @@ type Refresh struct {
 	Issued int64  `json:"issued"` // in Unix milliseconds
 	// First is the time of the backend's token that it continues. Tokens of release 0.4.0 lack it.
 	First int64 `json:"first,omitempty"`
+	// MovedOut has the rooms out of which the backend has moved the participant, the latest last. It counts
+	// only for a move back, never for a join.
+	MovedOut []Departure `json:"movedOut,omitempty"`
+	// Back is set only in the token of a move.
+	Back *WayBack `json:"back,omitempty"`
+}
+
+// Departure is a move out of a room.
+type Departure struct {
+	Room string `json:"room"` // its id
+	At   int64  `json:"at"`   // in Unix milliseconds
+}
+
+// WayBack stands for the participant's last token in the room that it leaves, and so gives it no new right.
+type WayBack struct {
+	Room    string  `json:"room"` // its name
+	Refresh Refresh `json:"fjord"`
 }
 
 // SIPGrant is the claim sip.

@@ -11,10 +11,12 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -22,10 +24,14 @@ import (
 // listedWait is how long the response to a completed move waits until this node lists the phone in its new room only.
 const listedWait = 2 * time.Second
 
-// Mover serves MoveParticipant, for phones.
+const movesOnly = "Fjord moves only the phones of SIP trunks and the users of LiveKit's client SDKs"
+
+// Mover serves MoveParticipant, for phones and for the clients of LiveKit's SDKs.
 type Mover struct {
 	Rooms      rooms.Rooms
 	Phones     *telephony.Service // nil: phone calls are off
+	Clients    *rtc.Sessions
+	Nodes      nodes.Cluster
 	AutoCreate bool
 }
 
@@ -62,32 +68,55 @@ func (m Mover) move(ctx context.Context, c auth.Claims, req *lkpb.MoveParticipan
 		return nil, err
 	}
 
-	profile, _ := p.Profile()
-	switch kind := p.Participant.Participant().Kind; {
+	profile, own := p.Profile()
+	kind := p.Participant.Participant().Kind
+	hasOwnTask := kind == lkpb.ParticipantInfo_AGENT || kind == lkpb.ParticipantInfo_EGRESS // which ends with its room
+
+	switch {
 	case p.Peer == nil:
-		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord moves only the phones of SIP trunks, and %q is a component of type %s", req.Identity, p.Type)
-	case kind != lkpb.ParticipantInfo_SIP || !profile.Hosted:
-		return nil, twirp.Errorf(twirp.Unimplemented, "Fjord moves only the phones of SIP trunks, and %q is another participant, of the kind %s", req.Identity, kind)
-	case m.Phones == nil:
-		return nil, twirp.Errorf(twirp.FailedPrecondition, "on the node of this request, %v", telephony.ErrOff)
+		err = twirp.Errorf(twirp.Unimplemented, "%s, and %q is a component of type %s", movesOnly, req.Identity, p.Type)
+	case kind == lkpb.ParticipantInfo_SIP && profile.Hosted:
+		err = m.movePhone(ctx, req, profile)
+	case !own || profile.Hosted || hasOwnTask:
+		err = twirp.Errorf(twirp.Unimplemented, "%s, and %q is another participant, of the kind %s", movesOnly, req.Identity, kind)
+	default:
+		err = m.moveClient(ctx, req)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &emptypb.Empty{}, nil
+}
+
+// intoDestination repeats a move after creating its destination. It creates that only then, so that a refusal leaves no empty room.
+func (m Mover) intoDestination(ctx context.Context, req *lkpb.MoveParticipantRequest, move func() error) error {
+	err := move()
+	if !errors.Is(err, room.ErrNotFound) || !m.AutoCreate {
+		return err
+	}
+
+	if _, err = m.Rooms.Ensure(ctx, &lkpb.CreateRoomRequest{Name: req.DestinationRoom}); err != nil {
+		return err
+	}
+	return move()
+}
+
+func (m Mover) movePhone(ctx context.Context, req *lkpb.MoveParticipantRequest, profile livekit.Profile) error {
+	if m.Phones == nil {
+		return twirp.Errorf(twirp.FailedPrecondition, "on the node of this request, %v", telephony.ErrOff)
 	}
 
 	move := telephony.Move{
-		SID: profile.SID, From: p.room, To: rooms.ID(req.DestinationRoom),
+		SID: profile.SID, From: rooms.ID(req.Room), To: rooms.ID(req.DestinationRoom),
 		Identity: req.Identity, Name: profile.Name, Metadata: profile.Metadata, Attributes: maps.Clone(profile.Attributes),
 	}
-	err = m.Phones.Move(ctx, move)
-	if errors.Is(err, room.ErrNotFound) && m.AutoCreate { // only now, so that a refusal leaves no empty room
-		if _, err = m.Rooms.Ensure(ctx, &lkpb.CreateRoomRequest{Name: req.DestinationRoom}); err == nil {
-			err = m.Phones.Move(ctx, move)
-		}
-	}
+	err := m.intoDestination(ctx, req, func() error { return m.Phones.Move(ctx, move) })
 	if err != nil {
-		return nil, moveError(req, err)
+		return moveError(req, err)
 	}
 
 	m.awaitListed(ctx, move)
-	return &emptypb.Empty{}, nil
+	return nil
 }
 
 // awaitListed lets the backend's next request find the phone. It has moved even if the wait ends first.
@@ -123,8 +152,10 @@ func moveError(req *lkpb.MoveParticipantRequest, err error) error {
 		code = twirp.ResourceExhausted
 	case is(admit.ErrLocked, admit.ErrDenied, admit.ErrWaiting, room.ErrTokenRevoked):
 		code = twirp.PermissionDenied
-	case is(telephony.ErrMoving, admit.ErrNoDialect, room.ErrPeersDisabled):
+	case is(telephony.ErrMoving, rtc.ErrMoving, rtc.ErrTooLarge, admit.ErrNoDialect, room.ErrNoIdentities, room.ErrPeersDisabled):
 		code = twirp.FailedPrecondition
+	case is(rtc.ErrAway):
+		code = twirp.Unavailable
 	}
 	return twirp.Errorf(code, "cannot move %q to the room %q: %v", req.Identity, req.DestinationRoom, err)
 }

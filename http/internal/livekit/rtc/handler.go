@@ -30,6 +30,8 @@ type Handler struct {
 	Refusals  *logx.Repeats
 	// Joining counts the joins and resumes that have no result yet. It may be nil.
 	Joining *atomic.Int64
+	// Sessions lets a backend move the clients. It may be nil.
+	Sessions *Sessions
 }
 
 // Route returns nil for a request of another handler, and if h is nil.
@@ -64,6 +66,10 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 		}
 		if err == nil {
 			err = serve(h, w, r, j)
+		}
+		if back := j.wayBack(err); back != nil {
+			h.Log.Info("moved LiveKit client returns to its room", "room_id", back.room, "identity", j.claims.Subject, "destination", j.room, "reason", err)
+			j, err = back, serve(h, w, r, back)
 		}
 		if err != nil {
 			status, text := describe(err)
@@ -119,6 +125,7 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 		return nil
 	}
 	defer socket.End()
+	defer h.Sessions.add(s)()
 	for ctx := context.WithoutCancel(r.Context()); ; {
 		message, err := socket.Read(ctx)
 		if err == nil {

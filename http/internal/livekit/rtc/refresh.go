@@ -33,7 +33,8 @@ type refresher struct {
 	ahead, earliest int64
 
 	mu              sync.Mutex
-	current         auth.Claims
+	peer            string
+	profile         livekit.Profile
 	timer           *time.Timer
 	stopped, warned bool
 }
@@ -50,13 +51,37 @@ func newRefresher(h *Handler, j *join, send func([]byte), log *slog.Logger) *ref
 }
 
 func (r *refresher) update(peer string, p livekit.Profile) {
-	c := r.first
-	c.Name, c.Metadata, c.Attributes, c.Refresh.Peer = p.Name, p.Metadata, p.Attributes, peer
-	c.Video, c.SIP = auth.JoinGrant(c.Video.Room, p.Permission), auth.SIPGrant{} // rights to the server API are not prolonged
 	r.mu.Lock()
-	r.current = c
+	r.peer, r.profile = peer, p
 	r.mu.Unlock()
 	r.refresh()
+}
+
+// latest returns the profile of the last update, or the given one unless that is older.
+func (r *refresher) latest(given livekit.Profile) livekit.Profile {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.profile.Version > given.Version {
+		return r.profile
+	}
+	return given
+}
+
+// claims are those of a token of this moment.
+func (r *refresher) claims(peer string, p livekit.Profile) auth.Claims {
+	c := r.first
+	c.Name, c.Metadata, c.Attributes = p.Name, p.Metadata, p.Attributes
+	c.Video, c.SIP = auth.JoinGrant(c.Video.Room, p.Permission), auth.SIPGrant{} // rights to the server API are not prolonged
+	c.Refresh.Peer, c.Refresh.Back = peer, nil
+	c.Refresh.Issued = max(r.earliest, r.now()) // after the change that it reports
+	return c
+}
+
+// now is by the backend's clock, and after all that has happened.
+func (r *refresher) now() int64 { return time.Now().UnixMilli() + r.ahead + 1 }
+
+func (r *refresher) sign(c auth.Claims) (string, error) {
+	return r.keys.Sign(c, max(refreshLife, time.Until(r.first.ExpiresAt.Time)))
 }
 
 func (r *refresher) refresh() {
@@ -69,21 +94,24 @@ func (r *refresher) refresh() {
 		r.timer = run.Timer(refreshPeriod, r.failed, r.refresh)
 	}
 	r.timer.Reset(refreshPeriod)
-	c, life := r.current, max(refreshLife, time.Until(r.first.ExpiresAt.Time))
-	c.Refresh.Issued = max(r.earliest, time.Now().UnixMilli()+r.ahead+1) // after the change that it reports, by the backend's clock
-	text, err := r.keys.Sign(c, life)
+	c := r.claims(r.peer, r.profile)
+	text, err := r.sign(c)
 	if len(text) > maxRefreshToken {
 		if !r.warned {
 			r.log.Warn("metadata and attributes do not fit into a token, so a full reconnect resets them", "bytes", len(text), "limit", maxRefreshToken)
 		}
 		c.Metadata, c.Attributes, r.warned = r.first.Metadata, r.first.Attributes, true
-		text, err = r.keys.Sign(c, life)
+		text, err = r.sign(c)
 	}
 	if err != nil {
 		r.log.Error("cannot sign a refresh token", "error", err)
 		return
 	}
-	r.send(encode(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_RefreshToken{RefreshToken: text}}))
+	r.send(encodeRefresh(text))
+}
+
+func encodeRefresh(token string) []byte {
+	return encode(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_RefreshToken{RefreshToken: token}})
 }
 
 func (r *refresher) stop() {

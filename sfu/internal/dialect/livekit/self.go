@@ -73,9 +73,9 @@ func (s *self) end(reason lkpb.DisconnectReason) {
 	}
 }
 
-// leave takes the client's own. The handler then disconnects the peer.
+// leave takes the client's own, or the handler's for a move to another room. The handler then disconnects the peer.
 func (s *self) leave(r *lkpb.LeaveRequest) {
-	if lk.PassesOn(r) {
+	if lk.PassesOn(r) || r.GetReason() == lkpb.DisconnectReason_MIGRATION {
 		s.call.socket.peer.SetLeaveReason(r.Reason.String())
 		s.end(r.Reason)
 	}

@@ -1,0 +1,210 @@
+package rtc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+)
+
+// The requests between nodes.
+const (
+	moveRequest  = "move_livekit_client"
+	claimRequest = "livekit_move_claim"
+)
+
+const (
+	// claimLimit bounds how long an unresponsive node delays a move.
+	claimLimit = 750 * time.Millisecond
+	claimRetry = 100 * time.Millisecond
+)
+
+// Sessions finds the websocket of a client on any node, in order to move it. It has only what is running on this
+// node, and nothing outlasts its websocket or its request. The zero value is ready for use.
+type Sessions struct {
+	mu     sync.Mutex
+	bySID  map[string]*session
+	claims map[Place]uint64 // the rank of each
+}
+
+// Place is an identity in a room.
+type Place struct {
+	Room     room.ID
+	Identity string
+}
+
+// moveResponse goes between nodes as JSON.
+type moveResponse struct {
+	FormerSID string
+	Refusal   string // the text of an error
+}
+
+// Handlers serve the requests of other nodes.
+func (all *Sessions) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
+	return map[string]func(context.Context, []byte) ([]byte, error){moveRequest: all.serveMove, claimRequest: all.serveClaim}
+}
+
+// add takes a session that has its sid. A resume replaces the earlier websocket.
+func (all *Sessions) add(s *session) (remove func()) {
+	if all == nil {
+		return func() {}
+	}
+
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.bySID == nil {
+		all.bySID = map[string]*session{}
+	}
+	all.bySID[s.sid] = s
+
+	return func() {
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		if all.bySID[s.sid] == s {
+			delete(all.bySID, s.sid)
+		}
+	}
+}
+
+func (all *Sessions) find(sid string) *session {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.bySID[sid]
+}
+
+// Move returns when the client has been told to join its destination. Until it has, that may show it with formerSID.
+// The client stays in its room after any error but room.ErrUnreachable.
+func (all *Sessions) Move(ctx context.Context, cluster nodes.Cluster, m Move) (formerSID string, err error) {
+	if formerSID, err = all.moveHere(ctx, m); !errors.Is(err, ErrAway) {
+		return formerSID, err
+	}
+
+	args, _ := json.Marshal(m) // plain data
+	responses, missing := nodes.Gather[moveResponse](ctx, cluster, moveRequest, args, "")
+	for _, r := range responses {
+		if r.Refusal != ErrAway.Error() {
+			return r.FormerSID, decodeRefusal(r.Refusal)
+		}
+	}
+
+	for _, node := range missing {
+		if node.Code == nodes.CodeUnreachable {
+			return "", fmt.Errorf("%s has not responded, and may still move the client: %w", node.Node, room.ErrUnreachable)
+		}
+		err = fmt.Errorf("%w, or %w", ErrAway, ErrOldNode)
+	}
+	return "", err
+}
+
+func (all *Sessions) moveHere(ctx context.Context, m Move) (formerSID string, err error) {
+	s := all.find(m.Profile.SID)
+	if s == nil {
+		return "", ErrAway
+	}
+	return s.move(ctx, m)
+}
+
+func (all *Sessions) serveMove(ctx context.Context, args []byte) ([]byte, error) {
+	var m Move
+	if err := json.Unmarshal(args, &m); err != nil {
+		return nil, err
+	}
+
+	formerSID, err := all.moveHere(ctx, m)
+	return json.Marshal(moveResponse{formerSID, encodeRefusal(err)})
+}
+
+// refusals keep their identity between nodes.
+var refusals = []error{
+	ErrMoving, ErrAway, ErrTooLarge, room.ErrNotFound, room.ErrIdentityTaken, room.ErrPeerLimit, room.ErrTokenRevoked, room.ErrPeersDisabled,
+	room.ErrNoIdentities, admit.ErrLocked, admit.ErrDenied, admit.ErrWaiting, admit.ErrWaitingRoomFull, admit.ErrNoDialect,
+}
+
+func encodeRefusal(err error) string {
+	if err == nil {
+		return ""
+	}
+	if i := slices.IndexFunc(refusals, func(known error) bool { return errors.Is(err, known) }); i >= 0 {
+		return refusals[i].Error()
+	}
+	return err.Error()
+}
+
+func decodeRefusal(text string) error {
+	if text == "" {
+		return nil
+	}
+	if i := slices.IndexFunc(refusals, func(known error) bool { return known.Error() == text }); i >= 0 {
+		return refusals[i]
+	}
+	return fmt.Errorf("%s: %w", text, room.ErrUnreachable)
+}
+
+// Claim lets one move at a time go to a place, because two nodes of a spanning room would each admit a client, and
+// then end one's call. Each move records its claim before it asks the other nodes, so of two at least one sees the
+// other. The one of the lower rank gets ErrMoving, and the other waits.
+func (all *Sessions) Claim(ctx context.Context, cluster nodes.Cluster, p Place) (release func(), err error) {
+	rank := rand.Uint64() | 1
+	if !all.claimHere(p, rank) {
+		return nil, ErrMoving
+	}
+	release = func() {
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		delete(all.claims, p)
+	}
+
+	for began := time.Now(); ; time.Sleep(claimRetry) {
+		rival := highestRival(ctx, cluster, p)
+		if rival == 0 {
+			return release, nil
+		}
+		if rival >= rank || time.Since(began) > moveLimit {
+			release()
+			return nil, ErrMoving
+		}
+	}
+}
+
+func (all *Sessions) claimHere(p Place, rank uint64) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.claims[p] != 0 {
+		return false
+	}
+
+	if all.claims == nil {
+		all.claims = map[Place]uint64{}
+	}
+	all.claims[p] = rank
+	return true
+}
+
+// highestRival is 0 if no node that responds has a claim.
+func highestRival(ctx context.Context, cluster nodes.Cluster, p Place) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, claimLimit)
+	defer cancel()
+
+	args, _ := json.Marshal(p) // two strings
+	ranks, _ := nodes.Gather[uint64](ctx, cluster, claimRequest, args, "")
+	return slices.Max(append(ranks, 0))
+}
+
+func (all *Sessions) serveClaim(_ context.Context, args []byte) ([]byte, error) {
+	var p Place
+	if err := json.Unmarshal(args, &p); err != nil {
+		return nil, err
+	}
+
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return json.Marshal(all.claims[p])
+}
