@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func TestMovedClientKeepsWhatItIs(t *testing.T) {
@@ -85,6 +87,14 @@ func TestMovedClientObeysTheRulesOfItsNewRoom(t *testing.T) {
 		l.host(http.MethodPost, "/group/waiting/ana/admit", "")
 		l.move(0, ana, "group")
 		l.expectGroups()
+
+		large := strings.Repeat("x", 40<<10)
+		l.service(0, "UpdateParticipant", "ana", "group", "", fmt.Sprintf(`,"metadata":%q`, large))
+		for i := range l.Nodes {
+			if status, text := l.tryMove(i, ana, "group", "r"); status != http.StatusPreconditionFailed || !strings.Contains(text, "do not fit") {
+				l.t.Errorf("with large metadata: %d %s", status, text)
+			}
+		}
 	})
 }
 
@@ -153,6 +163,22 @@ func TestMovedClientReturnsIfItsDestinationRefusesItLater(t *testing.T) {
 		time.AfterFunc(time.Second, func() { l.host(http.MethodDelete, "/group", "") })
 		l.fails(ana, "group", 503, "is back in")
 		l.expectGroups()
+	})
+}
+
+// Go's SDK leaves before it joins again, and would take a response for the end of its call.
+func TestMovedClientGetsNoResponseToItsLeave(t *testing.T) {
+	inBreakoutLabs(t, func(l *breakoutLab) {
+		ana, _ := l.enter(l.entry, "ana")
+		time.Sleep(4 * time.Second)
+
+		var request sync.WaitGroup
+		defer request.Wait()
+		request.Go(func() { l.tryMove(0, &pupil{identity: "ana"}, "r", "group") })
+
+		ana.leaves(lkpb.DisconnectReason_MIGRATION)
+		ana.say("leave {}")
+		ana.closesWithoutLeave()
 	})
 }
 
@@ -241,5 +267,20 @@ func TestRandomMovesOfClients(t *testing.T) {
 			}
 		}
 		l.expectGroups()
+	})
+}
+
+func TestClientIsMovedBetweenDistantNodes(t *testing.T) {
+	inBreakoutLabs(t, func(l *breakoutLab) {
+		ana := l.seat(1, "ana", "r", "")
+		l.seat(0, "ben", "r", "")
+		l.seat(0, "cy", "group", "")
+		l.SetLinks(netem.Shape{Delay: 120})
+
+		for _, to := range []string{"group", "r", "new"} {
+			l.move(0, ana, to)
+			time.Sleep(3 * time.Second)
+			l.expectGroups()
+		}
 	})
 }

@@ -77,6 +77,9 @@ func TestLiveKitWHIPRefusals(t *testing.T) {
 		l.sendWHIP(n, encoderToken("second", "", ""), apiRequest{http.MethodDelete, session, ""}, http.StatusNotFound, "participant")
 		l.sendWHIP(n, encoderToken("studio", `,"canPublish":false`, ""), liveKitOffer(), http.StatusForbidden, "")
 		l.twirp(n, "RoomService/ListParticipants", `{"room":"talk"}`, http.StatusOK, strings.TrimPrefix(session, "/whip/v1/"))
+		mover := testkit.SignJWT(sampleSecret, `{"alg":"HS256"}`, `{"iss":"key","exp":4e9,"video":{"roomAdmin":true,"room":"talk","destinationRoom":"other"}}`)
+		move := liveKitRequest("RoomService/MoveParticipant", `{"room":"talk","identity":"studio","destinationRoom":"other"}`)
+		l.expect(n.As(mover), move, http.StatusNotImplemented, "moves only")
 
 		dated := encoderToken("studio", "", fmt.Sprintf(`,"iat":%d`, time.Now().Unix()-5))
 		l.twirp(n, "RoomService/RemoveParticipant", `{"room":"talk","identity":"studio"}`, http.StatusOK)

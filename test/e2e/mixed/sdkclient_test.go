@@ -170,6 +170,7 @@ func (c *sdkClient) converse(ctx context.Context) (responded bool, err error) {
 	open, closed := context.WithCancel(context.WithoutCancel(ctx))
 	defer closed()
 	defer func() { _ = ws.CloseNow() }()
+	ws.SetReadLimit(1 << 20)
 	c.mu.Lock()
 	c.ws = ws
 	c.mu.Unlock()

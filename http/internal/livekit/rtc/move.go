@@ -38,7 +38,6 @@ const (
 var (
 	ErrMoving   = errors.New("another move of this identity is running")
 	ErrAway     = errors.New("its client is reconnecting, or does not respond")
-	ErrOldNode  = errors.New("its client may be connected to a node whose release moves only phones")
 	ErrTooLarge = fmt.Errorf("its metadata and attributes do not fit into a token of %d bytes", maxRefreshToken)
 )
 
@@ -68,7 +67,13 @@ func (s *session) move(ctx context.Context, m Move) (formerSID string, err error
 	if _, err = s.signMove(claims); err != nil {
 		return "", err
 	}
-	peer, destination, err := s.handler.Admission.reserve(ctx, claims)
+
+	var peer room.Peer
+	var destination *lkpb.Room
+	err = outlastPause(ctx, func(ctx context.Context) (err error) {
+		peer, destination, err = s.handler.Admission.reserve(ctx, claims)
+		return err
+	})
 	if err != nil {
 		return "", err
 	}

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -83,23 +85,53 @@ func (all *Sessions) find(sid string) *session {
 // Move returns when the client has been told to join its destination. Until it has, that may show it with formerSID.
 // The client stays in its room after any error but room.ErrUnreachable.
 func (all *Sessions) Move(ctx context.Context, cluster nodes.Cluster, m Move) (formerSID string, err error) {
-	if formerSID, err = all.moveHere(ctx, m); !errors.Is(err, ErrAway) {
+	formerSID, err = all.moveHere(ctx, m)
+	if !errors.Is(err, ErrAway) {
 		return formerSID, err
 	}
+	return moveElsewhere(ctx, cluster, m)
+}
+
+// moveElsewhere asks all other nodes, and returns with the response of the one that has the client. A slow
+// node therefore delays only the moves of its own clients.
+func moveElsewhere(ctx context.Context, cluster nodes.Cluster, m Move) (formerSID string, err error) {
+	ctx, found := context.WithCancel(ctx)
+	defer found()
 
 	args, _ := json.Marshal(m) // plain data
-	responses, missing := nodes.Gather[moveResponse](ctx, cluster, moveRequest, args, "")
-	for _, r := range responses {
-		if r.Refusal != ErrAway.Error() {
-			return r.FormerSID, decodeRefusal(r.Refusal)
+	others := cluster.Others()
+	responses, failures := make([]moveResponse, len(others)), make([]error, len(others))
+	hasClient := func(i int) bool { return failures[i] == nil && responses[i].Refusal != ErrAway.Error() }
+
+	var requests run.Parallel
+	for i, other := range others {
+		requests.Go(func() error {
+			responses[i], failures[i] = nodes.Call[moveResponse](ctx, cluster, other.Node, moveRequest, args)
+			if hasClient(i) {
+				found()
+			}
+			return nil
+		})
+	}
+	if err = requests.Wait(); err != nil {
+		return "", err
+	}
+
+	var slow []string
+	err = ErrAway
+	for i, other := range others {
+		switch {
+		case hasClient(i):
+			return responses[i].FormerSID, decodeRefusal(responses[i].Refusal)
+		case errors.Is(failures[i], nodes.ErrUnsupported):
+			err = fmt.Errorf("%w, or it is connected to %s, whose release moves only phones", ErrAway, other.Node)
+		case failures[i] != nil:
+			slow = append(slow, other.Node)
 		}
 	}
 
-	for _, node := range missing {
-		if node.Code == nodes.CodeUnreachable {
-			return "", fmt.Errorf("%s has not responded, and may still move the client: %w", node.Node, room.ErrUnreachable)
-		}
-		err = fmt.Errorf("%w, or %w", ErrAway, ErrOldNode)
+	if len(slow) > 0 {
+		return "", fmt.Errorf("%s has not responded, and may still move the client: %w", strings.Join(slow, ", "), room.ErrUnreachable)
 	}
 	return "", err
 }
