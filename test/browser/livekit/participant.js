@@ -4,7 +4,7 @@ const TOPIC = "test";
 const EVENTS = [
   "Reconnecting", "SignalReconnecting", "Reconnected", "Disconnected", "ParticipantConnected", "ParticipantDisconnected",
   "TrackPublished", "TrackUnpublished", "TrackSubscribed", "TrackUnsubscribed", "TrackSubscriptionFailed", "TrackMuted", "TrackUnmuted",
-  "LocalTrackUnpublished", "EncryptionError", "RoomMetadataChanged", "ParticipantMetadataChanged", "ParticipantAttributesChanged",
+  "LocalTrackUnpublished", "EncryptionError", "RoomMetadataChanged", "ParticipantMetadataChanged", "ParticipantAttributesChanged", "Moved",
 ];
 
 const digest = async (chunks) => String(new Uint8Array(await crypto.subtle.digest("SHA-1", await new Blob(chunks).arrayBuffer())));

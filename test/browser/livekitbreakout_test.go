@@ -1,0 +1,130 @@
+//go:build e2e
+
+package browser
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit"
+)
+
+// lkClass has twelve participants on two nodes. The first six speak, two in each group, because
+// decoding twelve voices twelve times would take more than a core.
+type lkClass struct {
+	t       *testing.T
+	backend *lkBackend
+	peers   []*lkPeer
+	voices  []lkMedia
+	rooms   []string // of each
+	atOnce  int      // requests of the backend
+}
+
+// lkClassSDKs is how many of a class, the first ones, run in Chromium or Node.
+const lkClassSDKs = 3
+
+func startLiveKitClass(t *testing.T, atOnce int) *lkClass {
+	l, backend := startLiveKitBackend(t, lkSetup{nodes: 2})
+	backend.use(l.node(0), "class", false)
+	backend.run(`for (const room of [name, "group 0", "group 1", "group 2"]) await api.createRoom({name: room, departureTimeout: 600})`)
+
+	c := &lkClass{t: t, backend: backend, atOnce: atOnce}
+	clients := slices.Concat([]lkClient{lkChromium, lkNode, lkChromiumTwo}, slices.Repeat([]lkClient{lkGo, lkGoOne, lkGoOne}, 3))
+	for i, with := range clients {
+		c.peers, c.rooms = append(c.peers, l.join(t, with, fmt.Sprint("pupil", i), lkJoin{at: l.node(i)})), append(c.rooms, "class")
+	}
+	for _, p := range c.peers[:6] {
+		c.voices = append(c.voices, p.microphone())
+	}
+	return c
+}
+
+func (c *lkClass) split()     { c.moveAll(func(i int) string { return fmt.Sprint("group ", i%3) }) }
+func (c *lkClass) bringBack() { c.moveAll(func(int) string { return "class" }) }
+
+// moveAll waits until each participant hears exactly its group.
+func (c *lkClass) moveAll(destination func(int) string) {
+	c.t.Helper()
+	var moves [][]string
+	for i, p := range c.peers {
+		moves = append(moves, []string{c.rooms[i], p.name, destination(i)})
+		c.rooms[i] = destination(i)
+	}
+
+	for batch := range slices.Chunk(moves, c.atOnce) {
+		list, _ := json.Marshal(batch)
+		c.backend.run(`await Promise.all(%s.map(async ([from, identity, to]) => {
+			await api.moveParticipant(from, identity, to);
+			await api.getParticipant(to, identity);
+		}))`, list)
+	}
+	c.allHearTheirGroups()
+}
+
+func (c *lkClass) allHearTheirGroups() {
+	c.t.Helper()
+	for i, p := range c.peers {
+		var others []string
+		var voices []lkMedia
+		for j, other := range c.peers {
+			if j == i || c.rooms[j] != c.rooms[i] {
+				continue
+			}
+			others = append(others, other.name)
+			if j < len(c.voices) {
+				voices = append(voices, c.voices[j])
+			}
+		}
+
+		slices.Sort(others)
+		p.hasExactly(others, voices)
+	}
+}
+
+// hasExactly waits until a participant knows only the others, which are sorted, and decodes only the voices.
+func (p *lkPeer) hasExactly(others []string, voices []lkMedia) {
+	p.t.Helper()
+	what := fmt.Sprint("has exactly ", others)
+	if !p.with.isGo() {
+		p.decodes(voices...)
+		p.until(what, func(v lkView) bool {
+			return len(v.Tracks) == len(voices) && slices.Equal(slices.Sorted(slices.Values(v.Participants)), others)
+		})
+		return
+	}
+
+	testkit.Within(p.t, mediaLimit, p.name+" "+what, paced(func() bool {
+		var v lkObservation
+		p.call("observe", nil, &v)
+		if strings.HasPrefix(v.State, "disconnected") {
+			p.t.Fatalf("%s is %s", p.name, v.State)
+		}
+
+		isMissing := func(m lkMedia) bool {
+			tracks := v.Others[m.from].Tracks
+			return len(tracks) != 1 || tracks[0].Decoded != m.pitch
+		}
+		return slices.Equal(slices.Sorted(maps.Keys(v.Others)), others) && !slices.ContainsFunc(voices, isMissing)
+	}))
+}
+
+func TestLiveKitBreakoutGroups(t *testing.T) {
+	overlap(t, heavy)
+	c := startLiveKitClass(t, 4)
+	c.allHearTheirGroups()
+	c.split()
+	c.bringBack()
+
+	for _, p := range c.peers[:lkClassSDKs] {
+		p.never("Disconnected")
+		var name string
+		p.evaluate("room.name", &name)
+		if moves := p.look().emitted("Moved"); moves != 2 || name != "class" {
+			t.Errorf("%s is in %q after %d events of a move", p.name, name, moves)
+		}
+	}
+}
