@@ -20,9 +20,9 @@ import (
 
 func TestMovedClientKeepsWhatItIs(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana := l.seat(1, "ana", "r", `,"name":"Ana","metadata":"first","attributes":{"class":"5b","gone":"x"}`)
-		l.seat(0, "ben", "r", "")
-		l.seat(0, "cy", "Gruppe 1/2", "")
+		ana := l.attend(1, "ana", "r", `,"name":"Ana","metadata":"first","attributes":{"class":"5b","gone":"x"}`)
+		l.attend(0, "ben", "r", "")
+		l.attend(0, "cy", "Gruppe 1/2", "")
 		l.call("UpdateParticipant", `,"metadata":"second","attributes":{"gone":"","role":"chair"},"permission":{"canSubscribe":true,"canPublishData":true,"canUpdateMetadata":true}`)
 		ana.say(l.t, `update_metadata {name: "Anna" attributes {key: "hand" value: "up"}}`)
 		time.Sleep(100 * time.Millisecond)
@@ -45,7 +45,7 @@ func TestMovedClientKeepsWhatItIs(t *testing.T) {
 func TestMovedClientIsALeaveAndAJoinInWebhooks(t *testing.T) {
 	inBackendLabs(t, func(t *testing.T, backend *backendLab) {
 		l := &breakoutLab{grantsLab: backend.grantsLab}
-		ana := l.seat(1, "ana", "r", "")
+		ana := l.attend(1, "ana", "r", "")
 		backend.receives("participant_joined ana ACTIVE")
 		l.move(0, ana, "group")
 		time.Sleep(3 * time.Second)
@@ -64,16 +64,16 @@ func TestMovedClientIsALeaveAndAJoinInWebhooks(t *testing.T) {
 
 func TestMovedClientObeysTheRulesOfItsNewRoom(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana := l.seat(1, "ana", "r", "")
-		l.seat(0, "ben", "r", "")
+		ana := l.attend(1, "ana", "r", "")
+		l.attend(0, "ben", "r", "")
 		l.host(http.MethodPost, "", `{"roomId":"full","maxPeers":1}`)
-		l.seat(0, "cy", "full", "")
-		l.seat(0, "ana", "taken", "")
-		l.seat(1, "dan", "group", "")
+		l.attend(0, "cy", "full", "")
+		l.attend(0, "ana", "taken", "")
+		l.attend(1, "dan", "group", "")
 
 		l.refused(ana, "full", 429, "takes no more peers")
 		l.refused(ana, "taken", 412, "has this identity")
-		l.refused(l.seat(1, "bot", "r", `,"kind":"agent"`), "group", 501, "kind AGENT")
+		l.refused(l.attend(1, "bot", "r", `,"kind":"agent"`), "group", 501, "kind AGENT")
 		if status, text := l.service(0, "MoveParticipant", "ana", "r", "other", `,"destinationRoom":"group"`); status != http.StatusUnauthorized {
 			l.t.Errorf("without the grant: %d %s", status, text)
 		}
@@ -100,8 +100,8 @@ func TestMovedClientObeysTheRulesOfItsNewRoom(t *testing.T) {
 
 func TestClientIsMovedBackIntoItsLockedRoom(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana, ben := l.seat(1, "ana", "r", ""), l.seat(0, "ben", "r", "")
-		l.seat(0, "teacher", "r", "")
+		ana, ben := l.attend(1, "ana", "r", ""), l.attend(0, "ben", "r", "")
+		l.attend(0, "teacher", "r", "")
 		old := fieldOf(ana, &ana.token)
 		l.move(0, ana, "group")
 		l.move(0, ben, "group")
@@ -118,7 +118,7 @@ func TestClientIsMovedBackIntoItsLockedRoom(t *testing.T) {
 		l.fetch(l.backend, "/twirp/livekit.RoomService/DeleteRoom", l.token("backend", `,"roomCreate":true`), `{"room":"r"}`)
 		l.pupils = []*pupil{ana}
 		time.Sleep(2 * time.Second)
-		l.seat(0, "stranger", "r", "")
+		l.attend(0, "stranger", "r", "")
 		l.host(http.MethodPatch, "/r/meeting", `{"locked":true}`)
 		l.refused(ana, "r", 403, "room is locked")
 	})
@@ -126,9 +126,9 @@ func TestClientIsMovedBackIntoItsLockedRoom(t *testing.T) {
 
 func TestTokenOfAMoveIsNoWayAroundALockOrARemoval(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana, ben := l.seat(1, "ana", "r", ""), l.seat(1, "ben", "r", "")
-		l.seat(0, "teacher", "r", "")
-		l.seat(0, "cy", "group", "")
+		ana, ben := l.attend(1, "ana", "r", ""), l.attend(1, "ben", "r", "")
+		l.attend(0, "teacher", "r", "")
+		l.attend(0, "cy", "group", "")
 
 		// Neither follows, but the old room no longer hears them.
 		for _, p := range []*pupil{ana, ben} {
@@ -154,8 +154,8 @@ func TestTokenOfAMoveIsNoWayAroundALockOrARemoval(t *testing.T) {
 
 func TestMovedClientReturnsIfItsDestinationRefusesItLater(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana := l.seat(1, "ana", "r", "")
-		l.seat(0, "ben", "r", "")
+		ana := l.attend(1, "ana", "r", "")
+		l.attend(0, "ben", "r", "")
 		l.host(http.MethodPost, "", `{"roomId":"group"}`)
 		l.host(http.MethodPatch, "/r/meeting", `{"locked":true}`)
 
@@ -184,9 +184,9 @@ func TestMovedClientGetsNoResponseToItsLeave(t *testing.T) {
 
 func TestMoveOfAClientThatIsReconnecting(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana := l.seat(1, "ana", "r", "")
-		l.seat(0, "ben", "r", "")
-		l.seat(0, "cy", "group", "")
+		ana := l.attend(1, "ana", "r", "")
+		l.attend(0, "ben", "r", "")
+		l.attend(0, "cy", "group", "")
 		interrupt := func(length time.Duration) {
 			ana.set(&ana.dials, length)
 			ana.current().dropWebsocket()
@@ -225,9 +225,9 @@ func (l *breakoutLab) moveAtOnce(pupils [2]*pupil, to [2]string) {
 
 func TestSimultaneousMovesOfOneClientIdentity(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana, namesake := l.seat(0, "ana", "r", ""), l.seat(1, "ana", "other", "")
+		ana, namesake := l.attend(0, "ana", "r", ""), l.attend(1, "ana", "other", "")
 		for _, room := range []string{"r", "other", "a", "b", "c", "d"} {
-			l.seat(0, "in-"+room, room, "")
+			l.attend(0, "in-"+room, room, "")
 		}
 		l.SetLinks(netem.Shape{Delay: 10})
 
@@ -241,7 +241,7 @@ func TestRandomMovesOfClients(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
 		random, rooms := seed.Rand(l.t), []string{"r", "a", "b"}
 		for i := range 4 {
-			l.seat(i, fmt.Sprint("p", i), "r", "")
+			l.attend(i, fmt.Sprint("p", i), "r", "")
 		}
 
 		marks := map[*pupil]string{}
@@ -272,9 +272,9 @@ func TestRandomMovesOfClients(t *testing.T) {
 
 func TestClientIsMovedBetweenDistantNodes(t *testing.T) {
 	inBreakoutLabs(t, func(l *breakoutLab) {
-		ana := l.seat(1, "ana", "r", "")
-		l.seat(0, "ben", "r", "")
-		l.seat(0, "cy", "group", "")
+		ana := l.attend(1, "ana", "r", "")
+		l.attend(0, "ben", "r", "")
+		l.attend(0, "cy", "group", "")
 		l.SetLinks(netem.Shape{Delay: 120})
 
 		for _, to := range []string{"group", "r", "new"} {

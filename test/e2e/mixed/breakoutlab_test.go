@@ -43,8 +43,8 @@ func inBreakoutLabs(t *testing.T, test func(*breakoutLab)) {
 
 func (l *breakoutLab) node(i int) *spanlab.Node { return l.Nodes[i%len(l.Nodes)] }
 
-// seat joins through a node, and through the next one after each move. The claims begin with a comma.
-func (l *breakoutLab) seat(node int, identity, room, claims string) *pupil {
+// attend joins through a node, and through the next one after each move. The claims begin with a comma.
+func (l *breakoutLab) attend(node int, identity, room, claims string) *pupil {
 	l.t.Helper()
 	p := &pupil{identity: identity, room: room, token: testkit.SignJWT(grantsSecret, `{"alg":"HS256"}`, fmt.Sprintf(
 		`{"iss":"key","sub":%q,"nbf":%d,"exp":4e9,"roomConfig":{"departureTimeout":600},"video":{"roomJoin":true,"canUpdateOwnMetadata":true,"room":%q}%s}`,

@@ -22,8 +22,8 @@ func TestMoveOfAClientBesideARelease(t *testing.T) {
 	c.WaitTrunks(spanlab.Limit)
 
 	l := &breakoutLab{grantsLab: &grantsLab{layoutLab: &layoutLab{Cluster: c, t: t}}}
-	ana := l.seat(0, "ana", "r", "")
-	ben := l.seat(1, "ben", "group", "")
+	ana := l.attend(0, "ana", "r", "")
+	ben := l.attend(1, "ben", "group", "")
 	l.move(0, ana, "group")
 	l.fails(ben, "r", 503, "release moves only phones")
 

@@ -22,7 +22,7 @@ const (
 	arrivalWait = 8 * time.Second
 )
 
-// departure is a client that has been told to join its destination.
+// departure is a client that has been asked to join its destination.
 type departure struct {
 	sid       string // in the room that it leaves
 	formerSID string // see rtc.Sessions.Move

@@ -82,7 +82,7 @@ func (all *Sessions) find(sid string) *session {
 	return all.bySID[sid]
 }
 
-// Move returns when the client has been told to join its destination. Until it has, that may show it with formerSID.
+// Move returns when the client has been asked to join its destination. Until it has, that may show it with formerSID.
 // The client stays in its room after any error but room.ErrUnreachable.
 func (all *Sessions) Move(ctx context.Context, cluster nodes.Cluster, m Move) (formerSID string, err error) {
 	formerSID, err = all.moveHere(ctx, m)
