@@ -284,3 +284,31 @@ func TestClientIsMovedBetweenDistantNodes(t *testing.T) {
 		}
 	})
 }
+
+// A ledger bills by the attributes of the backend's token, which a client must not replace by way of a move.
+func TestReportsOfAMovedClientHaveTheAttributesOfItsToken(t *testing.T) {
+	inBreakoutLabs(t, func(l *breakoutLab) {
+		ana := l.attend(1, "ana", "r", `,"attributes":{"customer":"acme"}`)
+		l.attend(0, "ben", "r", "")
+		ana.say(l.t, `update_metadata {attributes {key: "customer" value: "rival"}}`)
+		time.Sleep(time.Second)
+
+		l.host(http.MethodPost, "", `{"roomId":"gone"}`)
+		ana.set(&ana.delay, 3*time.Second)
+		time.AfterFunc(time.Second, func() { l.host(http.MethodDelete, "/gone", "") })
+		l.fails(ana, "gone", 503, "is back in")
+
+		ana.set(&ana.delay, 0)
+		if own := l.move(0, ana, "group").GetAttributes(); own["customer"] != "rival" {
+			l.t.Errorf("the client has %v", own)
+		}
+		time.Sleep(5 * time.Second)
+
+		for _, room := range []string{"r", "group"} {
+			report := string(participantsOf(l.t, l.node(0), room)["ana"].Attributes)
+			if !strings.Contains(report, `"customer":"acme"`) {
+				l.t.Errorf("the report of %s is %s", room, report)
+			}
+		}
+	})
+}

@@ -109,6 +109,7 @@ func (s *session) depart(m Move, destination *lkpb.Room, peer string, issued int
 	here := s.tokens.claims(s.sink.peer, m.Profile)
 	c := s.claimsFor(m, peer, issued)
 	c.Refresh.MovedOut = withDeparture(c.Refresh.MovedOut, auth.Departure{Room: string(s.join.room), At: max(issued, s.join.peer.Issued)})
+	here.Refresh.Signed = auth.Signed{}
 	c.Refresh.Back = &auth.WayBack{Room: here.Video.Room, Refresh: here.Refresh}
 	token, err := s.signMove(c)
 	if err != nil {
@@ -197,9 +198,10 @@ func (j *join) wayBack(refused error) *join {
 		return nil
 	}
 
-	back := &join{claims: j.claims, request: j.request, oneConnection: j.oneConnection, addr: j.addr}
+	back := &join{claims: j.claims, request: j.request, oneConnection: j.oneConnection, addr: j.addr, details: j.details}
 	way := j.claims.Refresh.Back
 	back.claims.Video.Room, back.claims.Refresh = way.Room, way.Refresh
+	back.claims.Refresh.Signed = j.claims.Refresh.Signed // it belongs to the attributes of this token
 	if back.readClaims() != nil {
 		return nil
 	}
