@@ -129,6 +129,7 @@ func TestServiceRefusesARequestPastTheLimits(t *testing.T) {
 
 func TestSubscribeTo(t *testing.T) {
 	all := start(t, "a", "b")
+	must(t, all[0].WaitFor(t.Context(), all[1].Name())) // start has waited only at the other end
 	sender, err := all[0].PubSub("Shop.PubSub")
 	must(t, err)
 

@@ -35,7 +35,7 @@ func checkSavedLink(t *testing.T) {
 		"they belong to this node":                     "link transport mu realignment numbers",
 		"the subscription policy restarts the streams": "list",
 		"the client requests lost packets again":       "pacing",
-		"the new path is measured afresh":              "roundTrip delivery audioLoss stall",
+		"the new path is measured afresh":              "roundTrip delivery audioLoss stall sampled",
 		"timers start again":                           "report rrtrAt",
 	})
 	saved.Check[bandwidth, state](t, saved.As{"estimator": "Estimate"}, saved.Transient{
