@@ -128,3 +128,19 @@ func TestLiveKitBreakoutGroups(t *testing.T) {
 		}
 	}
 }
+
+// An SDK that is asked to leave while it publishes its tracks again forgets them.
+func TestLiveKitMovesInARowKeepTheMicrophone(t *testing.T) {
+	l, backend := startLiveKitBackend(t, lkSetup{nodes: 1})
+	backend.use(l.node(0), "class", false)
+	teacher, pupil := l.join(t, lkNode, "teacher", lkJoin{at: l.node(0)}), l.join(t, lkNode, "pupil", lkJoin{at: l.node(0)})
+	voice := pupil.microphone()
+	teacher.decodes(voice)
+
+	backend.run(`for (const [from, to] of [[name, "group"], ["group", name], [name, "group"], ["group", name]]) {
+		await api.moveParticipant(from, "pupil", to);
+		const {tracks} = await api.getParticipant(to, "pupil");
+		if (tracks.length !== 1) throw new Error(to + " lists " + tracks.length + " tracks");
+	}`)
+	teacher.hasExactly([]string{"pupil"}, []lkMedia{voice})
+}

@@ -18,6 +18,11 @@ const (
 	// readyWait is how long a move waits for a client that is connecting or resuming.
 	readyWait  = 3 * time.Second
 	readyRetry = 200 * time.Millisecond
+	// settleTime is the least age of a session that moves. An SDK that is asked to leave while it publishes
+	// its tracks again forgets them.
+	settleTime = time.Second
+	// tracksWait is how long the response waits for those tracks, once the destination lists the client.
+	tracksWait = 2 * time.Second
 	// arrivalWait is how long the response waits for the client in its destination. Server SDKs give up after 10 s.
 	arrivalWait = 8 * time.Second
 )
@@ -26,6 +31,7 @@ const (
 type departure struct {
 	sid       string // in the room that it leaves
 	formerSID string // see rtc.Sessions.Move
+	tracks    int    // that it has published
 }
 
 func (m Mover) moveClient(ctx context.Context, req *lkpb.MoveParticipantRequest) error {
@@ -61,7 +67,8 @@ func (m Mover) findReady(ctx context.Context, req *lkpb.MoveParticipantRequest) 
 			return true
 		}
 		profile, _ := p.Profile()
-		return !profile.Connecting || time.Since(time.UnixMilli(profile.JoinedAtMs)) > readyWait
+		age := time.Since(time.UnixMilli(profile.JoinedAtMs))
+		return (!profile.Connecting && age > settleTime) || age > readyWait
 	})
 	return p, err
 }
@@ -75,7 +82,7 @@ func (m Mover) sendOff(ctx context.Context, req *lkpb.MoveParticipantRequest, p 
 
 	profile, _ := p.Profile()
 	profile.Permission = info.Permission // the room's record may be ahead of the profile
-	d := departure{sid: profile.SID}
+	d := departure{sid: profile.SID, tracks: len(p.Published())}
 
 	err = m.intoDestination(ctx, req, func() (err error) {
 		d.formerSID, err = m.Clients.Move(ctx, m.Nodes, rtc.Move{To: req.DestinationRoom, Profile: profile, Info: encoded})
@@ -99,12 +106,21 @@ func (m Mover) awaitArrival(ctx context.Context, req *lkpb.MoveParticipantReques
 
 	switch {
 	case arrived:
+		m.awaitTracks(ctx, req, d)
 		return nil
 	case returned:
 		return twirp.Errorf(twirp.Unavailable, "%q could not join the room %q, and is back in %q", req.Identity, req.DestinationRoom, req.Room)
 	}
 	return twirp.Errorf(twirp.Unavailable, "%q has left %q, but has not joined the room %q within %v; it may still arrive",
 		req.Identity, req.Room, req.DestinationRoom, arrivalWait)
+}
+
+// awaitTracks lets the backend's next request find the tracks. The client has moved even if the wait ends first.
+func (m Mover) awaitTracks(ctx context.Context, req *lkpb.MoveParticipantRequest, d departure) {
+	room.Await(ctx, tracksWait, func(ctx context.Context) bool {
+		p, err := service{Rooms: m.Rooms}.find(ctx, rooms.ID(req.DestinationRoom), req.Identity)
+		return err != nil || len(p.Published()) >= d.tracks
+	})
 }
 
 // sidIn is empty unless a room lists the identity.

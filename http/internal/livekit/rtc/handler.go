@@ -73,7 +73,7 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 		}
 		if err != nil {
 			status, text := describe(err)
-			h.Refusals.Log(slog.LevelWarn, text, "LiveKit client refused", "room_id", j.room, "identity", j.peer.Identity.Subject, "reason", err)
+			h.Refusals.Log(slog.LevelWarn, text, "LiveKit client refused", "room_id", j.room, j.roomName(), "identity", j.peer.Identity.Subject, "reason", err)
 			http.Error(w, text, status)
 		}
 	}

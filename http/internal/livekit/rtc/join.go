@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -34,6 +35,14 @@ type join struct {
 	create  *lkpb.CreateRoomRequest
 	peer    room.PeerConfig
 	profile livekit.Profile // without a sid
+}
+
+// roomName is for the log. It is empty if the name is the id, or invalid.
+func (j *join) roomName() slog.Attr {
+	if string(j.room) == j.claims.Video.Room || rooms.CheckName(j.claims.Video.Room) != nil {
+		return slog.Attr{}
+	}
+	return room.NameAttr(j.claims.Video.Room)
 }
 
 // readToken also returns a join with an error, for the log.
