@@ -173,5 +173,5 @@ func bigInt(t Term) (*big.Int, bool) {
 
 func isNil(t Term) bool {
 	a, ok := t.(Atom)
-	return t == nil || ok && (a == Nil || a == Undefined)
+	return t == nil || (ok && (a == Nil || a == Undefined))
 }
