@@ -133,7 +133,7 @@ func TestSourceMustFitItsTrack(t *testing.T) {
 		"type: VIDEO source: CAMERA": 1, "type: AUDIO source: MICROPHONE": 1, "type: VIDEO": 1,
 	} {
 		c := newClient(t, everything())
-		c.say("add_track {" + fields + "}")
+		c.say("add_track {%s}", fields)
 		if got := len(c.call().publications.Tracks); got != want {
 			t.Errorf("%s: %d tracks", fields, got)
 		}
