@@ -155,7 +155,8 @@ func (l *breakoutLab) refused(p *pupil, to string, want int, cause string) {
 			l.t.Fatalf("the move to %s through node %d gets %d %s, want %d %s", to, i, status, text, want, cause)
 		}
 	}
-	if l.expectGroups(); p.current() != before {
+	l.expectGroups()
+	if p.current() != before {
 		l.t.Errorf("after %q, %s has joined again", cause, p.identity)
 	}
 }
