@@ -9,9 +9,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/fjord-media/fjord/internal/room"
-
 	"github.com/fjord-media/fjord/http/internal/fields"
+	"github.com/fjord-media/fjord/internal/room"
 )
 
 // queryFaults describes the parts of a query that a route would not read.
