@@ -2,7 +2,7 @@
 # Installs what the tests need, and says what for. Quick when nothing is missing. Without root,
 # or without Debian's package manager, it lists the missing packages and installs the rest.
 #
-#   scripts/deps.sh TARGET    for make test, lint-web, lint-elixir or site
+#   scripts/deps.sh TARGET    for make test, client, lint-web, lint-elixir or site
 #   scripts/deps.sh           for everything but make soak
 #   scripts/deps.sh soak      for everything
 set -euo pipefail
@@ -33,16 +33,33 @@ needs=(
 # Some programs are in sbin, which the PATH of an unprivileged user may lack.
 has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }
 
-# Node may come from elsewhere than Debian.
-if ! has node || ! has npm; then
-  needs+=("test lint-web site|Node, which drives the browser and builds the site|nodejs npm|node npm")
-fi
+# node_runtime installs Node if the PATH has none or an older one, as Debian's is. The Makefile puts it first on the PATH.
+node_runtime() {
+  local tools=${FJORD_CACHE:-$HOME/.cache/fjord}/tools least=26 found=none
+  export PATH=$tools/node-bin:$PATH
+  ! command -v node >/dev/null || found=$(node --version)
+  if [[ $found =~ ^v([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -ge $least ] && command -v npm >/dev/null; then
+    return
+  fi
+  if ! command -v micromamba >/dev/null; then
+    echo "This needs Node.js $least or later with npm, and the PATH has: $found. Install it from https://nodejs.org/en/download," >&2
+    echo "or install micromamba, with which this script gets it from conda-forge." >&2
+    exit 1
+  fi
+
+  echo "installing Node.js $least (conda-forge) into $tools/node"
+  rm -rf "$tools/node" "$tools/node-bin"
+  micromamba create -q -y -p "$tools/node" -c conda-forge --override-channels "nodejs=$least" >/dev/null
+  # Only these go on the PATH: the environment's openssl would hide that of the system.
+  mkdir "$tools/node-bin"
+  ln -s "$tools"/node/bin/{node,npm,npx} "$tools/node-bin"
+  hash -r
+}
 
 # npm_packages installs those of a folder of test/, outside the repository.
 npm_packages() {
   local source=test/$1 target=${FJORD_CACHE:-$HOME/.cache/fjord}/$1
   cmp -s "$source/package-lock.json" "$target/installed" && [ -d "$target/node_modules" ] && return
-  has npm || return 0 # it is listed as missing
   echo "installing the npm packages of $source into $target"
   mkdir -p "$target"
   cp "$source/package.json" "$source/package-lock.json" "$target/"
@@ -53,10 +70,10 @@ npm_packages() {
 # bucket installs a store that speaks S3, with Go: Debian has none.
 bucket() {
   local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools
-  [ -x "$target/versitygw-1.8.0" ] && return
+  [ -x "$target/versitygw-1.12.0" ] && return
   echo "installing a store that speaks S3 into $target"
-  GOBIN=$target GOWORK=off GOFLAGS= CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.8.0
-  mv "$target/versitygw" "$target/versitygw-1.8.0"
+  GOBIN=$target GOWORK=off GOFLAGS= CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.12.0
+  mv "$target/versitygw" "$target/versitygw-1.12.0"
 }
 
 # unpack PACKAGE PURPOSE unpacks a server. Installed as a package, it would serve this machine for good.
@@ -144,11 +161,11 @@ newest_otp() {
 
 # generator installs what writes a Go client from the OpenAPI document, and fetches that client's modules.
 generator() {
-  local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/oapi-codegen-2.8.2
+  local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/oapi-codegen-2.9.0
   GOWORK=off go -C test/backends/testdata/go mod download
   [ -x "$target/oapi-codegen" ] && return
   echo "installing oapi-codegen into $target"
-  GOBIN=$target GOWORK=off CGO_ENABLED=0 go install github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.8.2
+  GOBIN=$target GOWORK=off CGO_ENABLED=0 go install github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.9.0
 }
 
 # livekit_programs builds a participant with LiveKit's Go SDK. For make soak, it also installs LiveKit's server.
@@ -200,9 +217,11 @@ select_missing() {
 
 scope=${1:-all}
 case $scope in
-  all | test | lint-web | lint-elixir | site | soak) ;;
-  *) echo "usage: scripts/deps.sh [test | lint-web | lint-elixir | site | soak]" >&2; exit 2 ;;
+  all | test | client | lint-web | lint-elixir | site | soak) ;;
+  *) echo "usage: scripts/deps.sh [test | client | lint-web | lint-elixir | site | soak]" >&2; exit 2 ;;
 esac
+[[ $scope = site || $scope = client ]] || scripts/require-go.sh
+[ "$scope" = lint-elixir ] || node_runtime
 debian=yes
 has dpkg-query && has apt-get || debian=no
 missing=()
@@ -225,7 +244,7 @@ else
   install=(apt-get install -y -q --no-install-recommends "${missing[@]}")
   "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
 fi
-[[ $scope != lint-* && $scope != site ]] || exit 0
+[[ $scope != lint-* && $scope != site && $scope != client ]] || exit 0
 npm_packages browser
 npm_packages serversdk
 [ "$scope" = test ] || { bucket; npm_packages backends; npm_packages livekit; livekit_programs; generator; }

@@ -3,7 +3,7 @@
 # after release 1528153. Older code is held to go vet, staticcheck, unused and gofmt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-root=$PWD version=v2.15.0
+root=$PWD version=v2.16.0
 tools=${FJORD_CACHE:-$HOME/.cache/fjord}/tools
 program=$tools/golangci-lint-$version
 

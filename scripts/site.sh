@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the manual as a website in build/site. Needs Node 20 or later.
+# Builds the manual as a website in build/site. Needs Node 26 or later.
 #
 #   scripts/site.sh [--base /PATH/] [--outDir FOLDER]    for a site below that path, or into another folder
 set -euo pipefail

@@ -25,7 +25,7 @@ const (
 // StartBucket starts one; scripts/deps.sh installs the program.
 func StartBucket(t testing.TB) *Bucket {
 	t.Helper()
-	program := NeedInstalled(t, "tools/versitygw-1.8.0")
+	program := NeedInstalled(t, "tools/versitygw-1.12.0")
 	root := t.TempDir()
 	b := &Bucket{Folder: filepath.Join(root, BucketName)}
 	if err := os.Mkdir(b.Folder, 0o755); err != nil {

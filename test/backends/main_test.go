@@ -38,7 +38,7 @@ type project struct {
 func newProject(t *testing.T, node *testkit.Fjord) *project {
 	t.Helper()
 	p := &project{t: t, folder: t.TempDir()}
-	tools, modules := testkit.NeedInstalled(t, "tools/oapi-codegen-2.8.2"), testkit.NeedInstalled(t, "backends/node_modules")
+	tools, modules := testkit.NeedInstalled(t, "tools/oapi-codegen-2.9.0"), testkit.NeedInstalled(t, "backends/node_modules")
 	if err := os.CopyFS(p.folder, os.DirFS("testdata")); err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ var (
 	lkChromiumTwo = lkClient{runtime: "chromium", sdk: lkBrowserSDK, twoConnections: true}
 	lkFirefox     = lkClient{runtime: "firefox", sdk: lkBrowserSDK}
 	lkFirefoxTwo  = lkClient{runtime: "firefox", sdk: lkBrowserSDK, twoConnections: true}
-	lkNode        = lkClient{runtime: "node", sdk: "rtc-node-1.2.4"}
+	lkNode        = lkClient{runtime: "node", sdk: "@livekit/rtc-node"}
 	lkNodeTwo     = lkClient{runtime: "node", sdk: "rtc-node-0.13.20", twoConnections: true} // like the SDKs of phones
 )
 
