@@ -150,7 +150,7 @@ var callErrors = []struct {
 	{errNotHost, http.StatusForbidden, "Only a host can do that. Open a host link, or ask a host."},
 	{errHostQuery, http.StatusBadRequest, "Expected a query such as ?locked=true, ?source=microphone or ?except=PEER_ID."},
 	{admit.ErrLocked, http.StatusLocked, "The host has locked this call. Ask them to unlock it, and then join again."},
-	{admit.ErrNoHostTools, http.StatusNotImplemented, "The server of this call lacks this host tool: it runs Fishjam or an earlier release. Ask the operator to upgrade it."},
+	{admit.ErrNoHostTools, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no host tools. Ask the operator to upgrade it."},
 	{room.ErrNoAgents, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no viewers. Ask for a guest's link."},
 	{room.ErrCompositionLimit, http.StatusServiceUnavailable, "The server is recording as many calls as it may. Try again later."},
 	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording. Ask the operator to free some."},

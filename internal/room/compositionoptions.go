@@ -3,7 +3,6 @@ package room
 import (
 	"fmt"
 	"strconv"
-	"strings"
 )
 
 const maxStreamURLs = 8
@@ -42,12 +41,10 @@ func segmentOptions() []option {
 // TransportOption asks an egress of segments for MPEG-TS.
 const TransportOption = "mpegts"
 
-// StoreTransportNames turns TransportOption into its stored form, on the node that begins the egress. A node that
-// writes only fragmented MP4 may continue it in a rolling upgrade. It then finds the name of a playlist of its own.
+// StoreTransportNames turns TransportOption into its stored form, on the node that begins the egress.
 func StoreTransportNames(options map[string]any) {
-	if playlist, _ := options["playlist"].(string); options[TransportOption] == true {
-		options["mpegtsPlaylist"], options["mpegtsLivePlaylist"] = playlist, options["livePlaylist"]
-		options["playlist"], options["livePlaylist"] = strings.TrimSuffix(playlist, ".m3u8")+"_continued.m3u8", ""
+	if options[TransportOption] == true {
+		options["mpegtsPlaylist"], options["mpegtsLivePlaylist"] = options["playlist"], options["livePlaylist"]
 	}
 	delete(options, TransportOption)
 }

@@ -11,8 +11,8 @@ import (
 
 // The last release, which is the only one that tests and benchmarks build. scripts/deps.sh reads its commit here.
 const (
-	Release     = "57b7c7d4" // its commit or tag
-	ReleaseName = "0.8.0"
+	Release     = "c265643f" // its commit or tag
+	ReleaseName = "0.9.0"
 )
 
 // ReleaseBinary builds the fjord of Release, once per machine. A shallow clone or a source archive

@@ -36,7 +36,7 @@ func layoutOf(o component.Options) layout {
 	return l
 }
 
-// fragmentedLayoutOf is the layout of an egress whose previous run has written fragmented MP4, see room.StoreTransportNames.
+// fragmentedLayoutOf is the layout of an egress whose previous run has written fragmented MP4.
 func fragmentedLayoutOf(o component.Options) layout {
 	return layout{
 		Playlist: o.Text("playlist"), Live: o.Text("livePlaylist"), Prefix: o.Text("segmentPrefix"),

@@ -32,7 +32,7 @@ const (
 
 var pinForm = regexp.MustCompile(fmt.Sprintf(`^[0-9]{0,%d}$`, maxPIN))
 
-// Trunk is an account at a provider, for one direction. Its JSON is that of REST, and storedTrunk has its stored form.
+// Trunk is an account at a provider, for one direction. Its JSON is stored, and is that of REST.
 type Trunk struct {
 	ID        string `json:"id"`
 	Direction string `json:"direction"`
@@ -54,14 +54,13 @@ type Trunk struct {
 	Features
 }
 
-// Features are the fields that a stored trunk of release 0.5.0 lacks.
+// Features are the fields that the formats telephony-2 and telephony-3 have packed.
 type Features struct {
 	HeaderMapping
 	// Register makes the trunk an account at the registrar in Address.
 	Register        bool           `json:"register,omitempty"`
 	MediaEncryption sip.Encryption `json:"mediaEncryption,omitempty"`
 
-	// One of release 0.6.0 lacks these too.
 	AuthUsername           string `json:"authUsername,omitempty"`
 	CertificateFingerprint string `json:"certificateFingerprint,omitempty"`
 }
@@ -299,7 +298,7 @@ func (s *Service) writeTrunk(ctx context.Context, id string, decide func() (Trun
 		if at := slices.IndexFunc(rivals, t.conflicts); at >= 0 {
 			return storedTrunk{}, invalid("the trunk %s takes the same calls", rivals[at].ID)
 		}
-		return store(t), nil
+		return storedTrunk{t}, nil
 	})
 	return t, stored(err)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
-// The last release cannot send a client off, but it admits one that comes with the token of a move.
+// Either version moves a client whose websocket the other one has.
 func TestMoveOfAClientBesideARelease(t *testing.T) {
 	t.Parallel()
 	release, c := testkit.ReleaseBinary(t), spanlab.New(t)
@@ -24,11 +24,11 @@ func TestMoveOfAClientBesideARelease(t *testing.T) {
 	l := &breakoutLab{grantsLab: &grantsLab{layoutLab: &layoutLab{Cluster: c, t: t}}}
 	ana := l.attend(0, "ana", "r", "")
 	ben := l.attend(1, "ben", "group", "")
-	l.move(0, ana, "group")
-	l.fails(ben, "r", 503, "release moves only phones")
+	l.move(1, ana, "other")
+	l.move(0, ben, "other")
 
 	began := time.Now()
-	testkit.Within(t, spanlab.Limit, "both are in the group", func() bool {
+	testkit.Within(t, spanlab.Limit, "both are in the other room", func() bool {
 		return ana.current().hears(began, "ben") && ben.current().hears(began, "ana")
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -34,8 +33,7 @@ type upgradeLab struct {
 	moves          [][2]time.Time // from and until
 }
 
-// The release writes only fragmented MP4. Its egress keeps that format and its playlist. It must leave a playlist
-// of MPEG-TS alone, and continues such an egress in a second one.
+// An egress keeps its playlist while it moves between the two versions, whichever has begun it.
 func TestRollingUpgradeHandsSegmentsOver(t *testing.T) {
 	t.Parallel()
 	l := startUpgradeLab(t)
@@ -49,19 +47,14 @@ func TestRollingUpgradeHandsSegmentsOver(t *testing.T) {
 	l.handOver(l.older, l.current, "older")
 	begunByCurrent := l.startInStore(l.current, "current")
 
-	l.handOver(l.current, l.older, "older", "current_continued")
-	for _, w := range l.store.Writes() {
-		if w.Key == "current.m3u8" && strings.HasPrefix(w.From, l.older.Host.Addr()+":") {
-			t.Errorf("the release has written the playlist of MPEG-TS: %+v", w)
-		}
-	}
-
-	l.handOver(l.older, l.current, "older")
+	l.handOver(l.current, l.older, "older", "current")
+	l.handOver(l.older, l.current, "older", "current")
 	speaker.Muted.Store(true)
 	l.awaitGrowth("older") // past the last beep
+	l.awaitGrowth("current")
 
-	l.expectPlaylists(begunByOlder, map[string]string{"older.m3u8": ".m4s"})
-	l.expectPlaylists(begunByCurrent, map[string]string{"current.m3u8": ".ts", "current_continued.m3u8": ".m4s"})
+	l.expectPlaylists(begunByOlder, map[string]string{"older.m3u8": ".ts"})
+	l.expectPlaylists(begunByCurrent, map[string]string{"current.m3u8": ".ts"})
 	l.older.Status(http.MethodDelete, "/room/talk", "") // spares the nodes a drain
 }
 

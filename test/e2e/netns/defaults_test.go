@@ -196,10 +196,9 @@ func TestMisspeltQueryFailsTheCheck(t *testing.T) {
 	})
 }
 
-// A cluster of the release that has a token and nothing else follows the changelog, during a call.
-func TestUpgradeFromTheEarlierDefaults(t *testing.T) {
+// A cluster of the release gets another cookie while it is upgraded, during a call. Its links stay valid.
+func TestUpgradeWithANewCookie(t *testing.T) {
 	t.Parallel()
-	check := testkit.Doc(t, "CHANGELOG.md", "Upgrading from 0.8.0", 1)[0]
 	lab := testkit.NewLab(t)
 	people := lab.AddHost("192.0.2.9/24")
 
@@ -211,7 +210,7 @@ func TestUpgradeFromTheEarlierDefaults(t *testing.T) {
 			"FJ_WEBRTC_TURN_IP=" + address, "FJ_WEBRTC_TURN_LISTEN_IP=0.0.0.0", "FJ_RPC_TIMEOUT=" + longRPCTimeout,
 			"FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_NODE_NAME=f@" + address, "FJ_DIST_NODES=f@192.0.2.1 f@192.0.2.2",
 		}}
-		servers, nodes = append(servers, server), append(nodes, serveAt(t, server, testkit.ReleaseBinary(t)).As(ownToken))
+		servers, nodes = append(servers, server), append(nodes, serveAt(t, server, "FJ_DIST_COOKIE=fishjam_cookie "+testkit.ReleaseBinary(t)).As(ownToken))
 	}
 
 	indexOf := func(r testkit.Room) int { return map[bool]int{true: 1}[strings.HasPrefix(r.Address, "192.0.2.2")] }
@@ -237,8 +236,7 @@ func TestUpgradeFromTheEarlierDefaults(t *testing.T) {
 	call.While(t, people, nodes[0].API, ownToken, func(room testkit.Room) {
 		last = indexOf(room)
 		restart(1-last, both)
-		endsWith(t, servers[1-last], "fjord check --peers", 1, "FJ_REQUIRE_SIGNED_URLS differs")
-		endsWith(t, servers[1-last], check, 0, "2 members")
+		endsWith(t, servers[1-last], "fjord check --peers --changing=FJ_DIST_COOKIE", 0, "2 members")
 	})
 	restart(last, both)
 	endsWith(t, servers[last], "fjord check --peers", 0, `Unset FJ_DIST_COOKIE_OLD on [^ ]+ and [^ ]+\.\n`) // and no link ends with it

@@ -118,14 +118,11 @@ func moveElsewhere(ctx context.Context, cluster nodes.Cluster, m Move) (formerSI
 	}
 
 	var slow []string
-	err = ErrAway
 	for i, other := range others {
 		switch {
 		case hasClient(i):
 			return responses[i].FormerSID, decodeRefusal(responses[i].Refusal)
-		case errors.Is(failures[i], nodes.ErrUnsupported):
-			err = fmt.Errorf("%w, or it is connected to %s, whose release moves only phones", ErrAway, other.Node)
-		case failures[i] != nil:
+		case failures[i] != nil && !errors.Is(failures[i], nodes.ErrUnsupported): // a node without LiveKit's API has no client
 			slow = append(slow, other.Node)
 		}
 	}
@@ -133,7 +130,7 @@ func moveElsewhere(ctx context.Context, cluster nodes.Cluster, m Move) (formerSI
 	if len(slow) > 0 {
 		return "", fmt.Errorf("%s has not responded, and may still move the client: %w", strings.Join(slow, ", "), room.ErrUnreachable)
 	}
-	return "", err
+	return "", ErrAway
 }
 
 func (all *Sessions) moveHere(ctx context.Context, m Move) (formerSID string, err error) {
