@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,21 +8,19 @@ import (
 	"strings"
 
 	"github.com/gin-gonic/gin"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 const jsonType = "application/json; charset=utf-8"
 
 // writeJSON answers with v as compact JSON without a trailing newline.
 func writeJSON(w http.ResponseWriter, status int, v any) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		status = http.StatusInternalServerError
-		b.Reset()
-		b.WriteString(`{"errors":{"detail":"Internal Server Error"}}` + "\n")
+	body, err := jsonvalue.Encode(v)
+	if err != nil {
+		status, body = http.StatusInternalServerError, []byte(`{"errors":{"detail":"Internal Server Error"}}`)
 	}
-	writeBody(w, status, b.Bytes()[:b.Len()-1])
+	writeBody(w, status, body)
 }
 
 func writeBody(w http.ResponseWriter, status int, body []byte) {
@@ -86,7 +82,10 @@ func writeDetail(w http.ResponseWriter, status int) {
 
 func writeBodyError(w http.ResponseWriter, err error) {
 	w.Header().Set("Server", "Fjord")
+	_, isRepeated := errors.AsType[repeatedFieldError](err)
 	switch {
+	case isRepeated:
+		writeError(w, http.StatusBadRequest, "Invalid request body: "+err.Error())
 	case errors.Is(err, errBodyTooLarge):
 		w.Header().Set("Connection", "close")
 		advise(w, fmt.Sprintf("a body may have %d bytes, and %d below /call", maxBody, maxUnauthenticatedBody))

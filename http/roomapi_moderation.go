@@ -1,14 +1,13 @@
 package httpapi
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
@@ -94,13 +93,10 @@ func messageAction(c *gin.Context, p params) (room.Action, error) {
 	if !ok {
 		return nil, missing(`{"message": "Hello"}`)
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // the limit is for what the sender wrote
-	if err := e.Encode(given); err != nil {
+	text, err := jsonvalue.Encode(given)
+	if err != nil {
 		return nil, err
 	}
-	text := bytes.TrimSpace(b.Bytes())
 	if len(text) > room.MaxMessage {
 		return nil, fmt.Errorf("Expected a message of at most %d bytes as JSON, got %d", room.MaxMessage, len(text))
 	}

@@ -3,13 +3,13 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 
 	urfave "github.com/urfave/cli/v3"
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // tokenFlags are those of fjord token. The texts are JSON.
@@ -87,9 +87,7 @@ func (f tokenFlags) claims(room, identity string) (j token.Join, err error) {
 
 // jsonFlag is nil for a flag that is not given.
 func jsonFlag(name, text string) (value any, err error) {
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	if text != "" && (!json.Valid([]byte(text)) || d.Decode(&value) != nil) {
+	if text != "" && (!json.Valid([]byte(text)) || jsonvalue.Decode([]byte(text), &value) != nil) {
 		err = fmt.Errorf(`--%s is not JSON; quote it as in '{"name": "Ana"}'`, name)
 	}
 	return value, err

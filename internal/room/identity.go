@@ -1,7 +1,6 @@
 package room
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -74,13 +73,11 @@ func mergeAttributes(a Attributes, changes map[string]any) (Attributes, error) {
 	if maps.DeleteFunc(object, func(_ string, v any) bool { return v == nil }); len(object) == 0 {
 		return "", nil
 	}
-	var text bytes.Buffer
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false) // the limit is for what the backend wrote
-	if err := e.Encode(object); err != nil {
+	text, err := jsonvalue.Encode(object)
+	if err != nil {
 		return "", fmt.Errorf("attributes: %w", err)
 	}
-	return Attributes(bytes.TrimSpace(text.Bytes())), AtMost("attributes", text.Len()-1, MaxAttributes)
+	return Attributes(text), AtMost("attributes", len(text), MaxAttributes)
 }
 
 // SetIdentity is the Action that changes the identity of a peer, and merges its attributes.

@@ -1,9 +1,9 @@
 package signal
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 type outgoing struct {
@@ -19,11 +19,9 @@ func Encode(m Message) ([]byte, error) {
 	if wrapped {
 		out = outgoing{Type: custom, Data: out}
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(out); err != nil {
+	text, err := jsonvalue.Encode(out)
+	if err != nil {
 		return nil, fmt.Errorf("media event %s: %w", name, err)
 	}
-	return bytes.TrimSuffix(b.Bytes(), []byte{'\n'}), nil
+	return text, nil
 }

@@ -1,8 +1,9 @@
 package signal
 
 import (
-	"bytes"
 	"encoding/json"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // Identity is what the backend says about a peer. Its client cannot change it.
@@ -44,8 +45,6 @@ func (a Attributes) Map() map[string]any {
 		return object
 	}
 
-	d := json.NewDecoder(bytes.NewReader([]byte(a)))
-	d.UseNumber()
-	_ = d.Decode(&object) // other text has no attributes
+	_ = jsonvalue.Decode([]byte(a), &object) // other text has no attributes
 	return object
 }

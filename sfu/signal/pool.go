@@ -1,9 +1,10 @@
 package signal
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // The extension by which a client receives on a fixed pool of m-lines.
@@ -86,11 +87,7 @@ type RosterTrack struct {
 
 // Encode fails only for metadata that JSON cannot express.
 func (e RosterEntry) Encode() (json.RawMessage, error) {
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(e)
-	return bytes.TrimSuffix(b.Bytes(), []byte{'\n'}), err
+	return jsonvalue.Encode(e)
 }
 
 // Roster is a batch of changes. It replaces the events about other endpoints and their tracks.

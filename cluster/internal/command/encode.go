@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -9,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // The types of rooms have JSON tags and methods for REST and for the state file. Those omit fields,
@@ -48,11 +49,7 @@ func (e *encoder) finish(tree any) ([]byte, error) {
 	if e.err != nil {
 		return nil, e.err
 	}
-	var text bytes.Buffer
-	out := json.NewEncoder(&text)
-	out.SetEscapeHTML(false)
-	err := out.Encode(tree)
-	return bytes.TrimSpace(text.Bytes()), err
+	return jsonvalue.Encode(tree)
 }
 
 func (e *encoder) tree(v reflect.Value) any {

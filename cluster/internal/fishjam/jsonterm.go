@@ -1,7 +1,6 @@
 package fishjam
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -11,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
@@ -52,10 +52,8 @@ func jsonTerm(v any) etf.Term {
 // rawTerm reads JSON text. Of a name that an object has twice the last value counts:
 // a map with a key twice would end the link to an Erlang node.
 func rawTerm(text json.RawMessage) etf.Term {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
 	var v any
-	if d.Decode(&v) != nil {
+	if jsonvalue.Decode(text, &v) != nil {
 		return atomNil // no client's: those were checked
 	}
 	return jsonTerm(v)

@@ -1,4 +1,5 @@
-// Package jsonvalue reads decoded JSON values in the forms that backends' languages give them.
+// Package jsonvalue encodes and decodes JSON without changing users' values, and reads them in the forms that
+// backends' languages give them.
 package jsonvalue
 
 import (

@@ -1,11 +1,11 @@
 package logx
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 
 	"go.uber.org/zap/zapcore"
+
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 )
 
 // timestamp is ISO 8601 with milliseconds, in UTC.
@@ -45,9 +45,6 @@ func renderJSON(entry zapcore.Entry, metadata []pair) []byte {
 
 // encode writes a line with its newline and without escaping < and >.
 func encode(line jsonLine) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(line)
-	return b.Bytes(), err
+	text, err := jsonvalue.Encode(line)
+	return append(text, '\n'), err
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 )
 
@@ -48,11 +49,8 @@ func JSON(record eventlog.Record) ([]byte, bool) {
 
 // encodeBody returns nothing if data has invalid JSON.
 func encodeBody(r eventlog.Record, kind string, data map[string]any) []byte {
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(jsonBody{ID: r.ID, Type: kind, Timestamp: time.UnixMilli(r.At).UTC().Format("2006-01-02T15:04:05.000Z"), Data: data})
-	return bytes.TrimSpace(b.Bytes())
+	body, _ := jsonvalue.Encode(jsonBody{ID: r.ID, Type: kind, Timestamp: time.UnixMilli(r.At).UTC().Format("2006-01-02T15:04:05.000Z"), Data: data})
+	return body
 }
 
 // ContentType is that of a webhook's body. It is read from the body, because a node that adopts a

@@ -1,12 +1,12 @@
 package livekit
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -80,9 +80,6 @@ func compactJSON(v any) []byte {
 	if raw, ok := v.(json.RawMessage); ok {
 		return raw
 	}
-	var text bytes.Buffer
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(v) // all of them can be encoded
-	return bytes.TrimSpace(text.Bytes())
+	text, _ := jsonvalue.Encode(v) // all of them can be encoded
+	return text
 }

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/base/publicurl"
 )
 
@@ -58,16 +59,15 @@ func NoteDetail(ctx context.Context, text string) {
 
 // Run returns the decoded data of the response, with numbers as json.Number, or a *Refusal.
 func (r Runner) Run(ctx context.Context, request Request) (any, error) {
-	var body bytes.Buffer
+	var body []byte
 	if request.InBody {
-		e := json.NewEncoder(&body)
-		e.SetEscapeHTML(false) // limits apply to what the caller wrote
-		if err := e.Encode(request.Fields); err != nil {
+		var err error
+		if body, err = jsonvalue.Encode(request.Fields); err != nil {
 			return nil, err
 		}
 	}
 	w := &response{header: http.Header{}}
-	in, err := http.NewRequestWithContext(context.WithValue(ctx, causeKey{}, w), request.Method, request.target(), &body)
+	in, err := http.NewRequestWithContext(context.WithValue(ctx, causeKey{}, w), request.Method, request.target(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -88,9 +88,7 @@ func (r Runner) Run(ctx context.Context, request Request) (any, error) {
 // Data decodes the field "data" of a response or an event.
 func Data(body []byte) (any, error) {
 	var envelope struct{ Data any }
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	err := d.Decode(&envelope)
+	err := jsonvalue.Decode(body, &envelope)
 	return envelope.Data, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/dialect"
@@ -53,17 +54,15 @@ type withDialect[T any] struct {
 }
 
 func (w withDialect[T]) MarshalJSON() ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // metadata stay as they are
-	if err := encoder.Encode(w.Parts); err != nil {
+	text, err := jsonvalue.Encode(w.Parts)
+	if err != nil {
 		return nil, err
 	}
 	fields, isObject := bytes.CutPrefix(w.Dialect, []byte("{"))
 	if !isObject || string(fields) == "}" {
-		return text.Bytes(), nil
+		return text, nil
 	}
-	return slices.Concat(bytes.TrimSuffix(text.Bytes(), []byte("}\n")), []byte(","), fields), nil
+	return slices.Concat(bytes.TrimSuffix(text, []byte("}")), []byte(","), fields), nil
 }
 
 func (w *withDialect[T]) UnmarshalJSON(text []byte) error {

@@ -88,6 +88,7 @@ func TestEndurance(t *testing.T) {
 	}
 	for _, n := range l.Nodes {
 		links.use(n)
+		l.expectNoLeakedGoroutine(n)
 	}
 	sent := standing.camera.Sent()
 	standing.close()
@@ -135,6 +136,15 @@ func (l *lab) endure(standing *meeting, duration time.Duration) {
 			l.t.Errorf("%s: %s", n.Name, strings.Join(faults, "; "))
 			l.saveProfiles(n)
 		}
+		l.expectNoLeakedGoroutine(n)
+	}
+}
+
+// expectNoLeakedGoroutine finds even one goroutine that can never wake, which is too few for growth.
+func (l *lab) expectNoLeakedGoroutine(n *spanlab.Node) {
+	profile := get(l.t, metricsPort(n), "/debug/pprof/goroutineleak?debug=1")
+	if !strings.HasPrefix(profile, "goroutineleak profile: total 0\n") {
+		l.t.Errorf("%s has leaked goroutines:\n%s", n.Name, profile)
 	}
 }
 
