@@ -86,7 +86,7 @@ func TestPublisherChoosesItsAudience(t *testing.T) {
 func TestRecordOutranksTheTokenAndCommands(t *testing.T) {
 	c, five := newClient(t, everything()), lk.Permissions(everything())
 	c.room(dialect.PermissionsChanged{Permissions: five, Grants: grant.Known | grant.Default&^grant.Microphone})
-	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Permission: everything()}, Recorded: true}.Encode()})
+	c.room(dialect.Packet{Control: true, Payload: lk.Command{Update: &lkpb.UpdateParticipantRequest{Permission: everything()}}.Encode()})
 	if may := c.call().self.Profile.Permission; lk.MayPublish(may, lkpb.TrackSource_MICROPHONE) || may.GetCanUpdateMetadata() {
 		t.Error(may)
 	}
