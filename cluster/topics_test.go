@@ -41,7 +41,7 @@ func TestTopicsReachOnlyNodesThatOptIn(t *testing.T) {
 	}
 	old, app := subscribe("old@localhost", "Fishjam.PubSub", "server_notification"), subscribe("app@localhost", "Fjord.PubSub", "recording")
 	wait.For(t, "the old node is in the PubSub", func() bool { return x.pubsub.Nodes() == 2 })
-	failed := room.RecordingFailed{Recording: room.Recording{ID: "r", Component: "c", Type: "hls", Location: "l", NodeAddress: "n"}, Reason: "why", Retrying: true}
+	failed := room.RecordingFailed{ID: "r", Component: "c", Type: "hls", Location: "l", NodeAddress: "n", Reason: "why", Retrying: true}
 	wait.For(t, "the application is notified", func() bool {
 		x.bus.Publish(failed)
 		return len(app) > 0

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,9 +27,7 @@ const clusterSecret = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b
 // with are values that make a whole release, and more.
 func with(more values) values {
 	all := values{"apiToken": "secret-token", "cookie": "secret-cookie", "keyBase": "secret-key"}
-	for name, value := range more {
-		all[name] = value
-	}
+	maps.Copy(all, more)
 	return all
 }
 
@@ -247,7 +246,7 @@ func TestOperatorObjects(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := 0
-	for _, document := range strings.Split(files["fjord/templates/monitoring.yaml"], "\n---\n") {
+	for document := range strings.SplitSeq(files["fjord/templates/monitoring.yaml"], "\n---\n") {
 		var o struct {
 			Kind     string
 			Metadata struct{ Labels map[string]string }

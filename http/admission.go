@@ -114,7 +114,7 @@ func (a *Admission) enter(ctx context.Context, r joinRequest, join func(token.Cl
 	if peer.Waiting {
 		return admit.ErrWaiting
 	}
-	ticket := admit.Ticket{Session: admit.Session{Issued: r.peer.Issued}, Expired: r.expired, Replace: r.replace}
+	ticket := admit.Ticket{Issued: r.peer.Issued, Expired: r.expired, Replace: r.replace}
 	err = join(token.Claims{Room: string(r.room), Peer: peer.ID}, ticket)
 	if errors.Is(err, room.ErrNotFound) && r.create != nil && !r.expired && a.checkRevocations(r) == nil {
 		return fmt.Errorf("the room ended during the join, and a retry creates it: %w", room.ErrUnreachable)

@@ -32,7 +32,7 @@ func TestAdviceStaysOutOfTheErrorsOfOperations(t *testing.T) {
 		{add, map[string]any{"type": "rtmp"}, disabled("rtmp")},
 		{"/room", map[string]any{"maxPeers": "5"}, "Expected maxPeers to be a number, got: 5"},
 	} {
-		_, err := runner.Run(t.Context(), operations.Request{Operation: operations.Operation{Method: http.MethodPost, Path: c.path, InBody: true}, Fields: c.fields})
+		_, err := runner.Run(t.Context(), operations.Request{Method: http.MethodPost, Path: c.path, InBody: true, Fields: c.fields})
 		if err == nil || err.Error() != c.want {
 			t.Errorf("%v: %v, want %s", c.fields, err, c.want)
 		}

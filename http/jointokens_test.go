@@ -205,7 +205,7 @@ func TestRightsOfGuests(t *testing.T) {
 	a := startAdmitting(t)
 	guest := func(id string, g token.Guest, age time.Duration) token.Peer {
 		g.Issued = time.Now().Add(-age)
-		return token.Peer{Claims: token.Claims{Room: "r", Peer: id}, Guest: &g}
+		return token.Peer{Room: "r", Peer: id, Guest: &g}
 	}
 	old := guest("old", token.Guest{}, (room.InvitedTimeout+1)*time.Second)
 	a.want(a.AddGuest(t.Context(), old), nil)

@@ -113,8 +113,7 @@ func TestSocketScripts(t *testing.T) {
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			s := startSurface(t, nil)
-			ctx, cancel := context.WithCancel(context.Background())
-			defer cancel()
+			ctx := t.Context()
 			go func() {
 				for tick := time.NewTicker(10 * time.Millisecond); ctx.Err() == nil; <-tick.C {
 					s.sockets.Report("{}")

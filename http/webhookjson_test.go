@@ -60,7 +60,7 @@ func TestJSONWebhooks(t *testing.T) {
 		{room.HLSUploadCrashed{ID: "r"}, `"type":"hls_upload_crashed"`},
 		{room.RecordingFinished{Recording: recording}, `"location":"s3://b/p"`},
 		{room.RecordingFailed{Recording: recording, Reason: "full"}, `"retrying":false`},
-		{room.CallStateChanged{ID: "r", Component: "c", CallStatus: room.CallStatus{State: "ended", SIPStatus: 486}}, `"sipStatus":486`},
+		{room.CallStateChanged{ID: "r", Component: "c", State: "ended", SIPStatus: 486}, `"sipStatus":486`},
 		{measuredConnection(), `"audio":{"playedMs":9000,"concealedMs":30}`},
 	} {
 		hook := prepare(t, httpapi.WebhookOptions{JSON: new(true)}, c.event)

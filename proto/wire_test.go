@@ -63,7 +63,7 @@ func TestJellyfishReadsTheSame(t *testing.T) {
 		if err := proto.Unmarshal([]byte(renamed), definition); err != nil {
 			t.Fatal(err)
 		}
-		definition.Package = proto.String("jellyfi")
+		definition.Package = new("jellyfi")
 		other, err := protodesc.NewFile(definition, nil)
 		if err != nil {
 			t.Fatal(err)

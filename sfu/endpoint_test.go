@@ -91,7 +91,7 @@ func TestComponent(t *testing.T) {
 	}
 	asked := make(chan int, 100)
 	tracks, err := joined.Member.Publish(sfu.TrackConfig{
-		TrackInfo: sfu.TrackInfo{ID: "movie", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000,
+		ID: "movie", Kind: sfu.Video, Codec: "VP8", ClockRate: 90000,
 		KeyFrame: func(variant int) {
 			select {
 			case asked <- variant:
@@ -145,7 +145,7 @@ func play(t *testing.T, track *sfu.Track, asked chan int) (stop func()) {
 			}
 			payload := []byte{0x90, 0xf0, 0x80 | byte(n>>8)&0x7f, byte(n), byte(n), 0x20 | byte(n)&0x1f, key, sfupeer.Magic >> 8, sfupeer.Magic & 0xff, 0,
 				byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n), 0}
-			b, err := (&prtp.Packet{Header: prtp.Header{Version: 2, Marker: true, SequenceNumber: uint16(n), Timestamp: n * 900}, Payload: payload}).Marshal()
+			b, err := (&prtp.Packet{Version: 2, Marker: true, SequenceNumber: uint16(n), Timestamp: n * 900, Payload: payload}).Marshal()
 			if err != nil {
 				return
 			}

@@ -28,7 +28,7 @@ func TestFeed(t *testing.T) {
 		}
 	}
 	joined, _ := camera.next(t).(sfu.Joined)
-	feed, err := joined.Member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "v", Kind: sfu.Video, Codec: "H264"}, ClockRate: 90000, FMTP: "packetization-mode=1;profile-level-id=42e01f"})
+	feed, err := joined.Member.Feed(sfu.TrackConfig{ID: "v", Kind: sfu.Video, Codec: "H264", ClockRate: 90000, FMTP: "packetization-mode=1;profile-level-id=42e01f"})
 	if err != nil {
 		t.Fatal(err)
 	}

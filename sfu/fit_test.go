@@ -24,7 +24,7 @@ func crowd(t *testing.T, room *sfu.Room, name string, kind sfu.Kind, codec strin
 	}
 	var list []sfu.TrackConfig
 	for n := range tracks {
-		list = append(list, sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: fmt.Sprint(name, n), Kind: kind, Codec: codec}, ClockRate: 90000})
+		list = append(list, sfu.TrackConfig{ID: fmt.Sprint(name, n), Kind: kind, Codec: codec, ClockRate: 90000})
 	}
 	if _, err := joined.Member.Publish(list...); err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ func attendees(t *testing.T, room *sfu.Room, count int) (microphones []*sfu.Trac
 	t.Helper()
 	for n := range count {
 		tracks, err := crowd(t, room, fmt.Sprint("attendee", n), sfu.Audio, "opus", 0).Publish(
-			sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: fmt.Sprint("cam", n), Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000},
-			sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: fmt.Sprint("mic", n), Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000},
+			sfu.TrackConfig{ID: fmt.Sprint("cam", n), Kind: sfu.Video, Codec: "VP8", ClockRate: 90000},
+			sfu.TrackConfig{ID: fmt.Sprint("mic", n), Kind: sfu.Audio, Codec: "opus", ClockRate: 48000},
 		)
 		if err != nil {
 			t.Fatal(err)

@@ -20,7 +20,7 @@ func TestMonitorCountsPeersApart(t *testing.T) {
 		t.Fatal(err)
 	}
 	joined, _ := file.next(t).(sfu.Joined)
-	feed, err := joined.Member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "f", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+	feed, err := joined.Member.Feed(sfu.TrackConfig{ID: "f", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ func TestLateJoiner(t *testing.T) {
 		}
 		asked := make(chan int, 1000)
 		tracks, err := joined.Member.Publish(sfu.TrackConfig{
-			TrackInfo: sfu.TrackInfo{ID: "movie", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000, KeyFrame: func(v int) {
+			ID: "movie", Kind: sfu.Video, Codec: "VP8", ClockRate: 90000, KeyFrame: func(v int) {
 				select {
 				case asked <- v:
 				default:

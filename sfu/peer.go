@@ -229,8 +229,7 @@ func (p *Peer) end(err error) {
 
 // crash ends the session of a peer that cannot go on, and nothing else.
 func (p *Peer) crash(err error) {
-	var panicked *run.PanicError
-	if errors.As(err, &panicked) {
+	if panicked, ok := errors.AsType[*run.PanicError](err); ok {
 		p.log.Error("peer crashed", "error", err, "stack", string(panicked.Stack))
 		err = ErrInternal
 	} else if p.session != nil && p.session.join.Lost != nil {

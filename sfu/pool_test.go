@@ -28,7 +28,7 @@ func show(t *testing.T, c *sfupeer.Client, variant string, ownersAndTracks ...st
 	t.Helper()
 	var list []sfupeer.Shown
 	for pair := range slices.Chunk(ownersAndTracks, 2) {
-		list = append(list, sfupeer.Shown{TrackRef: sfupeer.TrackRef{EndpointID: pair[0], TrackID: pair[1]}, Variant: variant})
+		list = append(list, sfupeer.Shown{EndpointID: pair[0], TrackID: pair[1], Variant: variant})
 	}
 	if err := c.Show(list...); err != nil {
 		t.Fatal(err)

@@ -19,7 +19,7 @@ func TestLateSubscriberOnAnotherNodeStartsFromTheCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	joined, _ := camera.next(t).(sfu.Joined)
-	feed, err := joined.Member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "v", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000})
+	feed, err := joined.Member.Feed(sfu.TrackConfig{ID: "v", Kind: sfu.Video, Codec: "VP8", ClockRate: 90000})
 	if err != nil {
 		t.Fatal(err)
 	}

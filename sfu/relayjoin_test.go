@@ -21,7 +21,7 @@ func TestJoinOnAnotherNodeUsesThePublishersKeyFrameBudget(t *testing.T) {
 	var asked atomic.Bool
 	joined, _ := camera.next(t).(sfu.Joined)
 	feed, err := joined.Member.Feed(sfu.TrackConfig{
-		TrackInfo: sfu.TrackInfo{ID: "v", Kind: sfu.Video, Codec: "VP8"}, ClockRate: 90000, KeyFrame: func(int) { asked.Store(true) },
+		ID: "v", Kind: sfu.Video, Codec: "VP8", ClockRate: 90000, KeyFrame: func(int) { asked.Store(true) },
 	})
 	if err != nil {
 		t.Fatal(err)

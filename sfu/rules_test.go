@@ -53,7 +53,7 @@ func addMember(t *testing.T, room *sfu.Room, e sfu.Endpoint, c *component) *sfu.
 }
 
 func microphone(id string) sfu.TrackConfig {
-	return sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: id, Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000}
+	return sfu.TrackConfig{ID: id, Kind: sfu.Audio, Codec: "opus", ClockRate: 48000}
 }
 
 func TestWhichTracksAPeerReceives(t *testing.T) {

@@ -26,7 +26,7 @@ func TestPanicInATimerEndsOnlyItsRoom(t *testing.T) {
 		},
 		"speakers": func(_ *Room, d *directory.Directory) {
 			d.Enter(&pooledRoster{}, 1) // it has no session to wake
-			speaker := engine.media.NewTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Audio}}, false, func(int) {})
+			speaker := engine.media.NewTrack("a", TrackConfig{Kind: Audio}, false, func(int) {})
 			(*private[*forward.Speakers](d, "speakers")).SetTracks([]*Track{speaker}, nil)
 			speaker.SetSpeech(true)
 		},

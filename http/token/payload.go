@@ -69,7 +69,7 @@ func decode(payload []byte) (Peer, int64, error) {
 	if !isInt || !isMap || !hasPeer || !hasRoom || !utf8.Valid(peer) || !utf8.Valid(room) {
 		return Peer{}, 0, errPayload
 	}
-	return Peer{Claims: Claims{Room: string(room), Peer: string(peer)}, Guest: readGuest(claims, at)}, at, nil
+	return Peer{Room: string(room), Peer: string(peer), Guest: readGuest(claims, at)}, at, nil
 }
 
 func field(m etf.Map, key etf.Atom) etf.Term {

@@ -108,8 +108,7 @@ func ownHost(ctx context.Context, cfg config.Config, host string, long bool) (st
 	}
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "udp", net.JoinHostPort(host, strconv.Itoa(cfg.Dist.EPMDPort))) // sends nothing
-	var unresolved *net.DNSError
-	if errors.As(err, &unresolved) {
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return "", fmt.Errorf("%w: %w", node.ErrHostUnresolvable, err)
 	}
 	if err != nil {

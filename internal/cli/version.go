@@ -18,7 +18,7 @@ func versionFrom(linked, archived string, info *debug.BuildInfo) string {
 	if linked != "" {
 		return linked
 	}
-	for _, line := range strings.Fields(archived) {
+	for line := range strings.FieldsSeq(archived) {
 		if !strings.ContainsAny(line, "$%") { // else not filled in, or by a git that does not know the placeholder
 			return line
 		}

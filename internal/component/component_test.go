@@ -109,7 +109,7 @@ func (k kind) Run(ctx context.Context, s *component.Seat, _ component.Options) e
 }
 
 func publish(s *component.Seat) {
-	if _, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000}); err != nil {
+	if _, err := s.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: 48000}); err != nil {
 		panic(err)
 	}
 }

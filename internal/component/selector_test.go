@@ -50,7 +50,7 @@ func (p *liveKitPeer) beginSession() {
 
 func (p *liveKitPeer) publish(id, name string) {
 	metadata := livekit.TrackMetadata(p.session, &lkpb.TrackInfo{Name: name, Source: lkpb.TrackSource_MICROPHONE})
-	if _, err := p.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: id, Kind: sfu.Audio, Codec: "opus", Metadata: metadata}, ClockRate: 48000}); err != nil {
+	if _, err := p.Publish(sfu.TrackConfig{ID: id, Kind: sfu.Audio, Codec: "opus", Metadata: metadata, ClockRate: 48000}); err != nil {
 		p.t.Fatal(err)
 	}
 }

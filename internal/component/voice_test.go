@@ -26,7 +26,7 @@ func TestVoiceFollowsARestartedStream(t *testing.T) {
 	if err := sfupeer.NewLab(t).Room(sfu.RoomOptions{}).AddEndpoint(joined); err != nil {
 		t.Fatal(err)
 	}
-	feed, err := (<-joined).Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "a", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+	feed, err := (<-joined).Feed(sfu.TrackConfig{ID: "a", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -101,7 +101,7 @@ func describeFlag(w *strings.Builder, v Variable) {
 func fold(w *strings.Builder, text string) {
 	const indent, width = 8, 100
 	at := 0 // of the line; 0: there is none yet
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		length := 1 + utf8.RuneCountInString(word)
 		if at == 0 || at+length > width {
 			if at > 0 {

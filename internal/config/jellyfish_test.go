@@ -40,7 +40,7 @@ func TestUserOverridesTheImage(t *testing.T) {
 		{env{"JF_DIST_MAX_PORT": "8000"}, "FJ_DIST_MIN_PORT=8000 FJ_DIST_MAX_PORT=8000"},
 	} {
 		got := mustLoad(t, inImage(t, tt.user)).String()
-		for _, want := range strings.Fields(tt.want) {
+		for want := range strings.FieldsSeq(tt.want) {
 			if !strings.Contains(got, " "+want+" ") {
 				t.Errorf("%v: no %s in %s", tt.user, want, got)
 			}

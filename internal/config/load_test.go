@@ -262,7 +262,7 @@ func TestTableNamesEveryVariableInOneRow(t *testing.T) {
 	named := map[string]int{}
 	for row := range strings.Lines(Table()) {
 		if cells := strings.Split(row, "|"); len(cells) > 2 {
-			for _, name := range strings.Fields(strings.NewReplacer("`", "", ",", "").Replace(cells[1] + cells[2])) {
+			for name := range strings.FieldsSeq(strings.NewReplacer("`", "", ",", "").Replace(cells[1] + cells[2])) {
 				named[name]++
 			}
 		}

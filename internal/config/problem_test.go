@@ -11,9 +11,7 @@ import (
 // on is distribution switched on, with what else is given.
 func on(e env) env {
 	out := env{"FJ_DIST_ENABLED": "true", "FJ_DIST_NODES": "a@b"}
-	for k, v := range e {
-		out[k] = v
-	}
+	maps.Copy(out, e)
 	return out
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"math/big"
 	"os"
 	"strings"
@@ -54,9 +55,7 @@ func TestDistTLSFiles(t *testing.T) {
 	but := func(change env) env {
 		e := on(env{})
 		for _, from := range []env{full, change} {
-			for name, value := range from {
-				e[name] = value
-			}
+			maps.Copy(e, from)
 		}
 		return e
 	}

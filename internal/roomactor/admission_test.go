@@ -168,7 +168,7 @@ func TestExpiredTokenContinuesOnlyItsSession(t *testing.T) {
 		l.joins(id, expired, admit.ErrNoSession)
 		end(l.joins(id, admit.Ticket{Session: own}, nil), room.ConnectionLost)
 		l.crash()
-		l.joins(id, admit.Ticket{Session: admit.Session{Key: "other"}, Expired: true}, admit.ErrNoSession)
+		l.joins(id, admit.Ticket{Key: "other", Expired: true}, admit.ErrNoSession)
 		end(l.joins(id, expired, nil), room.Left)
 		l.joins(id, expired, admit.ErrNoSession)
 
@@ -181,10 +181,10 @@ func TestExpiredTokenContinuesOnlyItsSession(t *testing.T) {
 func TestOnlyANewerTokenReplacesAClient(t *testing.T) {
 	inLobby(t, room.Config{}, func(l *lobby) {
 		id := l.adds(room.PeerConfig{}, nil).ID
-		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 5}}, nil)
-		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 6}}, room.ErrPeerConnected)
-		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 4}, Replace: true}, room.ErrPeerConnected)
-		l.joins(id, admit.Ticket{Session: admit.Session{Issued: 6}, Replace: true}, nil)
+		l.joins(id, admit.Ticket{Issued: 5}, nil)
+		l.joins(id, admit.Ticket{Issued: 6}, room.ErrPeerConnected)
+		l.joins(id, admit.Ticket{Issued: 4, Replace: true}, room.ErrPeerConnected)
+		l.joins(id, admit.Ticket{Issued: 6, Replace: true}, nil)
 	})
 }
 

@@ -50,7 +50,7 @@ func TestInvitedPeersAwayAreFew(t *testing.T) {
 
 // In a room with a limit they hold no place against others.
 func TestInvitedPeersAwayHoldNoPlace(t *testing.T) {
-	p := startPeople(t, room.Config{MaxPeers: ptr(2)})
+	p := startPeople(t, room.Config{MaxPeers: new(2)})
 	connected := p.invite()
 	_, session := p.join(connected)
 	p.invite()
@@ -75,8 +75,8 @@ func TestInvitedPeerTimer(t *testing.T) {
 		invited bool
 		want    *int
 	}{
-		{nil, false, nil}, {ptr(5), false, ptr(5)}, {ptr(500), false, ptr(500)},
-		{nil, true, ptr(room.InvitedTimeout)}, {ptr(5), true, ptr(5)}, {ptr(500), true, ptr(room.InvitedTimeout)},
+		{nil, false, nil}, {new(5), false, new(5)}, {new(500), false, new(500)},
+		{nil, true, ptr(room.InvitedTimeout)}, {new(5), true, new(5)}, {new(500), true, ptr(room.InvitedTimeout)},
 	} {
 		got := room.AwayLimit(room.Config{PeerDisconnectedTimeout: c.room}, c.invited, false)
 		if (got == nil) != (c.want == nil) || (got != nil && *got != *c.want) {

@@ -181,7 +181,7 @@ func TestFrozenPeerListsNeverChange(t *testing.T) {
 	var frozen []peerList
 	var models [][]*shownPeer
 	for step := range 12_000 {
-		p := &shownPeer{Peer: room.Peer{ID: fmt.Sprint(random.IntN(3 * maxChunk))}}
+		p := &shownPeer{ID: fmt.Sprint(random.IntN(3 * maxChunk))}
 		at, found := slices.BinarySearchFunc(model, p, byID)
 		if found != (list.find(p, byID) != nil) {
 			t.Fatalf("step %d: the list is wrong about %s", step, p.ID)

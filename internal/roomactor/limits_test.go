@@ -35,7 +35,7 @@ func TestComponentLimits(t *testing.T) {
 	n := start(t)
 	n.media, n.kinds = seatsOnly{}, map[string]component.Kind{room.ComponentFile: idle{}, room.ComponentHLS: idle{}}
 	for _, id := range []room.ID{"r", "../r"} {
-		if _, err := n.Create(timeout(t), room.Config{RoomID: id, VideoCodec: ptr("h264")}); err != nil {
+		if _, err := n.Create(timeout(t), room.Config{RoomID: id, VideoCodec: new("h264")}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 func TestRoomFromCreationToDeletion(t *testing.T) {
 	n := start(t)
-	cfg := room.Config{RoomID: "r-1", MaxPeers: ptr(3), VideoCodec: ptr("h264"), PeerlessPurgeTimeout: ptr(60)}
+	cfg := room.Config{RoomID: "r-1", MaxPeers: new(3), VideoCodec: new("h264"), PeerlessPurgeTimeout: new(60)}
 	want := room.Room{ID: "r-1", Config: cfg}
 	created, err := n.Create(timeout(t), cfg)
 	if err != nil {
@@ -201,7 +201,7 @@ func TestOneRoomOfAThousandEnds(t *testing.T) {
 	}
 	n := start(t)
 	for i := range 1000 {
-		n.create(t, room.Config{RoomID: room.ID(fmt.Sprint("r", i)), PeerlessPurgeTimeout: ptr(600)})
+		n.create(t, room.Config{RoomID: room.ID(fmt.Sprint("r", i)), PeerlessPurgeTimeout: new(600)})
 		n.addForwardedTracks(room.ID(fmt.Sprint("r", i)), 2)
 	}
 	left, victim := 1000, 500
@@ -268,8 +268,8 @@ func TestForwardedTracks(t *testing.T) {
 func TestPeerlessPurge(t *testing.T) {
 	t.Parallel()
 	n := start(t)
-	stays := n.create(t, room.Config{PeerlessPurgeTimeout: ptr(3600)})
-	id := n.create(t, room.Config{RoomID: "purged", PeerlessPurgeTimeout: ptr(1)})
+	stays := n.create(t, room.Config{PeerlessPurgeTimeout: new(3600)})
+	id := n.create(t, room.Config{RoomID: "purged", PeerlessPurgeTimeout: new(1)})
 	wait.For(t, "purged", func() bool { return len(n.seen(id)) == 2 && !n.Has(id) })
 	if diff := cmp.Diff([]room.Event{room.RoomCreated{ID: id}, room.RoomDeleted{ID: id}}, n.seen(id)); diff != "" {
 		t.Error(diff)
@@ -284,7 +284,7 @@ func TestPeerlessPurge(t *testing.T) {
 
 func TestEarlyTickAndUnknownMessagesAreIgnored(t *testing.T) {
 	n := start(t)
-	id := n.create(t, room.Config{PeerlessPurgeTimeout: ptr(3600)})
+	id := n.create(t, room.Config{PeerlessPurgeTimeout: new(3600)})
 	_ = n.sys.Send(n.pid(t, id), tickDue{})
 	_ = n.sys.Send(n.pid(t, id), "nonsense")
 	if _, err := n.sys.Call(timeout(t), n.pid(t, id), "nonsense"); !errors.Is(err, room.ErrUnsupported) {

@@ -23,7 +23,7 @@ type shownPeers struct {
 }
 
 func (s *shownPeers) find(id string) *shownPeer {
-	return s.byID.find(&shownPeer{Peer: room.Peer{ID: id}}, byID)
+	return s.byID.find(&shownPeer{ID: id}, byID)
 }
 
 func (ms *members) has(m *member) bool { return ms.byID[m.id] == m }

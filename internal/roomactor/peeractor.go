@@ -255,8 +255,7 @@ func crashText(reason error) string {
 
 // knownReason is what notifications tell of a crash: nothing of a panic.
 func knownReason(reason error) string {
-	var m mediaCrash
-	if errors.As(reason, &m) {
+	if m, ok := errors.AsType[mediaCrash](reason); ok {
 		return m.text
 	}
 	return ""

@@ -276,7 +276,7 @@ func TestMediaOfTheRoomCrashes(t *testing.T) {
 }
 
 func TestPeerErrors(t *testing.T) {
-	p := startPeople(t, room.Config{RoomID: "r", MaxPeers: ptr(1)})
+	p := startPeople(t, room.Config{RoomID: "r", MaxPeers: new(1)})
 	a := p.add()
 	check := func(what string, err, want error) {
 		t.Helper()
@@ -319,7 +319,7 @@ func TestPeerErrors(t *testing.T) {
 
 func TestPeerTimers(t *testing.T) {
 	t.Parallel()
-	p := startPeople(t, room.Config{PeerDisconnectedTimeout: ptr(1), PeerlessPurgeTimeout: ptr(2)})
+	p := startPeople(t, room.Config{PeerDisconnectedTimeout: new(1), PeerlessPurgeTimeout: new(2)})
 	a, b := p.add(), p.add()
 	_, session := p.join(b)
 	p.expect([]string{a, b}, "PeerAdded{a}", "PeerAdded{b}", "PeerConnected{b}", "PeerDeleted{a}") // never connected
@@ -334,7 +334,7 @@ func TestPeerTimers(t *testing.T) {
 
 func TestPeerTimeoutCountsFromTheLastLeave(t *testing.T) {
 	onSimulatedTime(t, func(t *testing.T) {
-		p := startPeople(t, room.Config{PeerDisconnectedTimeout: ptr(3600)})
+		p := startPeople(t, room.Config{PeerDisconnectedTimeout: new(3600)})
 		_, session := p.join(p.add())
 		time.Sleep(10 * time.Second)
 		session.Gone(nil)

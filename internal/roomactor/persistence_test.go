@@ -355,7 +355,7 @@ func TestStoredComponentThatCannotStart(t *testing.T) {
 	n := boot(t, t.TempDir())
 	n.create(t, room.Config{RoomID: "r", Persistent: true})
 	_, err := n.ask(t.Context(), "r", rule(func(e *roomrecord.Edit) error {
-		e.SetComponents([]roomrecord.Component{{StoredComponent: room.StoredComponent{ID: "c", Config: room.ComponentConfig{Type: room.ComponentRTSP}}}}, "", false)
+		e.SetComponents([]roomrecord.Component{{ID: "c", Config: room.ComponentConfig{Type: room.ComponentRTSP}}}, "", false)
 		return nil
 	}))
 	must(t, errors.Join(err, n.store.Flush(t.Context())))

@@ -64,7 +64,7 @@ func (r *running) talk(t *testing.T, id room.ID, name string) (*talker, error) {
 	t.Cleanup(func() { k.Leave(lkpb.DisconnectReason_CLIENT_INITIATED) })
 	go func() {
 		k.ended <- k.Run(endpoint.Func(func(ctx context.Context, s *component.Seat) error {
-			feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+			feed, err := s.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 			taps := map[*sfu.Track]*sfu.Tap{}
 			for n := uint32(0); err == nil && ctx.Err() == nil; n++ {
 				err = feed.Write([]byte(name), n*960, false)

@@ -154,7 +154,7 @@ func startPairWith(t *testing.T, routing string, further map[string]string) (nod
 			to := nodes[1-i].subscribe(t, kind)
 			wait.For(t, "connected", func() bool {
 				from.bus.Publish(room.HLSUploaded{ID: "probe"})
-				from.bus.Publish(room.RecordingFinished{Recording: room.Recording{ID: "probe"}})
+				from.bus.Publish(room.RecordingFinished{ID: "probe"})
 				return len(to.matching("hls_", "recording_")) > 0
 			})
 		}

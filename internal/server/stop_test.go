@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -34,9 +35,7 @@ type running struct {
 func startServer(t *testing.T, env map[string]string) *running {
 	t.Helper()
 	vars := map[string]string{"FJ_PORT": testkit.FreePortText(t), "FJ_METRICS_PORT": testkit.FreePortText(t), "FJ_WEBRTC_USED": "false"}
-	for name, value := range env {
-		vars[name] = value
-	}
+	maps.Copy(vars, env)
 	sys := config.Env(vars)
 	dir := t.TempDir()
 	sys.Getwd = func() (string, error) { return dir, nil }

@@ -139,7 +139,7 @@ func removeNetns(prefix string) {
 	names := netnsNames(prefix)
 	for _, name := range names {
 		out, _ := exec.Command("ip", "netns", "pids", name).Output()
-		for _, pid := range strings.Fields(string(out)) {
+		for pid := range strings.FieldsSeq(string(out)) {
 			if n, err := strconv.Atoi(pid); err == nil {
 				_ = syscall.Kill(n, syscall.SIGKILL)
 			}

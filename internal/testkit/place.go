@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"maps"
 	"os"
 	"strconv"
 	"testing"
@@ -45,9 +46,7 @@ func (c Cluster) Node(t testing.TB, name string, more ...string) *Fjord {
 	t.Helper()
 	// Tests give these nodes hosts that no name server knows.
 	env := map[string]string{"FJ_DIST_NODE_NAME": name, "FJ_WEBRTC_TURN_IP": "127.0.0.1"}
-	for k, v := range c.Env {
-		env[k] = v
-	}
+	maps.Copy(env, c.Env)
 	for i := 0; i+1 < len(more); i += 2 {
 		env[more[i]] = more[i+1]
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
 	"runtime"
 	"strings"
@@ -229,9 +230,7 @@ func TestQueueKeepsOrder(t *testing.T) {
 				o.step(t)
 			case 3:
 				before := map[uint32]int{}
-				for k, v := range next {
-					before[k] = v
-				}
+				maps.Copy(before, next)
 				o.post(t, SigMonitorExit{From: etf.Atom("name"), To: bob, Ref: ref1, Reason: int64(len(downs))})
 				downs = append(downs, before)
 				count++

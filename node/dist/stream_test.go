@@ -154,7 +154,7 @@ func TestQueuedAhead(t *testing.T) {
 		"huge": {race.Size(100, 10) << 20}, "many of 64 KB": {65_000, 65_000, 65_000, 65_000, 65_000, 65_000},
 		"just whole": {maxWhole - 200, maxWhole - 200, maxWhole - 200}, "mixed": {100, 130_000, 1 << 20, 5 << 20, 60_000, 3},
 	} {
-		h := &hoarder{scripted: scripted{in: bytes.NewReader(nil)}}
+		h := &hoarder{in: bytes.NewReader(nil)}
 		o := newOutbox(DefaultFlags)
 		o.conn = h
 		for i, n := range msgs {

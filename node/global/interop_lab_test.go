@@ -170,7 +170,7 @@ func (n *testNode) keep(t *testing.T, names ...string) {
 // overlapping lists the log lines about overlapping partitions of a BEAM node.
 func overlapping(b *testkit.BEAM) []string {
 	var out []string
-	for _, line := range strings.Split(strings.ReplaceAll(b.Log(), "\n'global'", " 'global'"), "\n") {
+	for line := range strings.SplitSeq(strings.ReplaceAll(b.Log(), "\n'global'", " 'global'"), "\n") {
 		if strings.Contains(line, "'global'") {
 			out = append(out, line)
 		}

@@ -21,7 +21,7 @@ func marshal(t testing.TB, p *prtp.Packet) []byte {
 func TestParse(t *testing.T) {
 	for _, profile := range []uint16{prtp.ExtensionProfileOneByte, prtp.ExtensionProfileTwoByte} {
 		theirs := &prtp.Packet{
-			Header:  prtp.Header{Version: 2, Marker: true, PayloadType: 96, SequenceNumber: 7, Timestamp: 8, SSRC: 9, CSRC: []uint32{1, 2}},
+			Version: 2, Marker: true, PayloadType: 96, SequenceNumber: 7, Timestamp: 8, SSRC: 9, CSRC: []uint32{1, 2},
 			Payload: []byte{1, 2, 3},
 		}
 		theirs.Extension, theirs.ExtensionProfile = true, profile
@@ -46,7 +46,7 @@ func TestParse(t *testing.T) {
 }
 
 func TestParseRefuses(t *testing.T) {
-	good := marshal(t, &prtp.Packet{Header: prtp.Header{Version: 2, CSRC: []uint32{1}}, Payload: []byte{1}})
+	good := marshal(t, &prtp.Packet{Version: 2, CSRC: []uint32{1}, Payload: []byte{1}})
 	for name, b := range map[string][]byte{
 		"empty": nil, "short": good[:11], "version": append([]byte{0x40}, good[1:]...), "no room for CSRCs": append([]byte{0x8f}, good[1:]...),
 		"no room for extensions": append([]byte{0x91}, good[1:]...), "padding": append([]byte{0xa1}, append(good[1:len(good)-1:len(good)-1], 200)...),
@@ -80,7 +80,7 @@ func TestHeader(t *testing.T) {
 
 func TestRestore(t *testing.T) {
 	rtx := marshal(t, &prtp.Packet{
-		Header:  prtp.Header{Version: 2, Marker: true, PayloadType: 97, SequenceNumber: 500, Timestamp: 8, SSRC: 10},
+		Version: 2, Marker: true, PayloadType: 97, SequenceNumber: 500, Timestamp: 8, SSRC: 10,
 		Payload: []byte{0x12, 0x34, 7, 8},
 	})
 	var p Packet
@@ -97,7 +97,7 @@ func TestRestore(t *testing.T) {
 	if q.SSRC != 9 || q.PayloadType != 96 || q.SequenceNumber != 0x1234 || !q.Marker || !bytes.Equal(q.Payload, []byte{7, 8}) || !bytes.Equal(p.Payload(), q.Payload) {
 		t.Errorf("%+v", q)
 	}
-	if err := p.Set(marshal(t, &prtp.Packet{Header: prtp.Header{Version: 2}, Payload: []byte{1}})); err != nil {
+	if err := p.Set(marshal(t, &prtp.Packet{Version: 2, Payload: []byte{1}})); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Restore(9, 96); !errors.Is(err, ErrMalformed) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -185,9 +186,7 @@ func (c *client) connectData() object {
 		data["fjordResume"] = true
 		data["fjordAdaptiveUplink"] = true
 	}
-	for name, value := range c.kind.connect {
-		data[name] = value
-	}
+	maps.Copy(data, c.kind.connect)
 	return data
 }
 

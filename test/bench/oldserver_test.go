@@ -99,8 +99,8 @@ func (s *oldServer) storeMembers() {
 	s.must(err)
 	for _, stored := range rooms {
 		e := roomrecord.Edit{
-			Record: &roomrecord.Record{Header: roomrecord.Header{ID: stored.ID}},
-			Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: time.Now()},
+			Record: &roomrecord.Record{ID: stored.ID},
+			Clock:  &roomrecord.Clock{Node: roomrecord.Local}, Now: time.Now(),
 		}
 		e.Restore(stored)
 		for i := range s.members {

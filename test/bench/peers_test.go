@@ -131,7 +131,7 @@ func (p *peers) ask(t *testing.T, expr string, args ...any) []float64 {
 		t.Fatal(err)
 	}
 	var out []float64
-	for _, f := range strings.Split(strings.Trim(value, "{}"), ",") {
+	for f := range strings.SplitSeq(strings.Trim(value, "{}"), ",") {
 		n, err := strconv.ParseFloat(f, 64)
 		if err != nil {
 			t.Fatalf("%s: %s", expr, value)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -174,9 +175,7 @@ func (b *bridge) ask(op string, fields map[string]any) (json.RawMessage, error) 
 	}
 	b.last++
 	request := map[string]any{"id": b.last, "op": op}
-	for k, v := range fields {
-		request[k] = v
-	}
+	maps.Copy(request, fields)
 	line, err := json.Marshal(request)
 	if err == nil {
 		b.waiting[b.last] = answer

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -36,9 +37,7 @@ func startReportedNodes(t *testing.T, count int) (nodes []reportedNode) {
 			"FJ_JOIN_KEY": testkit.JoinKey,
 		}
 		if count > 1 {
-			for key, value := range cluster.Env {
-				env[key] = value
-			}
+			maps.Copy(env, cluster.Env)
 			env["FJ_DIST_NODE_NAME"], env["FJ_DIST_NODES"] = fmt.Sprintf("n%d@localhost", i), "n0@localhost"
 			env["FJ_ROOM_ROUTING"], env["FJ_REGION"] = "spanning", strconv.Itoa(i)
 		}

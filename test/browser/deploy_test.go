@@ -139,7 +139,7 @@ func (m *fullMeeting) addNumberedFile() {
 	ogg, err := oggwriter.NewWith(&file, 48000, 1)
 	for i := 0; i < int(10*time.Minute/audioPacketTime) && err == nil; i++ {
 		m.filePackets = append(m.filePackets, sounds.Numbered(scale[i%len(scale)], i))
-		err = ogg.WriteRTP(&rtp.Packet{Header: rtp.Header{Timestamp: uint32(i) * 960}, Payload: m.filePackets[i]})
+		err = ogg.WriteRTP(&rtp.Packet{Timestamp: uint32(i) * 960, Payload: m.filePackets[i]})
 	}
 	for _, n := range m.cluster.Nodes {
 		err = errors.Join(err, os.WriteFile(filepath.Join(n.Env["FJ_RESOURCES_BASE_PATH"], "file_component_sources", "numbered.ogg"), file.Bytes(), 0o600))

@@ -5,6 +5,7 @@ package browser
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -23,9 +24,7 @@ const (
 func startNode(t *testing.T, env map[string]string) *testkit.Fjord {
 	t.Helper()
 	all := map[string]string{"FJ_CHECK_ORIGIN": "false"}
-	for k, v := range env {
-		all[k] = v
-	}
+	maps.Copy(all, env)
 	node := testkit.StartFjord(t, testkit.FjordOptions{Env: all}).WaitUp(t)
 	t.Cleanup(func() {
 		if bad := node.Matches(`.*(\[error\]|panic).*`); len(bad) > 0 {
@@ -89,9 +88,7 @@ func (i invitation) enter(p *page, options map[string]any) {
 func (i invitation) try(p *page, options map[string]any) {
 	p.t.Helper()
 	args := map[string]any{"host": i.Host, "token": i.Token, "metadata": map[string]any{"name": p.name}}
-	for k, v := range options {
-		args[k] = v
-	}
+	maps.Copy(args, options)
 	p.call("join", args, nil)
 }
 
@@ -111,9 +108,7 @@ func (m *meeting) join(name string) *page {
 // video is a wish for a small, slow camera; changes make it another.
 func video(changes map[string]any) map[string]any {
 	wish := map[string]any{"kind": "video", "width": 320, "height": 180, "rate": 10, "metadata": map[string]any{"type": "camera"}}
-	for k, v := range changes {
-		wish[k] = v
-	}
+	maps.Copy(wish, changes)
 	return wish
 }
 

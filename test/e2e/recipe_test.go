@@ -158,7 +158,7 @@ func ownEPMD(t *testing.T, place testkit.Place) string {
 	t.Helper()
 	p := testkit.Start(t, testkit.Command{Path: "pgrep", Args: []string{"epmd"}})
 	testkit.Within(t, 2*time.Second, "pgrep ends", p.Exited)
-	for _, pid := range strings.Fields(p.Log()) {
+	for pid := range strings.FieldsSeq(p.Log()) {
 		exe, _ := os.Readlink(filepath.Join("/proc", pid, "exe"))
 		if exe == testkit.Binary(t) && (place.Host == nil || place.Host.Has(pid)) {
 			return pid

@@ -244,7 +244,7 @@ func (w *world) fjordSees(f *echo, all []string) bool {
 // nodes it or others cut off.
 func overlapping(b *testkit.BEAM) []string {
 	var out []string
-	for _, line := range strings.Split(strings.ReplaceAll(b.Log(), "\n'global'", " 'global'"), "\n") {
+	for line := range strings.SplitSeq(strings.ReplaceAll(b.Log(), "\n'global'", " 'global'"), "\n") {
 		if strings.Contains(line, "'global'") || strings.Contains(line, "overlapping partitions") {
 			out = append(out, line)
 		}

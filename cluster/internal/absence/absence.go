@@ -341,7 +341,7 @@ func (a *Reconciler) read(ctx context.Context, q tombstoneQuery) (found []foundT
 		if at == 0 {
 			continue
 		}
-		x := foundTombstone{tombstoneEntry: tombstoneEntry{Key: key, Time: at}}
+		x := foundTombstone{Key: key, Time: at}
 		for _, name := range a.Directory.Others.Holders(room.ID(key)) {
 			if name != q.From {
 				x.Owner = name

@@ -49,7 +49,7 @@ func TestWhichRoomsEndWithANewTombstone(t *testing.T) {
 func TestRoomOutlastsATombstoneThatItsNodeHasSeen(t *testing.T) {
 	a := connected(t, 1)[0]
 	h := createHeld(t, a)
-	seen := foundTombstone{tombstoneEntry: tombstoneEntry{Key: "r", Time: h.Life + time.Minute.Microseconds()}}
+	seen := foundTombstone{Key: "r", Time: h.Life + time.Minute.Microseconds()}
 	if _, err := a.add(t.Context(), seen.tombstoneEntry); err != nil || !a.Rooms.Has("r") {
 		t.Fatalf("the room has ended with the new tombstone: %v", err)
 	}

@@ -40,7 +40,7 @@ func TestFailingMember(t *testing.T) {
 			r.Members.Up("d1@h", 0)
 			r.Members.Answered("d1@h")
 			for range 30 { // five minutes
-				r.read(t.Context(), []fishjam.Answer[fishjam.Usage]{{Remote: fishjam.Remote{Node: "d1@h"}, Err: tt.err}})
+				r.read(t.Context(), []fishjam.Answer[fishjam.Usage]{{Node: "d1@h", Err: tt.err}})
 				time.Sleep(membership.LeftOutFor)
 			}
 			lines := book.Containing("did not answer for its usage")
@@ -75,7 +75,7 @@ func (silentNode) Call(context.Context, string, string, string, ...etf.Term) (et
 func pollingCreator(t *testing.T, book *logtest.Book) *Creator {
 	log, view := slog.New(book), members.NewView(0, false, nil, nil)
 	group := run.NewGroup(t.Context(), "test", log)
-	return &Creator{Options: Options{Limits: DeadlinesFor(0), Members: view, Client: members.NewClient(silentNode{}, view, group, log), Group: group, Log: log}}
+	return &Creator{Limits: DeadlinesFor(0), Members: view, Client: members.NewClient(silentNode{}, view, group, log), Group: group, Log: log}
 }
 
 // The View has no dialect for a node that has gone, which is not a change of its dialect.

@@ -12,7 +12,7 @@ type NodesList struct{ nodes []string }
 // among them and is ignored, so that all nodes can share one value.
 func NewNodesList(list, self string) *NodesList {
 	var nodes []string
-	for _, name := range strings.Fields(list) {
+	for name := range strings.FieldsSeq(list) {
 		if name != self {
 			nodes = append(nodes, name)
 		}

@@ -43,8 +43,7 @@ func invalidAs(key etf.Atom, err error) error {
 
 // reasonOf is the second element of {error, Reason}.
 func reasonOf(err error) etf.Term {
-	var given *reasonError
-	if errors.As(err, &given) {
+	if given, ok := errors.AsType[*reasonError](err); ok {
 		return given.reason
 	}
 	if atom := roomerr.Atom(err); atom != "" {

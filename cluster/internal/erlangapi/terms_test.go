@@ -146,7 +146,7 @@ func TestNotifications(t *testing.T) {
 		{room.HLSPlayable{ID: "r", Component: "c"}, "hls_playable", component},
 		{room.HLSUploaded{ID: "r"}, "hls_uploaded", ""},
 		{room.HLSUploadCrashed{ID: "r"}, "hls_upload_crashed", ""},
-		{room.CallStateChanged{ID: "r", Component: "c", CallStatus: room.CallStatus{State: "ended", PhoneNumber: "1", Reason: "busy", SIPStatus: 486}},
+		{room.CallStateChanged{ID: "r", Component: "c", State: "ended", PhoneNumber: "1", Reason: "busy", SIPStatus: 486},
 			"call_state_changed", component + `state => ended, phone_number => <<"1">>, reason => busy, sip_status => 486, detail => nil, `},
 		{room.RecordingFinished{Recording: recording}, "recording_finished", recorded},
 		{room.RecordingFailed{Recording: recording, Reason: "x"}, "recording_failed", recorded + `reason => <<"x">>, retrying => false, `},

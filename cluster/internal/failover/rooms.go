@@ -187,7 +187,7 @@ func (r *Rooms) Event(node string, e room.Event, now time.Time) []Change {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id := e.Room()
-	heard := Change{Room: Room{Node: node, ID: id}, Event: e}
+	heard := Change{Node: node, ID: id, Event: e}
 	m := r.nodes[node]
 	if m == nil || m.node.Declared {
 		return r.late(m, heard, now)

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 )
 
 const (
@@ -72,7 +70,7 @@ func (t *Table) Connect(name string, creation uint32, now time.Time) {
 		t.declareDead(n)
 		n = nil
 	}
-	next := &Node{Probe: Probe{Remote: fishjam.Remote{Node: name}}, Creation: creation, Connected: true, Since: now}
+	next := &Node{Node: name, Creation: creation, Connected: true, Since: now}
 	if n != nil {
 		next.LostAt, next.Spans, next.HeardAt = n.LostAt, n.Spans, n.HeardAt
 	}

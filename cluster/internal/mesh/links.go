@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -96,9 +97,7 @@ func (l *Links) All() map[string]Link {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m := make(map[string]Link, len(l.up))
-	for name, x := range l.up {
-		m[name] = x
-	}
+	maps.Copy(m, l.up)
 	return m
 }
 

@@ -163,7 +163,7 @@ func (r *Reconciler) Handle(msg any) {
 func (r *Reconciler) peer(name string, now time.Time) *peer {
 	p := r.peers[name]
 	if p == nil {
-		p = &peer{PeerStatus: PeerStatus{Node: name, Since: now}, lastSeen: now}
+		p = &peer{Node: name, Since: now, lastSeen: now}
 		r.peers[name] = p
 	}
 	return p

@@ -285,7 +285,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	n := s.nodes[0]
 	s.silent = Suspected
 	for i := range 200 {
-		n.Receive("other", Message{Added: []Entry{{Webhook: room.Webhook{Body: body}, Time: int64(i)}}})
+		n.Receive("other", Message{Added: []Entry{{Body: body, Time: int64(i)}}})
 	}
 	for range 40 {
 		n.Add(room.Webhook{Body: body})

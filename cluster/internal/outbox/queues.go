@@ -18,7 +18,7 @@ type Entry struct {
 }
 
 func (e Entry) marker() Entry {
-	return Entry{Webhook: room.Webhook{ID: e.ID, Room: e.Room}, Time: e.Time, Marker: true}
+	return Entry{ID: e.ID, Room: e.Room, Time: e.Time, Marker: true}
 }
 
 func markers(entries []Entry) (list []Entry) {

@@ -236,7 +236,7 @@ func TestRestartWithTheSameCreation(t *testing.T) {
 	s := newSimWithDisks(t, 1)
 	n := s.nodes[0]
 	_ = n.Create(room.Config{RoomID: "r", Persistent: true})
-	n.SetComponents("r", []Component{{StoredComponent: room.StoredComponent{ID: "camera"}}}, "", true)
+	n.SetComponents("r", []Component{{ID: "camera"}}, "", true)
 	n.simDisk().flush()
 	s.starts--
 	n = s.boot(0, n.simDisk().backup())
@@ -306,7 +306,7 @@ func TestRecreation(t *testing.T) {
 
 func TestImportFromAnotherRoutingMode(t *testing.T) {
 	s := newSimWithDisks(t, 1)
-	n, e := s.nodes[0], roomrecord.Edit{Record: &roomrecord.Record{Header: Header{ID: "r"}}, Caller: roomrecord.Caller{Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: s.now}}
+	n, e := s.nodes[0], roomrecord.Edit{Record: &roomrecord.Record{ID: "r"}, Clock: &roomrecord.Clock{Node: roomrecord.Local}, Now: s.now}
 	e.Import(&room.StoredRoom{
 		Config: room.Config{RoomID: "r"}, Life: 77, InvitedUntil: s.now.Add(time.Hour),
 		Peers: []room.StoredPeer{{
@@ -352,7 +352,7 @@ func TestNodeThatReturnsAloneTakesTheRoomsWithComponents(t *testing.T) {
 	for _, id := range []room.ID{"idle", "show"} {
 		wantError(t, s.nodes[0].Create(room.Config{RoomID: id, Persistent: true}), nil)
 	}
-	s.nodes[0].SetComponents("show", []Component{{StoredComponent: room.StoredComponent{ID: "camera"}}}, "", true)
+	s.nodes[0].SetComponents("show", []Component{{ID: "camera"}}, "", true)
 	s.run(2)
 	s.nodes[1].simDisk().flush()
 	n := s.boot(1, s.nodes[1].simDisk().backup())

@@ -129,7 +129,7 @@ func (r *Replica) Receive(from Node, m Message) {
 func (r *Replica) stateOf(id room.ID) *state {
 	s := r.rooms[id]
 	if s == nil {
-		s = &state{Record: roomrecord.Record{Header: Header{ID: id}}, seated: map[string]Presence{}}
+		s = &state{ID: id, seated: map[string]Presence{}}
 		r.add(s)
 		r.Tombstones.unpack(s)
 	}

@@ -22,7 +22,7 @@ func (r *shared) message(u Update) Message { return Message{Clock: r.clock.Time,
 
 // edit begins a change of a room.
 func (r *shared) edit(s *state) *roomrecord.Edit {
-	return &roomrecord.Edit{Record: &s.Record, Caller: roomrecord.Caller{Clock: &r.clock, Now: r.world.Now(), Lag: r.lag()}}
+	return &roomrecord.Edit{Record: &s.Record, Clock: &r.clock, Now: r.world.Now(), Lag: r.lag()}
 }
 
 // lag is zero unless the disk has one.

@@ -40,7 +40,7 @@ func TestNodesAgreeOnTakeovers(t *testing.T) {
 		"far":   {Region: "syd", Resources: placement.Resources{MilliCPUs: 8000}},
 	}
 	order := func(id string) []Node {
-		s, turns := &state{Record: roomrecord.Record{Header: Header{ID: room.ID(id), Home: roomrecord.Register[Node]{Value: "lost"}}}}, make([]Node, len(names))
+		s, turns := &state{ID: room.ID(id), Home: roomrecord.Register[Node]{Value: "lost"}}, make([]Node, len(names))
 		for _, self := range names {
 			heard := map[Node]Member{"far": {}, "large": {}, "small": {}}
 			delete(heard, self)

@@ -45,7 +45,7 @@ func TestWhichFailingMemberFailsAList(t *testing.T) {
 	} {
 		log, view := slog.New(slog.DiscardHandler), members.NewView(0, true, nil, nil)
 		r := &Router{
-			Forwarder: Forwarder{members: view, client: members.NewClient(failingNode{}, view, run.NewGroup(t.Context(), "test", log), log)},
+			members: view, client: members.NewClient(failingNode{}, view, run.NewGroup(t.Context(), "test", log), log),
 			directory: &directory.Directory{Members: view, Others: remoterooms.NewTable(view, 0, bus.PortOf(bus.New()))},
 		}
 		view.Up("other@h", 0)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestStopWarnsOfPeersThatHaveNotMoved(t *testing.T) {
-	for _, c := range []*connection{{}, {moveState: moveState{target: nodeB}}} {
+	for _, c := range []*connection{{}, {target: nodeB}} {
 		synctest.Test(t, func(t *testing.T) {
 			var log logtest.Buffer
 			s := wire(Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})

@@ -22,7 +22,7 @@ import (
 // meetB connects a node b that takes no peers.
 func (n loneNode) meetB() {
 	connect(n.Service, "b")
-	n.fromB(envelope{Hello: true, Beat: &beat{Member: replica.Member{Draining: true}}})
+	n.fromB(envelope{Hello: true, Beat: &beat{Draining: true}})
 }
 
 func (n loneNode) fromB(e envelope) {
@@ -61,7 +61,7 @@ func TestDelayedMoveDoesNotReplaceItsRetry(t *testing.T) {
 	n.meetB()
 
 	move := func(id string) envelope {
-		return envelope{Move: &moveRequest{joining: joining{Room: "r", Peer: peer, Generation: n.stamp()}, ID: id}}
+		return envelope{Move: &moveRequest{Room: "r", Peer: peer, Generation: n.stamp(), ID: id}}
 	}
 	admits := func(want string) {
 		t.Helper()
@@ -115,7 +115,7 @@ func TestReturnToAPausedNodeKeepsItsSession(t *testing.T) {
 	n.meetB()
 	onB := locked(n.shared, func() replica.Peer { record, _ := n.replica.Peer("r", peer); return record })
 	onB.Presence = replica.Presence{Seat: nodeB, Connected: true, Generation: n.stamp()}
-	update.Replica = &replica.Message{Update: &replica.Update{Header: replica.Header{ID: "r"}, Peers: []replica.Peer{onB}}}
+	update.Replica = &replica.Message{Update: &replica.Update{ID: "r", Peers: []replica.Peer{onB}}}
 
 	_, err = n.Rooms.Join(t.Context(), "r", peer, watchedSocket{client, func(string) { ended.Store(true) }})
 	n.want(err, nil)

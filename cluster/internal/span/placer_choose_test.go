@@ -12,7 +12,7 @@ import (
 func TestChooseMediaNode(t *testing.T) {
 	type weights = map[replica.Node]int
 	node := func(name, region string, trunks ...string) candidate {
-		return candidate{node: replica.Node(name), beat: beat{Region: region, Trunks: trunks}}
+		return candidate{node: replica.Node(name), Region: region, Trunks: trunks}
 	}
 	with := func(c candidate, change func(*candidate)) candidate { change(&c); return c }
 	cordoned := with(node("a", "near", "b"), func(c *candidate) { c.cordoned = true })
@@ -56,7 +56,7 @@ func TestBurstOfCallsSpreads(t *testing.T) {
 		id := room.ID(fmt.Sprint(peer / 3))
 		var all []candidate
 		for _, n := range []replica.Node{"a", "b", "c"} {
-			all = append(all, candidate{beat: beat{Trunks: []string{"a"}}, node: n, chosen: recent.byNode[n], latest: recent.nodeOf(id) == n})
+			all = append(all, candidate{Trunks: []string{"a"}, node: n, chosen: recent.byNode[n], latest: recent.nodeOf(id) == n})
 		}
 		c, _ := chooseMediaNode(all, call{owner: "a"}, "")
 		if peer%3 > 0 && c.node != recent.nodeOf(id) {

@@ -14,14 +14,14 @@ func TestBackoffEndsWithItsTarget(t *testing.T) {
 		failures int // 1: it backs off
 	}{
 		"healthy":  {&beat{Turn: "b"}, 1},
-		"draining": {&beat{Turn: "b", Member: replica.Member{Draining: true}}, 0},
+		"draining": {&beat{Turn: "b", Draining: true}, 0},
 		"gone":     {nil, 0},
 	} {
 		s, now := wire(Options{}), time.Now()
 		if test.beat != nil {
 			s.members.heard[target], s.members.byName[target.Name()] = replica.Member{}, &member{beat: *test.beat}
 		}
-		c := &connection{moveState: moveState{failedTarget: target, moveFailures: 1, moveAfter: now.Add(moveRetry)}}
+		c := &connection{failedTarget: target, moveFailures: 1, moveAfter: now.Add(moveRetry)}
 		for range 2 {
 			if waits := s.placer.backsOff(c, now); waits != (test.failures == 1) || c.moveFailures != test.failures {
 				t.Errorf("%s: waits %v after %d failures", name, waits, c.moveFailures)

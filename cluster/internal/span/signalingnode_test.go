@@ -63,7 +63,7 @@ func TestEvacuationKeepsAResumeFromOtherMediaNodes(t *testing.T) {
 	s.mu.Lock()
 	record, _ := s.replica.Peer("r", peer.ID)
 	record.Presence = replica.Presence{Seat: media, Connected: true, Generation: s.replica.Stamp()}
-	s.replica.Receive(media, replica.Message{Update: &replica.Update{Header: replica.Header{ID: "r"}, Peers: []replica.Peer{record}}})
+	s.replica.Receive(media, replica.Message{Update: &replica.Update{ID: "r", Peers: []replica.Peer{record}}})
 	s.wakeWaiters()
 	s.mu.Unlock()
 	result := make(chan error, 1)

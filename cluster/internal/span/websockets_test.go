@@ -20,11 +20,11 @@ func (s *closableSocket) Close(_ int, reason string) { s.reason = reason }
 
 // forwardTo adds a websocket of the peer "ana", which has just joined at a media node, and can resume.
 func forwardTo(s *Service, node string, ticket admit.Ticket) *closableSocket {
-	d, client := s.signaling.websockets, &closableSocket{ticketSocket: ticketSocket{ticket: ticket}}
+	d, client := s.signaling.websockets, &closableSocket{ticket: ticket}
 	d.last++
 
 	socket := &forwardedSocket{
-		joinTerms: joinTerms{at: time.Now()}, all: d, room: "r", peer: "ana", sink: client, over: make(chan struct{}),
+		at: time.Now(), all: d, room: "r", peer: "ana", sink: client, over: make(chan struct{}),
 		key: socketKey{node, d.last}, joined: true, resumes: true,
 	}
 	d.forwarded[socket.key] = socket
@@ -35,7 +35,7 @@ func forwardTo(s *Service, node string, ticket admit.Ticket) *closableSocket {
 func drainingBesideB() *Service {
 	s := wire(Options{Post: func(string, []byte) error { return nil }})
 	s.moving, s.moves.redirected = true, map[string]time.Time{}
-	s.members.byName["b"] = &member{node: nodeB, beat: beat{Address: "b:5002"}}
+	s.members.byName["b"] = &member{node: nodeB, Address: "b:5002"}
 	return s
 }
 

@@ -50,7 +50,7 @@ func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) er
 	if err != nil {
 		return err
 	}
-	sink.ticket = admit.Ticket{Session: admit.Session{Key: key}, Expired: peer.Expired}
+	sink.ticket = admit.Ticket{Key: key, Expired: peer.Expired}
 	// The agents' SDK connects to the node of its REST requests, and the call page may to its own.
 	join := p.sockets.Join
 	if sink.client.Agent || peer.Guest != nil {

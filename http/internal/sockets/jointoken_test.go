@@ -18,7 +18,7 @@ type emptyRooms struct {
 }
 
 func (*emptyRooms) Enter(_ context.Context, _ string, join func(token.Claims, admit.Ticket) error) error {
-	return join(token.Claims{}, admit.Ticket{Session: admit.Session{Issued: 5}, Expired: true})
+	return join(token.Claims{}, admit.Ticket{Issued: 5, Expired: true})
 }
 
 func (*emptyRooms) AddGuest(context.Context, token.Peer) error { return nil }
@@ -55,7 +55,7 @@ func TestRoomGetsTheTicketOfAToken(t *testing.T) {
 		rooms := &emptyRooms{}
 		p := &peerSession{sockets: New(t.Context(), Options{Tokens: signer, Admitter: rooms, Join: rooms.Join})}
 		err := p.enter(t.Context(), c.text, &peerSink{client: room.Client{ID: "client"}})
-		want := admit.Ticket{Session: admit.Session{Key: admit.SessionKey(c.text, "client"), Issued: c.issued}, Expired: c.expired}
+		want := admit.Ticket{Key: admit.SessionKey(c.text, "client"), Issued: c.issued, Expired: c.expired}
 		if rooms.ticket != want || rooms.returned != c.returns || errors.Is(err, token.ErrExpired) != c.expired {
 			t.Errorf("%s: %+v, %v", name, rooms, err)
 		}

@@ -74,8 +74,7 @@ func closeOf(t *testing.T, ws *websocket.Conn) (int, string) {
 	defer cancel()
 	for {
 		_, _, err := ws.Read(ctx)
-		var closed websocket.CloseError
-		if errors.As(err, &closed) {
+		if closed, ok := errors.AsType[websocket.CloseError](err); ok {
 			return int(closed.Code), closed.Reason
 		}
 		if err != nil {

@@ -156,8 +156,7 @@ func (p *process) logEnd() {
 		return
 	}
 	name := PID{&p.cell}.label()
-	var boom *PanicError
-	if errors.As(p.why, &boom) {
+	if boom, ok := errors.AsType[*PanicError](p.why); ok {
 		p.sys.log.Error("actor panicked", "actor", name, "panic", boom.Value, "stack", string(boom.Stack))
 		return
 	}

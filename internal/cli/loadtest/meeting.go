@@ -147,7 +147,7 @@ func (m *Meeting) watch(p *participant, offset int) error {
 	var shown []mediaclient.Shown
 	for i := range min(meetingThumbnails, len(cameras)) {
 		o := cameras[(offset+i)%len(cameras)]
-		shown = append(shown, mediaclient.Shown{TrackRef: mediaclient.TrackRef{EndpointID: o.socket.ID(), TrackID: o.camera.ID}})
+		shown = append(shown, mediaclient.Shown{EndpointID: o.socket.ID(), TrackID: o.camera.ID})
 	}
 	return p.socket.Show(shown...)
 }

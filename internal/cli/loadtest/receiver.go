@@ -111,7 +111,7 @@ func (r *receiver) arrived(p *packet, at time.Duration) (decrypt, sample bool) {
 	}
 	s := r.find(p.SSRC)
 	if s == nil {
-		s = &stream{Reception: feedback.Reception{SSRC: p.SSRC, ClockRate: 48000}, highest: uint64(p.SequenceNumber) - 1}
+		s = &stream{SSRC: p.SSRC, ClockRate: 48000, highest: uint64(p.SequenceNumber) - 1}
 		if kind == videoPayload {
 			s.video, s.ClockRate = true, 90000
 		}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/pion/rtcp"
-	"github.com/pion/rtp"
 	"github.com/pion/sdp/v3"
 )
 
@@ -27,7 +26,7 @@ func receiverOf(answer string, loss float64) *receiver {
 
 // videoPacket is the nth frame of a stream whose sequence numbers soon wrap.
 func videoPacket(n int) *packet {
-	p := &packet{Header: rtp.Header{Version: 2, SSRC: 7, PayloadType: 96, SequenceNumber: uint16(65500 + n), Marker: true}, size: 1000, payload: 980}
+	p := &packet{Version: 2, SSRC: 7, PayloadType: 96, SequenceNumber: uint16(65500 + n), Marker: true, size: 1000, payload: 980}
 	_ = p.SetExtension(3, []byte{byte(n >> 8), byte(n)})
 	return p
 }
@@ -86,7 +85,7 @@ func TestEachPacketCountsOnceUnderLoss(t *testing.T) {
 				for _, number := range request.(*rtcp.TransportLayerNack).Nacks[0].PacketList() {
 					nacked = append(nacked, number)
 					for range 2 {
-						if decrypt, _ := r.arrived(&packet{Header: rtp.Header{SSRC: 8, PayloadType: 97}}, now); decrypt {
+						if decrypt, _ := r.arrived(&packet{SSRC: 8, PayloadType: 97}, now); decrypt {
 							r.fill(r.find(7), videoPacket(int(number-65500)))
 						}
 					}

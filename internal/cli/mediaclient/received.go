@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -275,9 +276,7 @@ func (c *Client) Tracks() map[string]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := map[string]string{}
-	for k, v := range c.tracks {
-		m[k] = v
-	}
+	maps.Copy(m, c.tracks)
 	return m
 }
 

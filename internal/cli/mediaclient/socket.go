@@ -105,8 +105,7 @@ func (s *Socket) read() {
 	for {
 		_, b, err := s.Conn.Read(context.Background())
 		if err != nil {
-			var closed websocket.CloseError
-			if errors.As(err, &closed) {
+			if closed, ok := errors.AsType[websocket.CloseError](err); ok {
 				s.Code, s.Reason = closed.Code, closed.Reason
 			}
 			return

@@ -273,7 +273,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 			}
 			sequence++
 			p := &rtp.Packet{
-				Header:  rtp.Header{Version: 2, SequenceNumber: sequence, Timestamp: timestamp, Marker: i == packets-1},
+				Version: 2, SequenceNumber: sequence, Timestamp: timestamp, Marker: i == packets-1,
 				Payload: payload(i),
 			}
 			s.extend(p, l, frame)

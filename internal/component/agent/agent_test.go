@@ -221,7 +221,7 @@ func TestMutedAudioIsDiscarded(t *testing.T) {
 
 func TestReceivedAudioIsContinuous(t *testing.T) {
 	simulate(t, func(t *testing.T, c *call) {
-		feed, err := c.member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "mic", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+		feed, err := c.member.Feed(sfu.TrackConfig{ID: "mic", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 		check(t, err)
 		speak := func(lost func(int) bool) {
 			for i, packet := range agentlab.Packets(t, 600, time.Second) {

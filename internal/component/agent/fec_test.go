@@ -42,7 +42,7 @@ func TestLostPacketsAreRestoredFromFEC(t *testing.T) {
 	packets := sounds.Scale(245).OpusWithFEC(t)
 	simulate(t, func(t *testing.T, c *call) {
 		stop := c.listen()
-		feed, err := c.member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "mic", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+		feed, err := c.member.Feed(sfu.TrackConfig{ID: "mic", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 		check(t, err)
 		for i, packet := range packets {
 			synctest.Wait()

@@ -44,7 +44,7 @@ func TestLateDecodingIsCounted(t *testing.T) {
 		check(t, c.room.AddEndpoint(c))
 		slow := agent.New(c.room, agent.Options{ID: "slow", SampleRate: rate})
 		slow.Attach(func([]byte) { frame.spend() })
-		feed, err := c.member.Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "mic", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+		feed, err := c.member.Feed(sfu.TrackConfig{ID: "mic", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 		check(t, err)
 		synctest.Wait()
 		c.checkLateness(&frame, func() {

@@ -81,7 +81,7 @@ func newPlayer(s *component.Seat, p *plan, problems *component.Problems) (*playe
 		}
 	}
 	if p.audio != nil {
-		pl.audio.feed, err = s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: opusRate})
+		pl.audio.feed, err = s.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: opusRate})
 	}
 	return pl, err
 }

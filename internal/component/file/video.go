@@ -17,7 +17,7 @@ const videoRate = 90000
 type videoWriter func(f frame, timestamp uint32) error
 
 func videoConfig(codec string) sfu.TrackConfig {
-	c := sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Video, Codec: codec}, ClockRate: videoRate}
+	c := sfu.TrackConfig{Kind: sfu.Video, Codec: codec, ClockRate: videoRate}
 	switch codec {
 	case codecH264:
 		c.Codec, c.FMTP = "H264", component.FMTP

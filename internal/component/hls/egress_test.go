@@ -149,7 +149,7 @@ func TestLivePlaylistKeepsThreeTargetDurations(t *testing.T) {
 		list = append(list, entry{number: n, init: n / 5 * 5, begun: list.duration().Milliseconds(), duration: duration})
 	}
 
-	p, err := hlscheck.Parse(string(naming{layout: layout{Prefix: "a", Seconds: 2}}.liveText(list, 0, false)))
+	p, err := hlscheck.Parse(string(naming{Prefix: "a", Seconds: 2}.liveText(list, 0, false)))
 	if err != nil || p.Sequence != 2 || p.Discontinuities != 0 || !p.Segments[3].Discontinuity {
 		t.Errorf("%v: %+v", err, p)
 	}

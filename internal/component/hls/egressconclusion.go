@@ -49,7 +49,7 @@ func (r *Runs) Conclusion(up *store.Upload, e store.Entry) (store.Conclusion, er
 	}
 
 	// Without a tag or a claim, nothing can tell whether the run was the last.
-	c := &conclusion{segmentStore: segmentStore{catalog: found}, continued: e.Continued || found.tag == "" || m.Claim == 0, wasIdle: true}
+	c := &conclusion{catalog: found, continued: e.Continued || found.tag == "" || m.Claim == 0, wasIdle: true}
 	c.state.Contested = true
 	if !m.Ended {
 		c.state.Problem = component.JoinProblems(c.state.Problem, errInterrupted.Error())

@@ -109,7 +109,7 @@ func TestOnlyASegmentThatFitsIsInserted(t *testing.T) {
 // Under overload, the list may have a run's own segment end up to 400 ms late.
 func TestOnlyAnotherRunsOverlapSetsASegmentAside(t *testing.T) {
 	for init, aside := range map[int]int{0: 0, 7: 1} {
-		c := catalog{layout: layout{Seconds: 1}, list: entries{{begun: 1000, duration: 1000}}}
+		c := catalog{Seconds: 1, list: entries{{begun: 1000, duration: 1000}}}
 		c.add(entry{number: 7, init: init, begun: 1700, duration: 1000})
 		if len(c.aside) != aside || len(c.list) != 2-aside {
 			t.Errorf("with the init segment %d: %+v, and %+v", init, c.list, c.aside)

@@ -286,7 +286,7 @@ func TestNodesKeepToTheirOwnNumbers(t *testing.T) {
 }
 
 func TestRenamedEgressGetsNoLivePlaylistUnasked(t *testing.T) {
-	c := catalog{layout: layout{Playlist: "all.m3u8"}, state: egressState{Renamed: true, Zero: 1}}
+	c := catalog{Playlist: "all.m3u8", state: egressState{Renamed: true, Zero: 1}}
 	if names := c.names(); names.Live != "" || names.Playlist != "all_19700101000000001.m3u8" {
 		t.Errorf("%+v", names)
 	}
@@ -325,7 +325,7 @@ func TestFurtherPlaylistAvoidsANameThatTheStoreKeeps(t *testing.T) {
 
 func TestRunCollectsNoSegmentsOfAnotherFormat(t *testing.T) {
 	l := newEgressLab(t, true)
-	other := manifest{Layout: layout{Transport: true}, egressState: egressState{Series: entries{{number: 5, duration: 1000}}.pack()}}
+	other := manifest{Layout: layout{Transport: true}, Series: entries{{number: 5, duration: 1000}}.pack()}
 	if _, err := l.merge(other); !errors.Is(err, errConflict) {
 		t.Error(err)
 	}

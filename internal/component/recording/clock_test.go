@@ -80,7 +80,7 @@ func (l *trackLab) deliver() (p component.Progress) {
 		},
 	}
 	text, _ := json.Marshal(order{Options: l.options, Path: "talk.ogg"})
-	job := ledger.Job{Manifest: ledger.Manifest{Room: "r"}, Order: string(text)}
+	job := ledger.Job{Room: "r", Order: string(text)}
 	for _, name := range l.files(composedName) {
 		job.Part = filepath.Base(filepath.Dir(name))
 		job.Parts = append(job.Parts, ledger.Part{Name: job.Part})

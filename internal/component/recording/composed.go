@@ -150,7 +150,7 @@ func (c *composed) noteBegin() {
 }
 
 func (c *composed) addVideo(unit [][]byte, at int64) (keyFrameDue bool, err error) {
-	err = c.add(composedSample{Frame: component.Frame{At: at, Key: h264.IsRandomAccess(unit), NALs: unit}})
+	err = c.add(composedSample{At: at, Key: h264.IsRandomAccess(unit), NALs: unit})
 	c.recording.fail(err)
 	return false, err
 }

@@ -28,7 +28,7 @@ func TestJoinWaitsForSpace(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(j.Library.begin("r", part, j.Logger).path, composedName), []byte("0"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	job := ledger.Job{Manifest: ledger.Manifest{Room: "r", Parts: []ledger.Part{{Name: part}}}, Part: part}
+	job := ledger.Job{Room: "r", Parts: []ledger.Part{{Name: part}}, Part: part}
 	if _, err := j.Join(t.Context(), job); err == nil || !strings.Contains(err.Error(), "space") {
 		t.Errorf("on a full disk: %v", err)
 	}
@@ -48,7 +48,7 @@ func TestJoinReportsPartsWithoutAComposedFile(t *testing.T) {
 		"has lost":               {Location: "s3://b/r/p", Uploaded: true, Composed: true},
 		"uploaded to s3://b/r/p": {Location: "s3://b/r/p", Uploaded: true}, // by release 0.4.0
 	} {
-		r, err := j.Join(t.Context(), ledger.Job{Manifest: ledger.Manifest{Parts: []ledger.Part{part}}})
+		r, err := j.Join(t.Context(), ledger.Job{Parts: []ledger.Part{part}})
 		if err != nil || r.Absent || !strings.HasSuffix(r.Faults, want) || want == "" && r.Faults != "" {
 			t.Errorf("%+v gives %+v (%v), want %q", part, r, err, want)
 		}

@@ -37,7 +37,7 @@ func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
 		{order: `{"options":{"keepExisting":true}}`},
 		{order: `{"path":"talk.mp4"}`, own: "talk_1.mp4", key: "talk.mp4"},
 	} {
-		job := ledger.Job{Manifest: ledger.Manifest{Key: c.own}, Order: c.order, Part: part, Lacking: c.lacking}
+		job := ledger.Job{Key: c.own, Order: c.order, Part: part, Lacking: c.lacking}
 		if key(job) != c.key || alternativeKey(job) != c.alternative {
 			t.Errorf("%+v: %q, else %q", c, key(job), alternativeKey(job))
 		}
@@ -173,7 +173,7 @@ func TestCautionOfAFileWhoseKeyIsUnreadable(t *testing.T) {
 		want store.Caution
 	}{
 		"REST":                     {ledger.Job{Order: rest}, store.Spare},
-		"after a preliminary file": {ledger.Job{Order: rest, Manifest: ledger.Manifest{Key: "talk.mp4"}}, ""},
+		"after a preliminary file": {ledger.Job{Order: rest, Key: "talk.mp4"}, ""},
 		"an egress":                {ledger.Job{Order: egress}, ""},
 		"in a partition":           {ledger.Job{Order: egress, Lacking: true}, store.Avoid},
 	} {
@@ -187,7 +187,7 @@ func TestCautionOfAFileWhoseKeyIsUnreadable(t *testing.T) {
 func TestRivalsShareNoKeyWithATime(t *testing.T) {
 	seen := map[string]bool{}
 	for _, part := range []string{"part_2027-01-01 12:01:00.010000Z", "part_2027-01-01 12:01:00.020000Z"} {
-		job := ledger.Job{Manifest: ledger.Manifest{Contested: []string{"id"}}, Order: `{"path":"talk.mp4"}`, Part: part, Lacking: true}
+		job := ledger.Job{Contested: []string{"id"}, Order: `{"path":"talk.mp4"}`, Part: part, Lacking: true}
 		seen[alternativeKey(job)] = true
 		seen[describeFiles(job, []meetingfile.File{{Began: 1}, {Began: 2}})[1].Key] = true
 

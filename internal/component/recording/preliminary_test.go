@@ -46,7 +46,7 @@ func lastPartOnly(t *testing.T, lost bool, bucket http.HandlerFunc) (Joiner, led
 		t.Fatal(err)
 	}
 	return j, ledger.Job{
-		Manifest: ledger.Manifest{Room: "r", Component: "c", Parts: []ledger.Part{{Name: first, Empty: !lost}, {Name: second}}}, Part: second,
+		Room: "r", Component: "c", Parts: []ledger.Part{{Name: first, Empty: !lost}, {Name: second}}, Part: second,
 		Order: fmt.Sprintf(`{"path":"talk.mp4","options":{"credentials":{"endpoint":%q,"bucket":"media","region":"r","accessKeyId":"id","secretAccessKey":"secret"}}}`, server.URL),
 	}
 }
@@ -108,7 +108,7 @@ func TestPreliminaryUploadWithoutAnyPartFails(t *testing.T) {
 func TestNodeWithOnlyACopyKnowsTheBucketFromTheParts(t *testing.T) {
 	for _, uploaded := range []bool{false, true} {
 		j := Joiner{Uploads: store.New(t.Context(), store.Options{})}
-		if got := j.HasBucket(ledger.Job{Manifest: ledger.Manifest{Parts: []ledger.Part{{Uploaded: uploaded}, {}}}}); got != uploaded {
+		if got := j.HasBucket(ledger.Job{Parts: []ledger.Part{{Uploaded: uploaded}, {}}}); got != uploaded {
 			t.Errorf("a part is uploaded: %t; the file has a bucket: %t", uploaded, got)
 		}
 	}

@@ -63,7 +63,7 @@ func modelWithAudio(t *testing.T, rtpmap string, ticks int, payloads [][]byte) *
 		Frames: encode(t, ""), Only: "TCP", SDP: "m=audio 0 RTP/AVP 97\r\na=rtpmap:97 " + rtpmap + "\r\na=control:audio\r\n",
 		Packets: func(c *mock.Connection, n int, packets []*rtp.Packet) []*rtp.Packet {
 			c.Send(2, &rtp.Packet{
-				Header:  rtp.Header{Version: 2, PayloadType: 97, Marker: true, SequenceNumber: uint16(n), Timestamp: uint32(n * ticks)},
+				Version: 2, PayloadType: 97, Marker: true, SequenceNumber: uint16(n), Timestamp: uint32(n * ticks),
 				Payload: payloads[n%len(payloads)],
 			})
 			return packets

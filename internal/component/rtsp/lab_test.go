@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"os/exec"
 	"strings"
 	"testing"
@@ -78,9 +79,7 @@ func watch(t *testing.T, k Kind, uri string, options component.Options) *lab {
 	t.Helper()
 	room := seatlab.NewRoom(t)
 	o := component.Options{"sourceUri": uri, "reconnectDelay": 200, "rtpPort": 0}
-	for name, value := range options {
-		o[name] = value
-	}
+	maps.Copy(o, options)
 	return &lab{t: t, viewer: room.NewSource("viewer").Seat, Component: room.Start("camera", k, o)}
 }
 

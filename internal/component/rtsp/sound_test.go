@@ -59,7 +59,7 @@ func FuzzCameraSDP(f *testing.F) {
 				t.Fatalf("takes %d Hz", rate)
 			}
 			for n := range uint16(3) {
-				p := &rtp.Packet{Header: rtp.Header{SequenceNumber: n, Marker: n != 1}, Payload: payload}
+				p := &rtp.Packet{SequenceNumber: n, Marker: n != 1, Payload: payload}
 				if convert != nil {
 					_ = convert(p, func([]byte, uint32) error { return nil })
 				}

@@ -18,7 +18,7 @@ type times struct {
 
 // sampled is when the media of one of the camera's timestamps was sampled, on our clock.
 func (t *times) sampled(media *description.Media, timestamp uint32) (at int64, ok bool) {
-	made, ok := t.client.PacketNTP(media, &rtp.Packet{Header: rtp.Header{PayloadType: media.Formats[0].PayloadType(), Timestamp: timestamp}})
+	made, ok := t.client.PacketNTP(media, &rtp.Packet{PayloadType: media.Formats[0].PayloadType(), Timestamp: timestamp})
 	if !ok {
 		return 0, false
 	}

@@ -41,7 +41,7 @@ func TestDialogAdoptsOnlyAReplacementOfItsConnection(t *testing.T) {
 		{"a TLS connection beside its own", t.Context(), overTLS, false},
 	} {
 		d := &dialog{link: link{hop: hop{transport: overTLS}, stream: &stream{ctx: c.own}}}
-		from := link{hop: hop{transport: c.transport}, stream: &stream{ctx: t.Context()}}
+		from := link{transport: c.transport, stream: &stream{ctx: t.Context()}}
 		(&call{exchange: &exchange{agent: &Agent{}}, dialog: d}).adopt(from)
 		if got := d.link.stream == from.stream; got != c.adopted {
 			t.Errorf("a dialog over TLS adopts %s: %t", c.what, got)

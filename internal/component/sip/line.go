@@ -156,7 +156,7 @@ func (l *line) mix(ctx context.Context, s *component.Seat) error {
 
 // publish adds a phone's track to a room, and returns the function that takes its audio.
 func publish(s *component.Seat, source string) (emit func(pcm []int16, timestamp uint32), _ error) {
-	feed, err := s.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus", Source: source}, ClockRate: 48000})
+	feed, err := s.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", Source: source, ClockRate: 48000})
 	if err != nil {
 		return nil, err
 	}

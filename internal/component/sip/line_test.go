@@ -65,7 +65,7 @@ func TestReceiver(t *testing.T) {
 		var packets []sent
 		audible := 0
 		for i := range count {
-			p := sent{Header: rtp.Header{SSRC: 1, SequenceNumber: uint16(65500 + i), Timestamp: uint32(i*frameSize - 9000)}, index: i, arrival: time.Duration(i) * frameTime}
+			p := sent{SSRC: 1, SequenceNumber: uint16(65500 + i), Timestamp: uint32(i*frameSize - 9000), index: i, arrival: time.Duration(i) * frameTime}
 			if c.network(&p) {
 				packets = append(packets, p, p) // duplicates change nothing
 				if !p.silent {
@@ -187,7 +187,7 @@ func TestReports(t *testing.T) {
 	now := time.Unix(1_000_000_000, 0)
 	for i := range 100 {
 		if now = now.Add(frameTime); i%4 != 1 {
-			s.received(&rtp.Packet{Header: rtp.Header{SSRC: 9, SequenceNumber: uint16(65500 + i), Timestamp: uint32(i * frameSize)}}, now)
+			s.received(&rtp.Packet{SSRC: 9, SequenceNumber: uint16(65500 + i), Timestamp: uint32(i * frameSize)}, now)
 		}
 	}
 	s.sent([]rtp.Packet{{Payload: make([]byte, 160)}}, 1000, now)

@@ -137,7 +137,7 @@ func (l *answerer) serve(ctx context.Context, a *Agent, conn net.Conn, transport
 		}
 	})
 	l.strangers, l.streams = append(l.strangers, s), l.streams+1
-	to := link{hop: hop{transport: transport, address: addressOf(conn.RemoteAddr())}, stream: s}
+	to := link{transport: transport, address: addressOf(conn.RemoteAddr()), stream: s}
 	a.keepAlive(to)
 	a.tasks.GoOwned("stream", s.close, func(context.Context) error {
 		defer l.forget(s)

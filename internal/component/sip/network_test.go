@@ -33,7 +33,7 @@ func TestPacketsLeaveFromTheAdvertisedAddress(t *testing.T) {
 		}
 		return from
 	}
-	_ = a.send(link{hop: hop{address: addressOf(far.LocalAddr())}}, []byte("request"))
+	_ = a.send(link{address: addressOf(far.LocalAddr())}, []byte("request"))
 	port := comesFrom("127.0.0.2").Port()
 	_, _ = far.WriteToUDPAddrPort([]byte(sampleHead+"\r\n"), netip.AddrPortFrom(netip.MustParseAddr("127.0.0.3"), port))
 	comesFrom("127.0.0.3") // the response

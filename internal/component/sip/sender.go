@@ -48,7 +48,7 @@ func (s *sender) write(pcm []byte, frame int64, to remote, audible bool) (packet
 
 // packet returns 20 ms of audio, or of the DTMF digit that replaces it.
 func (s *sender) packet(pcm []int16, to remote) rtp.Packet {
-	p := rtp.Packet{Header: rtp.Header{Version: 2, SSRC: s.ssrc, SequenceNumber: s.sequence, Timestamp: s.timestamp}}
+	p := rtp.Packet{Version: 2, SSRC: s.ssrc, SequenceNumber: s.sequence, Timestamp: s.timestamp}
 	s.sequence++
 	key, pressed := s.keypad.next(s.timestamp)
 	if pressed && to.eventType != 0 && key.frame < eventFrames {

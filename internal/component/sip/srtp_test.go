@@ -142,7 +142,7 @@ func FuzzSRTP(f *testing.F) {
 			t.Error("a packet without authentication is accepted")
 		}
 		s := sealer{inline: base64.StdEncoding.EncodeToString([]byte(key.secret)), context: newContext([]byte(key.secret))}
-		sealed, _ := s.rtp(rtp.Packet{Header: rtp.Header{Version: 2}, Payload: data})
+		sealed, _ := s.rtp(rtp.Packet{Version: 2, Payload: data})
 		if plain, err := o.open(sealed); key.mki == "" && (err != nil || !bytes.HasSuffix(plain, data)) {
 			t.Errorf("a packet is lost: %v", err)
 		}

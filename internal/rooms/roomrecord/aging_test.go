@@ -2,6 +2,7 @@ package roomrecord
 
 import (
 	"bytes"
+	"maps"
 	"testing"
 	"time"
 
@@ -12,9 +13,7 @@ import (
 type lastRecords map[string][]byte
 
 func (d lastRecords) Update(_ room.ID, records map[string][]byte) {
-	for name, value := range records {
-		d[name] = value
-	}
+	maps.Copy(d, records)
 }
 
 func (d lastRecords) Replace(id room.ID, records map[string][]byte) {
@@ -23,8 +22,8 @@ func (d lastRecords) Replace(id room.ID, records map[string][]byte) {
 }
 
 func TestIdleRoomForgetsTheNamesOfItsWaitingRoom(t *testing.T) {
-	record, clock, disk := &Record{Header: Header{ID: "weekly"}}, &Clock{Node: Local}, lastRecords{}
-	e := &Edit{Record: record, Caller: Caller{Clock: clock, Now: time.Unix(1e9, 0)}}
+	record, clock, disk := &Record{ID: "weekly"}, &Clock{Node: Local}, lastRecords{}
+	e := &Edit{Record: record, Clock: clock, Now: time.Unix(1e9, 0)}
 	if err := e.Create(room.Config{RoomID: "weekly", Persistent: true}, e.Stamp()); err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +34,7 @@ func TestIdleRoomForgetsTheNamesOfItsWaitingRoom(t *testing.T) {
 	never := func(*PeerState) bool { return false }
 	for range 3 {
 		if wake := e.Effects.Wake; !wake.IsZero() {
-			e = &Edit{Record: record, Caller: Caller{Clock: clock, Now: wake}}
+			e = &Edit{Record: record, Clock: clock, Now: wake}
 			e.Tick()
 			e.Forget(never, never)
 			e.Save(disk)

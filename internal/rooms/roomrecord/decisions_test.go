@@ -23,7 +23,7 @@ type decisionLab struct {
 }
 
 func newDecisionLab(t *testing.T) *decisionLab {
-	l := &decisionLab{t: t, Edit: &Edit{Caller: Caller{Clock: &Clock{Node: Local}, Now: time.UnixMilli(1e12)}}}
+	l := &decisionLab{t: t, Edit: &Edit{Clock: &Clock{Node: Local}, Now: time.UnixMilli(1e12)}}
 	l.crash()
 	return l
 }
@@ -37,7 +37,7 @@ func (l *decisionLab) must(err error) {
 
 // crash replaces the room without an event.
 func (l *decisionLab) crash() {
-	l.Record = &Record{Header: Header{ID: "r"}}
+	l.Record = &Record{ID: "r"}
 	l.must(l.Create(room.Config{RoomID: "r"}, l.Stamp()))
 }
 
@@ -67,7 +67,7 @@ func (l *decisionLab) age() {
 	var u Update
 	l.must(json.Unmarshal(encode(l.Whole()), &u))
 	l.store()
-	l.Record = &Record{Header: Header{ID: "r"}}
+	l.Record = &Record{ID: "r"}
 	l.Merge(u)
 }
 

@@ -24,7 +24,7 @@ type desk struct {
 }
 
 func newDesk(cfg room.Config) *desk {
-	d := &desk{Record: Record{Header: Header{ID: "r"}}, clock: Clock{Node: Local}, now: time.Unix(1e9, 0)}
+	d := &desk{ID: "r", clock: Clock{Node: Local}, now: time.Unix(1e9, 0)}
 	cfg.RoomID = "r"
 	e := d.edit()
 	_ = e.Create(cfg, e.Stamp())
@@ -32,7 +32,7 @@ func newDesk(cfg room.Config) *desk {
 }
 
 func (d *desk) edit() *Edit {
-	return &Edit{Record: &d.Record, Caller: Caller{Clock: &d.clock, Now: d.now}}
+	return &Edit{Record: &d.Record, Clock: &d.clock, Now: d.now}
 }
 
 func (d *desk) report(peer string, event room.Event) {

@@ -34,7 +34,7 @@ type peerTimes struct {
 func Decode(id room.ID, records map[string][]byte) (*Stored, error) {
 	if t := records[EndedRecord]; t != nil {
 		h, ended, err := Tombstone(t).Decode(id)
-		return &Stored{Update: Update{Header: h}, Clock: max(h.Life.At.Time, h.Purged.At.Time), Tombstone: Tombstone(t), EndedAt: ended}, err
+		return &Stored{Header: h, Clock: max(h.Life.At.Time, h.Purged.At.Time), Tombstone: Tombstone(t), EndedAt: ended}, err
 	}
 	s := &Stored{saved: saved{digests: map[string]uint64{}}}
 	for name, value := range records {

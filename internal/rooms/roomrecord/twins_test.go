@@ -14,7 +14,7 @@ func TestAbsorbedLivesReachTheOtherCopies(t *testing.T) {
 	e := older.edit()
 	e.Merge(newer.Whole())
 	for name, u := range map[string]Update{"whole": older.Whole(), "change": e.Effects.Updates[0]} {
-		other := &desk{Record: Record{Header: newer.Header}, now: newer.now}
+		other := &desk{Header: newer.Header, now: newer.now}
 		other.edit().Merge(u)
 		if !other.Continues(life) {
 			t.Errorf("%s: the invitations of the older room have ended", name)

@@ -24,7 +24,7 @@ func TestMoveBackPassesALockOfTheSameMeeting(t *testing.T) {
 			movedOut, ErrDenied,
 		},
 	} {
-		arrival := Arrival{Entry: Entry{MovedOut: c.movedOut}, Step: Connect, Identity: "ana"}
+		arrival := Arrival{MovedOut: c.movedOut, Step: Connect, Identity: "ana"}
 		if got := c.meeting.Enter(arrival, func() int { return 0 }, now).Err; !errors.Is(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}

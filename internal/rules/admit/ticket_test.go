@@ -20,7 +20,7 @@ func TestExpiredTokenOnlyContinuesItsSession(t *testing.T) {
 		{"tokenc", "lient", true, true, ErrNoSession},
 		{"other", "other", false, false, nil},
 	} {
-		ticket := Ticket{Session: Session{Key: SessionKey(c.token, c.client)}, Expired: c.expired}
+		ticket := Ticket{Key: SessionKey(c.token, c.client), Expired: c.expired}
 		if err := ticket.Check(latest, c.connected, time.Time{}, now); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}
@@ -29,12 +29,12 @@ func TestExpiredTokenOnlyContinuesItsSession(t *testing.T) {
 
 func TestWhichTokensReplaceASession(t *testing.T) {
 	for ticket, want := range map[Ticket]bool{
-		{Session: Session{Issued: 6}, Replace: true}: true,
-		{Session: Session{Issued: 5}, Replace: true}: true,
-		{Replace: true}: true,
-		{Session: Session{Issued: 4}, Replace: true}:                false,
-		{Session: Session{Issued: 6}, Replace: true, Expired: true}: false,
-		{Session: Session{Issued: 6}}:                               false,
+		{Issued: 6, Replace: true}:                true,
+		{Issued: 5, Replace: true}:                true,
+		{Replace: true}:                           true,
+		{Issued: 4, Replace: true}:                false,
+		{Issued: 6, Replace: true, Expired: true}: false,
+		{Issued: 6}:                               false,
 	} {
 		if ticket.Replaces(Session{Issued: 5}) != want {
 			t.Errorf("%+v: want %t", ticket, want)

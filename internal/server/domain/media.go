@@ -251,7 +251,7 @@ func (m *Media) behindNAT(list []netip.Addr) []netip.Addr {
 	if len(m.cfg.LiveKit.Keys) == 0 || m.followsName() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
 		return nil
 	}
-	c := choice{view: view{records: usable(list), own: m.own()}}
+	c := choice{records: usable(list), own: m.own()}
 	for _, f := range c.families() {
 		if len(f.records) > 0 && len(f.own) > 0 && !isPublic(f.own[0]) && !slices.ContainsFunc(f.records, f.isOwn) {
 			return f.own[:1]

@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -27,9 +28,7 @@ func TestLevelOfAMissingKey(t *testing.T) {
 		"without a cluster, with a known token": {map[string]string{"FJ_SERVER_API_TOKEN": "development", "FJ_DIST_ENABLED": "false"}, ""},
 	} {
 		env := map[string]string{"FJ_DIST_ENABLED": "true"}
-		for variable, value := range tc.env {
-			env[variable] = value
-		}
+		maps.Copy(env, tc.env)
 		cfg, _, err := config.Load(config.Env(env), nil)
 		if err != nil {
 			t.Fatal(err)

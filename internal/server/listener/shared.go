@@ -71,7 +71,7 @@ func sniffing(conn *tls.Conn, turn func(net.Conn)) net.Conn {
 	switch conn.ConnectionState().NegotiatedProtocol {
 	case "", "http/1.1", alpnTURN:
 		if turn != nil {
-			return &sniffingConn{replayConn: replayConn{Conn: conn}, turn: turn}
+			return &sniffingConn{Conn: conn, turn: turn}
 		}
 	}
 	return conn

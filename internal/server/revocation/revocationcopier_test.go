@@ -27,7 +27,7 @@ func (s *revocationSource) Ask(ctx context.Context, _, request string, args []by
 }
 
 func newCopierPair(limit int) (*revocationCopier, *revocationSource) {
-	source := &revocationSource{revocationCopier: revocationCopier{deletions: &admit.Deletions{}}}
+	source := &revocationSource{deletions: &admit.Deletions{}}
 	c := &revocationCopier{cluster: source, deletions: &admit.Deletions{}, copied: map[nodes.Run]int{}}
 	c.deletions.Limit, source.deletions.Limit = limit, limit
 	return c, source

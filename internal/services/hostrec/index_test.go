@@ -64,7 +64,7 @@ func TestHostLearnsHowARecordingEnded(t *testing.T) {
 	recording := l.start(t, "a")
 	want(Running, "")
 	l.room.Components = nil
-	backends := room.RecordingFinished{Recording: room.Recording{ID: "r", Component: "b", Location: "raw_recordings/r/part_0"}}
+	backends := room.RecordingFinished{ID: "r", Component: "b", Location: "raw_recordings/r/part_0"}
 	if l.log(backends); Note(t.Context(), l, backends) != nil || len(l.room.Attributes) != 1 {
 		t.Errorf("a recording of the backend has changed the room: %v", l.room.Attributes)
 	}

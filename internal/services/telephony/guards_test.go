@@ -29,7 +29,7 @@ func TestCallTakesTheStricterEncryption(t *testing.T) {
 
 func TestInvalidFeaturesAreRefused(t *testing.T) {
 	s := openAlone(t)
-	valid := Trunk{Direction: Inbound, Address: "pbx.example", Username: "620", Password: "secret", Features: Features{Register: true}}
+	valid := Trunk{Direction: Inbound, Address: "pbx.example", Username: "620", Password: "secret", Register: true}
 	created, err := s.PutTrunk(t.Context(), valid)
 	if err != nil {
 		t.Fatal(err)

@@ -163,7 +163,7 @@ func (m *Model) play(ctx context.Context, c *Connection) error {
 		for _, payload := range fragment(m.Frames[n%len(m.Frames)], cmp.Or(m.Payload, 1400)) {
 			sequence++
 			packets = append(packets, &rtp.Packet{
-				Header: rtp.Header{Version: 2, PayloadType: 96, SequenceNumber: sequence, Timestamp: uint32(n*90000/FrameRate - 45000), SSRC: 1}, Payload: payload,
+				Version: 2, PayloadType: 96, SequenceNumber: sequence, Timestamp: uint32(n*90000/FrameRate - 45000), SSRC: 1, Payload: payload,
 			})
 		}
 		packets[len(packets)-1].Marker = true

@@ -90,7 +90,7 @@ type parser struct {
 
 // Parse reads a playlist, and returns all rules that it breaks.
 func Parse(text string) (*Playlist, error) {
-	p := &parser{Playlist: Playlist{Version: 1}, seen: map[string]bool{}}
+	p := &parser{Version: 1, seen: map[string]bool{}}
 	p.unless(utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && r != '\r' && r != '\n' }),
 		"4.1", "invalid UTF-8, or a control character")
 	lines := strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n")

@@ -102,11 +102,11 @@ func (r *Room) NewSource(id string) *Source {
 	r.t.Helper()
 	s := &Source{Component: r.Start(id, idle{}, nil), t: r.t}
 	s.zero = s.Seat.Now()
-	video, err := s.Seat.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Video, Codec: "H264"}, ClockRate: 90000, FMTP: component.FMTP})
+	video, err := s.Seat.Publish(sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: 90000, FMTP: component.FMTP})
 	s.check(err)
 	s.video, err = component.NewH264(video, component.NewProblems(s.Seat))
 	s.check(err)
-	s.audio, err = s.Seat.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+	s.audio, err = s.Seat.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 	s.check(err)
 	video.SetSampled(0, s.zero)
 	s.audio.SetSampled(0, s.zero)

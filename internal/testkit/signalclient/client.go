@@ -212,7 +212,7 @@ func (c *Client) addMicrophone(ctx context.Context) error {
 	if c.Speaks {
 		period = 20 * time.Millisecond
 	}
-	silence := rtp.Packet{Header: rtp.Header{Version: 2}, Payload: []byte{0xf8, 0xff, 0xfe}}
+	silence := rtp.Packet{Version: 2, Payload: []byte{0xf8, 0xff, 0xfe}}
 	c.every(period, func() error { // livekit-server publishes a track at its first packet
 		silence.SequenceNumber++
 		silence.Timestamp += uint32(48 * period.Milliseconds())

@@ -103,7 +103,7 @@ func (s *stream) send(unit int, now uint32) {
 	for i, part := range parts {
 		s.sequence++
 		_ = s.track.WriteRTP(&rtp.Packet{
-			Header:  rtp.Header{Version: 2, SequenceNumber: s.sequence, Timestamp: now * s.clock, Marker: i == len(parts)-1},
+			Version: 2, SequenceNumber: s.sequence, Timestamp: now * s.clock, Marker: i == len(parts)-1,
 			Payload: part,
 		})
 	}

@@ -62,7 +62,7 @@ type State struct {
 
 // New makes an estimator that begins at start bit/s.
 func New(start int) *Estimator {
-	e := &Estimator{controller: controller{rate: float64(start)}}
+	e := &Estimator{rate: float64(start)}
 	e.publish()
 	return e
 }

@@ -16,7 +16,7 @@ func withBackup(c forward.TrackConfig, name string) forward.TrackConfig {
 	if at < 0 || strings.EqualFold(name, c.Codec) {
 		return c
 	}
-	return forward.WithBackup(c, forward.TrackConfig{TrackInfo: forward.TrackInfo{Codec: codecs[at].Name}, ClockRate: codecs[at].ClockRate, FMTP: codecs[at].FMTP})
+	return forward.WithBackup(c, forward.TrackConfig{Codec: codecs[at].Name, ClockRate: codecs[at].ClockRate, FMTP: codecs[at].FMTP})
 }
 
 // replyBackup is inactive unless the offer also has the track.

@@ -68,7 +68,7 @@ func (s *sentTracks) reply(line jsep.Line) jsep.Reply {
 	}
 	if u == nil {
 		u = s.add(s.offered[line.Mid], forward.TrackConfig{
-			TrackInfo: forward.TrackInfo{Kind: forward.Kind(line.Kind), Codec: c.Name}, ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants,
+			Kind: forward.Kind(line.Kind), Codec: c.Name, ClockRate: c.ClockRate, FMTP: c.FMTP, RIDs: variants,
 		}, rids)
 	}
 	if u.Config().Encrypted { // browsers would encrypt the RED headers too

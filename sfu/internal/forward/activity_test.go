@@ -24,7 +24,7 @@ func TestActivity(t *testing.T) {
 		*now += int64(activityPeriod)
 		v.tick(*now)
 	}
-	layered := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, RIDs: []string{"l", "m"}}, func(int) {}).variants[0]
+	layered := newTrack("a", TrackConfig{Kind: Video, RIDs: []string{"l", "m"}}, func(int) {}).variants[0]
 	if layered.Active() {
 		t.Error("active before a packet came")
 	}
@@ -39,7 +39,7 @@ func TestActivity(t *testing.T) {
 			t.Errorf("second %d, %d packets: active %v", i, step.packets, layered.Active())
 		}
 	}
-	single := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}}, func(int) {}).variants[0]
+	single := newTrack("a", TrackConfig{Kind: Video}, func(int) {}).variants[0]
 	for range 3 {
 		if second(single, 0, &now); !single.Active() {
 			t.Error("a silent track without simulcast is inactive")
@@ -49,7 +49,7 @@ func TestActivity(t *testing.T) {
 
 // TestQuietLayers: when no layer is active, those that still send can be chosen.
 func TestQuietLayers(t *testing.T) {
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, RIDs: []string{"l", "m", "h"}}, func(int) {})
+	track := newTrack("a", TrackConfig{Kind: Video, RIDs: []string{"l", "m", "h"}}, func(int) {})
 	d := testDownTrack(t, track)
 	now := int64(time.Hour)
 	check := func(what string, want int) {
@@ -83,7 +83,7 @@ func TestQuietLayers(t *testing.T) {
 
 func TestALayerThatStopsDuringAMoveBecomesInactive(t *testing.T) {
 	var pool rtp.Pool
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, RIDs: []string{"l", "h"}}, func(int) {})
+	track := newTrack("a", TrackConfig{Kind: Video, RIDs: []string{"l", "h"}}, func(int) {})
 	track.takeFacts([]variantFacts{{Active: true}, {Active: true}})
 	low, high, now := track.variants[0], track.variants[1], int64(time.Hour)
 	for range 3 {

@@ -9,7 +9,7 @@ import (
 // newCachedSubscriber subscribes to a source that sends one keyframe, as frame 0.
 func newCachedSubscriber(t *testing.T) (s *subscriber, frame func(n int) *rtp.Packet) {
 	s = newSubscriber(t, Video, "VP8")
-	s.track = newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	s.track = newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000}, func(int) {})
 	return s, func(n int) *rtp.Packet {
 		s.now += 100 * ms
 		return s.packet(n, uint32(9000*n), true, vp8Payload(n, true, 992))

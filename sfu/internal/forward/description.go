@@ -50,10 +50,8 @@ func Describe(t *Track) Description {
 // Config is the configuration of a track that continues the described one.
 func (n *Node) Config(d Description) TrackConfig {
 	c := TrackConfig{
-		TrackInfo: TrackInfo{
-			ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy,
-			Encrypted: d.Encrypted, Audience: d.Audience,
-		},
+		ID: d.ID, Kind: d.Kind, Codec: d.Codec, Metadata: n.Metadata(d.Metadata), Source: d.Source, MutedBy: d.MutedBy,
+		Encrypted: d.Encrypted, Audience: d.Audience,
 		ClockRate: d.ClockRate, FMTP: d.FMTP, RIDs: d.RIDs, CacheKeyFrame: d.Cached, lineage: d.Lineage,
 	}
 	if d.Backup != nil {

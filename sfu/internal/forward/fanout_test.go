@@ -39,7 +39,7 @@ func (s *batchSink) forward(variant int, batch []*rtp.Packet, _ *transport.Batch
 
 // sharedTrack is an audio track with three workers. write publishes its next packet.
 func sharedTrack(t *testing.T) (track *Track, write func()) {
-	track = newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Audio}}, func(int) {})
+	track = newTrack("a", TrackConfig{Kind: Audio}, func(int) {})
 	track.workers = make(fanOutWorkers)
 	tasks := run.NewGroup(t.Context(), "test", nil)
 	t.Cleanup(func() { _ = tasks.StopAndWait(context.Background()) })
@@ -141,7 +141,7 @@ func (e *encrypting) forward(_ int, batch []*rtp.Packet, out *transport.Batch) {
 func BenchmarkFanOut(b *testing.B) {
 	tasks := run.NewGroup(b.Context(), "bench", nil)
 	defer func() { _ = tasks.StopAndWait(context.Background()) }()
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	track := newTrack("a", TrackConfig{Kind: Video, Codec: "VP8", ClockRate: 90000}, func(int) {})
 	track.workers = startFanOutWorkers(tasks)
 	var pool rtp.Pool
 	packet := func(n int) *rtp.Packet {

@@ -67,7 +67,7 @@ func vp8Packet(t testing.TB, pool *rtp.Pool, sequence uint16, timestamp uint32, 
 	}
 	payload := []byte{first, 0xf0, 0x80 | byte(picture>>8), byte(picture), byte(picture), 0x20 | byte(picture&0x1f), frame}
 	b, err := (&prtp.Packet{
-		Header:  prtp.Header{Version: 2, SequenceNumber: sequence, Timestamp: timestamp, SSRC: 5, PayloadType: 96},
+		Version: 2, SequenceNumber: sequence, Timestamp: timestamp, SSRC: 5, PayloadType: 96,
 		Payload: append(payload, make([]byte, 1000)...),
 	}).Marshal()
 	if err != nil {
@@ -85,7 +85,7 @@ func vp8Packet(t testing.TB, pool *rtp.Pool, sequence uint16, timestamp uint32, 
 // TestForwardAllocatesNothing: parsing, rewriting and protecting a packet for
 // a subscriber.
 func TestForwardAllocatesNothing(t *testing.T) {
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	track := newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000}, func(int) {})
 	d := testDownTrack(t, track)
 	var pool rtp.Pool
 	p := vp8Packet(t, &pool, 1, 3000, 9, true, true)
@@ -143,7 +143,7 @@ func TestHistoryAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkForward(b *testing.B) {
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	track := newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000}, func(int) {})
 	d := testDownTrack(b, track)
 	var pool rtp.Pool
 	p := vp8Packet(b, &pool, 1, 3000, 9, true, true)

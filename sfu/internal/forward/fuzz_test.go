@@ -59,9 +59,9 @@ func testUplink(t *testing.T) *uplink {
 	extensions := map[string]uint8{jsep.ExtMid: 1, jsep.ExtRID: 2, jsep.ExtRepairedRID: 3, jsep.ExtTransport: 4, jsep.ExtAudioLevel: 5}
 	config := NewInputs()
 	for i, c := range []TrackConfig{
-		{TrackInfo: TrackInfo{ID: "s", Kind: Video, Codec: "VP8"}, ClockRate: 90000, RIDs: []string{"l", "m", "h"}},
-		{TrackInfo: TrackInfo{ID: "v", Kind: Video, Codec: "H264"}, ClockRate: 90000},
-		{TrackInfo: TrackInfo{ID: "a", Kind: Audio, Codec: "opus"}, ClockRate: 48000},
+		{ID: "s", Kind: Video, Codec: "VP8", ClockRate: 90000, RIDs: []string{"l", "m", "h"}},
+		{ID: "v", Kind: Video, Codec: "H264", ClockRate: 90000},
+		{ID: "a", Kind: Audio, Codec: "opus", ClockRate: 48000},
 	} {
 		up := s.NewUpTrack("", c, RIDMap{byVariant: c.RIDs})
 		track := newTrack("p", up.config, func(int) {})
@@ -130,7 +130,7 @@ func FuzzUplink(f *testing.F) {
 // with repair by declared SSRC, sound with a level; late, repeated, wrapping.
 func seedPackets(f *testing.F) [][][]byte {
 	build := func(ssrc uint32, pt uint8, number uint16, payload []byte, extensions map[uint8]string) []byte {
-		p := &prtp.Packet{Header: prtp.Header{Version: 2, SSRC: ssrc, PayloadType: pt, SequenceNumber: number, Timestamp: uint32(number) * 3000}, Payload: payload}
+		p := &prtp.Packet{Version: 2, SSRC: ssrc, PayloadType: pt, SequenceNumber: number, Timestamp: uint32(number) * 3000, Payload: payload}
 		for id, value := range extensions {
 			if err := p.SetExtension(id, []byte(value)); err != nil {
 				f.Fatal(err)

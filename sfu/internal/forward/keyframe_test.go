@@ -14,7 +14,7 @@ import (
 func TestKeyFrameRequestsAreFew(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now, last, asked := int64(1), int64(-1), 0
-		track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, KeyFrame: func(int) {
+		track := newTrack("a", TrackConfig{Kind: Video, KeyFrame: func(int) {
 			if last >= 0 && now-last < int64(keyFrameSpacing) {
 				t.Fatalf("asked again after %d ns", now-last)
 			}
@@ -35,7 +35,7 @@ func TestKeyFrameRequestsAreFew(t *testing.T) {
 // TestKeyFrameRequestsAtOnce: of those that come at the same time, one counts.
 func TestKeyFrameRequestsAtOnce(t *testing.T) {
 	var asked atomic.Int32
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: Video}, KeyFrame: func(int) { asked.Add(1) }}, func(int) {})
+	track := newTrack("a", TrackConfig{Kind: Video, KeyFrame: func(int) { asked.Add(1) }}, func(int) {})
 	var wait sync.WaitGroup
 	for range 50 {
 		wait.Go(func() { track.variants[0].RequestKeyFrame(1_000_000_000) })

@@ -181,7 +181,7 @@ func TestVideoOfAComponentGivesWayIfItCanResume(t *testing.T) {
 		keyFramesBefore int
 		want            int64
 	}{{"a camera", Video, 2, 2}, {"a file with one keyframe", Video, 1, 0}, {"audio", Audio, 2, 0}} {
-		track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{Kind: c.kind, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+		track := newTrack("a", TrackConfig{Kind: c.kind, Codec: "VP8", ClockRate: 90000}, func(int) {})
 		track.socket, track.tally, track.shadow = loopbackSocket(t), new(tally.Shard), c.kind == Audio
 		track.overload = &overload{socket: track.socket}
 		w, frames := NewWriter(track), 0

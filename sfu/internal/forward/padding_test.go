@@ -14,7 +14,7 @@ import (
 // TestPadding: packets of a frame that differ by a few bytes leave with one size, and
 // clients find the payload as it was.
 func TestPadding(t *testing.T) {
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "H264"}, ClockRate: 90000}, func(int) {})
+	track := newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "H264", ClockRate: 90000}, func(int) {})
 	d := testDownTrack(t, track)
 	keys := testKeys(t)
 	client, err := psrtp.CreateContext(keys.Key, keys.Salt, psrtp.ProtectionProfileAeadAes128Gcm)
@@ -26,7 +26,7 @@ func TestPadding(t *testing.T) {
 	sizes := []int{1000, 1001, 1003, 1003, 400}
 	for i, size := range sizes {
 		b, err := (&prtp.Packet{
-			Header:  prtp.Header{Version: 2, SequenceNumber: uint16(i + 1), SSRC: 5, PayloadType: 96, Marker: i == len(sizes)-1},
+			Version: 2, SequenceNumber: uint16(i + 1), SSRC: 5, PayloadType: 96, Marker: i == len(sizes)-1,
 			Payload: bytes.Repeat([]byte{byte(i + 1)}, size),
 		}).Marshal()
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 // and gets everything after it once and in order.
 func TestReplay(t *testing.T) {
 	const ssrc, size = 7, 20 + 1007 + 16
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000}, func(int) {})
+	track := newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000}, func(int) {})
 	var pool rtp.Pool
 	number := uint16(0)
 	next := func() []*rtp.Packet {

@@ -11,7 +11,7 @@ import (
 // publisher's own report, over changes of the variant and of the stream; while
 // that is not known, by when packets came.
 func TestSenderReports(t *testing.T) {
-	track := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000, RIDs: []string{"l", "h"}}, func(int) {})
+	track := newTrack("a", TrackConfig{ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000, RIDs: []string{"l", "h"}}, func(int) {})
 	d := testDownTrack(t, track)
 	if _, ok := d.report(1); ok {
 		t.Error("a report before the first packet")

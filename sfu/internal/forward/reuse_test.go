@@ -26,7 +26,7 @@ func TestNoNumberTwice(t *testing.T) {
 	var pool rtp.Pool
 	rapid.Check(t, func(r *rapid.T) {
 		track := newTrack("a", TrackConfig{
-			TrackInfo: TrackInfo{ID: "t", Kind: Video, Codec: "VP8"}, ClockRate: 90000, RIDs: []string{"l", "m", "h"},
+			ID: "t", Kind: Video, Codec: "VP8", ClockRate: 90000, RIDs: []string{"l", "m", "h"},
 		}, func(int) {})
 		d := testDownTrack(t, track)
 		used := map[string][]byte{}

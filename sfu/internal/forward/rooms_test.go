@@ -103,7 +103,7 @@ func newCaller(b *testing.B, node *Node) *caller {
 	check(session.Import(append([]byte{0, byte(srtp.AEADAES128)}, material...), transport.Inherited{}))
 	check(session.StartSending(nil))
 
-	up, inputs := c.link.NewUpTrack("", TrackConfig{TrackInfo: TrackInfo{ID: "a", Kind: Audio, Codec: "opus"}, ClockRate: 48000}, RIDMap{}), NewInputs()
+	up, inputs := c.link.NewUpTrack("", TrackConfig{ID: "a", Kind: Audio, Codec: "opus", ClockRate: 48000}, RIDMap{}), NewInputs()
 	c.track = node.NewTrack("caller", up.Config(), false, func(int) {})
 	up.SetTrack(c.track)
 	inputs.Add(up, jsep.Line{Mid: "0", SSRC: 1, Extensions: map[string]uint8{jsep.ExtTransport: 3}}, jsep.Codec{Name: "opus", PayloadType: opusType}, 0)

@@ -111,7 +111,7 @@ func (p *publisher) write(ssrc uint32, payloadType uint8, number uint16, timesta
 	if key {
 		payload[len(before)+6] = 0
 	}
-	packet := &prtp.Packet{Header: prtp.Header{Version: 2, SSRC: ssrc, PayloadType: payloadType, SequenceNumber: number, Timestamp: timestamp}, Payload: payload}
+	packet := &prtp.Packet{Version: 2, SSRC: ssrc, PayloadType: payloadType, SequenceNumber: number, Timestamp: timestamp, Payload: payload}
 	for id, value := range map[uint8][]byte{1: []byte("0"), 5: {20}} {
 		if err := packet.SetExtension(id, value); err != nil {
 			p.t.Fatal(err)

@@ -15,7 +15,7 @@ type talker struct {
 }
 
 func newTalker(id string) *talker {
-	return &talker{Track: newTrack(id, TrackConfig{TrackInfo: TrackInfo{ID: id, Kind: Audio}}, nil), packet: rtp.Packet{Extended: 1000}}
+	return &talker{Track: newTrack(id, TrackConfig{ID: id, Kind: Audio}, nil), packet: rtp.Packet{Extended: 1000}}
 }
 
 // say sends a packet every 20 ms from a time on, and returns the time after the last.

@@ -29,7 +29,7 @@ func TestAllArrivalsAreReported(t *testing.T) {
 		{5, 96, map[uint8]string{1: "0", 2: "l"}},
 		{11, 99, map[uint8]string{1: "1"}}, // media with the payload type of repair
 	} {
-		packet := &prtp.Packet{Header: prtp.Header{Version: 2, SSRC: p.ssrc, PayloadType: p.pt, SequenceNumber: uint16(i)}, Payload: []byte{0x90, 0xf0, 0x81, 2, 3, 0x24, 0, 9}}
+		packet := &prtp.Packet{Version: 2, SSRC: p.ssrc, PayloadType: p.pt, SequenceNumber: uint16(i), Payload: []byte{0x90, 0xf0, 0x81, 2, 3, 0x24, 0, 9}}
 		for id, value := range p.extensions {
 			if err := packet.SetExtension(id, []byte(value)); err != nil {
 				t.Fatal(err)

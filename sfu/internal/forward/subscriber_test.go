@@ -28,7 +28,7 @@ type subscriber struct {
 func newSubscriber(t *testing.T, kind Kind, codecName string, rids ...string) *subscriber {
 	s := &subscriber{t: t, now: int64(time.Hour)}
 	s.downTrack = testDownTrack(t, newTrack("a", TrackConfig{
-		TrackInfo: TrackInfo{ID: "t", Kind: kind, Codec: codecName}, ClockRate: 90000, RIDs: rids,
+		ID: "t", Kind: kind, Codec: codecName, ClockRate: 90000, RIDs: rids,
 		KeyFrame: func(variant int) { s.requested = append(s.requested, variant) },
 	}, func(int) {}))
 	s.down.add(s.downTrack)

@@ -26,7 +26,7 @@ func tapPacket(number uint64, keyFrame bool) *rtp.Packet {
 }
 
 func tapTrack(asked *int) *Track {
-	t := newTrack("a", TrackConfig{TrackInfo: TrackInfo{ID: "v", Kind: Video, Codec: "H264"}, ClockRate: 90000, KeyFrame: func(int) { *asked++ }}, func(int) {})
+	t := newTrack("a", TrackConfig{ID: "v", Kind: Video, Codec: "H264", ClockRate: 90000, KeyFrame: func(int) { *asked++ }}, func(int) {})
 	t.tally = &tally.Shard{}
 	return t
 }
@@ -175,7 +175,7 @@ func TestTapOfAStillCamera(t *testing.T) {
 	for _, fps := range []int{1, 2} {
 		var asked []int
 		track := newTrack("a", TrackConfig{
-			TrackInfo: TrackInfo{Kind: Video, Codec: "H264"}, ClockRate: 90000, RIDs: []string{"l", "m", "h"},
+			Kind: Video, Codec: "H264", ClockRate: 90000, RIDs: []string{"l", "m", "h"},
 			KeyFrame: func(variant int) { asked = append(asked, variant) },
 		}, func(int) {})
 		track.tally = &tally.Shard{}

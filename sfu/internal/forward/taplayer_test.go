@@ -12,7 +12,7 @@ func TestTapChangesLayersWithoutAGap(t *testing.T) {
 	const l, m, h = 0, 1, 2
 	var keyFrames [3]bool
 	track := newTrack("a", TrackConfig{
-		TrackInfo: TrackInfo{Kind: Video, Codec: "H264"}, ClockRate: 90000, RIDs: []string{"l", "m", "h"},
+		Kind: Video, Codec: "H264", ClockRate: 90000, RIDs: []string{"l", "m", "h"},
 		KeyFrame: func(variant int) { keyFrames[variant] = true },
 	}, func(int) {})
 	track.tally, track.shadow = &tally.Shard{}, true

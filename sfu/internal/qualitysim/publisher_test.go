@@ -90,9 +90,9 @@ func newPublisher(h *host, node *forward.Node, random *rand.Rand, content string
 		inputs.Add(up, jsep.Line{Mid: c.ID, RIDs: c.RIDs, Extensions: extensions}, codec, 0)
 		return track
 	}
-	audio = publish(forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: "a", Kind: forward.Audio, Codec: "opus"}, ClockRate: 48000},
+	audio = publish(forward.TrackConfig{ID: "a", Kind: forward.Audio, Codec: "opus", ClockRate: 48000},
 		jsep.Codec{Name: "opus", PayloadType: opusType, RED: redType})
-	config := forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: "v", Kind: forward.Video, Codec: "VP8"}, ClockRate: 90000, RIDs: rids, Bitrates: bitrates}
+	config := forward.TrackConfig{ID: "v", Kind: forward.Video, Codec: "VP8", ClockRate: 90000, RIDs: rids, Bitrates: bitrates}
 	if content != "" {
 		p.screen, p.camera.keyFrame, config.Source, config.RIDs, config.Bitrates = &screen{content: content}, true, "screen", nil, nil
 	}

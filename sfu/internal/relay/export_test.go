@@ -17,7 +17,7 @@ func TestExportedTrackGetsALaneOfItsKind(t *testing.T) {
 	last := uint32(0)
 	for _, kind := range []forward.Kind{forward.Video, forward.Audio, forward.Audio, forward.Video} {
 		want := trunk.NextLabel(last, kind == forward.Video)
-		last = e.export(node.NewTrack("a", forward.TrackConfig{TrackInfo: forward.TrackInfo{Kind: kind}}, false, func(int) {}))
+		last = e.export(node.NewTrack("a", forward.TrackConfig{Kind: kind}, false, func(int) {}))
 		if last != want {
 			t.Errorf("a track of the kind %v has the label %d, want %d", kind, last, want)
 		}

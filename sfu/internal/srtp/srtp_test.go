@@ -23,7 +23,7 @@ func material(t *testing.T, p Profile) []byte {
 
 func packet(t testing.TB, seq uint16, ssrc uint32, n int) ([]byte, int) {
 	t.Helper()
-	p := &prtp.Packet{Header: prtp.Header{Version: 2, SequenceNumber: seq, SSRC: ssrc, Timestamp: 9, PayloadType: 96}, Payload: bytes.Repeat([]byte{7}, n)}
+	p := &prtp.Packet{Version: 2, SequenceNumber: seq, SSRC: ssrc, Timestamp: 9, PayloadType: 96, Payload: bytes.Repeat([]byte{7}, n)}
 	if err := p.SetExtension(3, []byte{1, 2}); err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func (s *stream) AllowPlayoutDelay(allowed bool)  { s.undelayed = !allowed }
 func (s *stream) End()                            { s.ended = true }
 
 func (s *stream) Supersede(now int64) forward.Inheritance {
-	return forward.Inheritance{Sent: forward.Sent{Last: s.last}, Lineage: forward.Describe(s.Track).Lineage, At: now}
+	return forward.Inheritance{Last: s.last, Lineage: forward.Describe(s.Track).Lineage, At: now}
 }
 
 func newClient(t *testing.T, choice Choice) *client {
@@ -123,7 +123,7 @@ func (c *client) pass(d time.Duration) {
 
 // track makes a track in "opus" or a video codec, and puts it into the catalog.
 func (c *client) track(owner, id, codec string, rids ...string) *forward.Track {
-	config := forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: id, Kind: forward.Video, Codec: codec}, ClockRate: 90000, RIDs: rids}
+	config := forward.TrackConfig{ID: id, Kind: forward.Video, Codec: codec, ClockRate: 90000, RIDs: rids}
 	if codec == "opus" {
 		config.Kind = forward.Audio
 		config.ClockRate = 48000

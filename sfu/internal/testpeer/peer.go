@@ -43,7 +43,7 @@ func New(t testing.TB) *Peer {
 
 // NewTrack makes a track without packets, in "opus" or a video codec.
 func (p *Peer) NewTrack(owner, id, codec string) *forward.Track {
-	c := forward.TrackConfig{TrackInfo: forward.TrackInfo{ID: id, Kind: forward.Video, Codec: codec}, ClockRate: 90000}
+	c := forward.TrackConfig{ID: id, Kind: forward.Video, Codec: codec, ClockRate: 90000}
 	if codec == "opus" {
 		c.Kind = forward.Audio
 		c.ClockRate = 48000

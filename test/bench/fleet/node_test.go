@@ -72,7 +72,7 @@ func lan(size int, more ...string) []*node {
 
 // regions starts a node for each word, still without distance.
 func regions(names string, more ...string) []*node {
-	for _, r := range strings.Fields(env("REGIONS", names)) {
+	for r := range strings.FieldsSeq(env("REGIONS", names)) {
 		machine(r, more...)
 	}
 	return startAll()

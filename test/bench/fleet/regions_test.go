@@ -134,7 +134,7 @@ func catchup() {
 }
 
 func numbers(name, missing string) (list []float64) {
-	for _, word := range strings.Fields(env(name, missing)) {
+	for word := range strings.FieldsSeq(env(name, missing)) {
 		v, _ := strconv.ParseFloat(word, 64)
 		list = append(list, v)
 	}

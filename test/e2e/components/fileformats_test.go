@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
 	"os"
@@ -148,9 +149,7 @@ func eachFile(t *testing.T, cases []fileCase, test func(*testing.T, fileCase)) {
 
 func (c fileCase) with(path string) core.Options {
 	options := core.Options{"filePath": path}
-	for name, v := range c.options {
-		options[name] = v
-	}
+	maps.Copy(options, c.options)
 	return options
 }
 

@@ -22,7 +22,7 @@ type dockerServer struct {
 func newDockerServer(t *testing.T, lab *acmelab.Lab, address string) *dockerServer {
 	t.Helper()
 	host, context := lab.AddHost(address+"/24"), prebuilt(t)
-	s := &dockerServer{Terminal: testkit.Terminal{Host: host, Dir: t.TempDir()}, engine: testkit.StartDockerOn(t, host, acmelab.NameServer)}
+	s := &dockerServer{Host: host, Dir: t.TempDir(), engine: testkit.StartDockerOn(t, host, acmelab.NameServer)}
 	s.Run(t, "cp "+lab.DirectoryRoot+" "+context+"/bin/ca-certificates.crt && cp "+testkit.Root(t)+"/compose/production.yaml .")
 	if out, err := s.engine.Try(context, "build", "--target", "prebuilt", "--tag", "fjord", "."); err != nil {
 		t.Fatalf("docker build: %v\n%s", err, out)

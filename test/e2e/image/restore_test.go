@@ -115,7 +115,7 @@ func TestRestoreOfPods(t *testing.T) {
 	backup, restore := kubernetesOnDocker+commands[0], kubernetesOnDocker+commands[1]
 
 	host := testkit.NewLab(t).AddHost("192.0.2.1/24")
-	s := &dockerServer{Terminal: testkit.Terminal{Dir: t.TempDir()}, engine: testkit.StartDockerOn(t, host, host.Addr())}
+	s := &dockerServer{Dir: t.TempDir(), engine: testkit.StartDockerOn(t, host, host.Addr())}
 	s.shell(t, "docker build --target prebuilt --tag fjord "+prebuilt(t))
 	addBusybox(t, s.engine)
 	s.engine.Run("network", "create", "pods")

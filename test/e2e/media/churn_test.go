@@ -83,15 +83,13 @@ func churn(t *testing.T, n *node, rooms []string, period time.Duration) (visits,
 		<-tick.C
 		slots <- struct{}{}
 		stay := time.Duration(random.Int64N(int64(longestStay)))
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			defer func() { <-slots }()
 			if n.visit(t, rooms[i%len(rooms)], i, stay) {
 				saw.Add(1)
 			}
 			done.Add(1)
-		}()
+		})
 	}
 	wait.Wait()
 	return done.Load(), saw.Load(), began

@@ -194,12 +194,10 @@ func each[T any](atOnce int, list []T, do func(T)) {
 	var wait sync.WaitGroup
 	for _, x := range list {
 		slots <- struct{}{}
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
+		wait.Go(func() {
 			do(x)
 			<-slots
-		}()
+		})
 	}
 	wait.Wait()
 }

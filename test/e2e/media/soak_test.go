@@ -101,22 +101,18 @@ func (m *meeting) enter(a account, n *sfupeer.Network, o sfupeer.Options) *peer 
 
 // every does something again and again until the end.
 func (m *meeting) every(pause time.Duration, end time.Time, do func(i int)) {
-	m.wait.Add(1)
-	go func() {
-		defer m.wait.Done()
+	m.wait.Go(func() {
 		for i := 0; time.Now().Before(end) && !m.t.Failed(); i++ {
 			do(i)
 			time.Sleep(pause)
 		}
-	}()
+	})
 }
 
 // guest comes, with sound and mostly with a picture, and goes after a while.
 func (m *meeting) guest(i int) {
 	m.guests.Add(1)
-	m.wait.Add(1)
-	go func() {
-		defer m.wait.Done()
+	m.wait.Go(func() {
 		a, err := m.addPeer(m.room)
 		if err != nil {
 			m.t.Errorf("guest %d: %v", i, err)
@@ -137,7 +133,7 @@ func (m *meeting) guest(i int) {
 		if p.Received(voice(0)).Packets > 0 {
 			m.heard.Add(1)
 		}
-	}()
+	})
 }
 
 // share has those who stay begin and end to share their screens, in turn.

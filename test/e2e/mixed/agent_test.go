@@ -167,7 +167,7 @@ func TestAgentThatDoesNotReadFailsAlone(t *testing.T) {
 		agentlab.Dial(t, n.Fjord, token)
 		_, token = agentlab.Add(t, n.Fjord, room, `{}`)
 		bot := agentlab.Connect(t, n.Fjord, token)
-		for _, id := range strings.Split("abcdefgh", "") {
+		for id := range strings.SplitSeq("abcdefgh", "") {
 			bot.Speak(id, 800)
 		}
 		n.WaitLog(t, 2*agentlab.Limit, "An agent WebSocket was closed because its client does not read")

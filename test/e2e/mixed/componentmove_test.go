@@ -117,7 +117,7 @@ func resourcesWithNoise(t *testing.T) string {
 	for i := uint32(0); i < 5*60*50 && err == nil; i++ {
 		const celt20ms = 0xf8 // any bytes after it decode
 		noise := sha256.Sum256(binary.BigEndian.AppendUint32(nil, i))
-		err = ogg.WriteRTP(&rtp.Packet{Header: rtp.Header{Timestamp: i * 960}, Payload: append([]byte{celt20ms}, noise[:]...)})
+		err = ogg.WriteRTP(&rtp.Packet{Timestamp: i * 960, Payload: append([]byte{celt20ms}, noise[:]...)})
 	}
 	resources := t.TempDir()
 	folder := filepath.Join(resources, "file_component_sources")

@@ -417,7 +417,7 @@ func TestJoinTokenYieldsToALaterWithdrawal(t *testing.T) {
 				create := claims{"peerDisconnectedTimeout": 30, "peerlessPurgeTimeout": 120}
 				token := signed("r", "ana", claims{"create": create})
 				modest := signed("r", "ana", claims{"create": create, "permissions": claims{"publishAudio": false}})
-				ana := l.connect(layoutVisit{Account: spanlab.Account{Token: token.Token, URL: l.entry.Address}})
+				ana := l.connect(layoutVisit{Token: token.Token, URL: l.entry.Address})
 				testkit.Within(t, spanlab.Limit, "ana joins", ana.inCall)
 				time.Sleep(time.Second)
 				for _, permissions := range []string{`{"publishVideo":false}`, `{"publishAudio":false}`, `{"publishVideo":true}`} {

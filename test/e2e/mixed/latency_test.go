@@ -189,7 +189,7 @@ var repeatedCalls = []struct {
 }
 
 func (l *isolationLab) timesSlowed() (sum float64) {
-	for _, budget := range strings.Fields("messages bytes joins negotiations publications subscriptions updates packets deliveries room_updates") {
+	for budget := range strings.FieldsSeq("messages bytes joins negotiations publications subscriptions updates packets deliveries room_updates") {
 		times, _ := l.slowed(budget)
 		sum += times
 	}

@@ -5,6 +5,7 @@ package mixed
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -197,9 +198,7 @@ func (s *layoutScript) listRooms() bool {
 
 func (s *layoutScript) addPeer(kind string, given claims) bool {
 	body := s.someOf(append(s.peerFields(), namedField{"options", claims{"metadata": claims{"backend": s.step}}}))
-	for name, value := range given {
-		body[name] = value
-	}
+	maps.Copy(body, given)
 	body["type"], body["exempt"] = kind, s.dice.IntN(6) == 0
 	v := layoutVisit{agent: kind == "agent"}
 	v.identity, _ = body["identity"].(string)

@@ -29,7 +29,7 @@ func flaps(t *testing.T, want string, doubles ...*elixir.Double) {
 	t.Helper()
 	for _, d := range doubles {
 		d.Expect(t, flapReport, want)
-		for _, line := range strings.Split(d.Log(), "\n") {
+		for line := range strings.SplitSeq(d.Log(), "\n") {
 			if strings.Contains(line, "overlapping") && (want == "[]" || !strings.Contains(line, strings.Trim(want, "[]'"))) {
 				t.Errorf("%s: %s", d.Node, line)
 			}

@@ -3,6 +3,7 @@
 package netns
 
 import (
+	"maps"
 	"regexp"
 	"testing"
 	"time"
@@ -50,9 +51,7 @@ func TestFaultsAreNamed(t *testing.T) {
 			const list = "f1@192.0.2.1 f2@192.0.2.2"
 			env := func(name string, more map[string]string) map[string]string {
 				all := map[string]string{"FJ_DIST_NODE_NAME": name, "FJ_DIST_NODES": list, "FJ_DIST_COOKIE": "secret"}
-				for key, value := range more {
-					all[key] = value
-				}
+				maps.Copy(all, more)
 				return all
 			}
 			if _, ok := c.one["FJ_RESOURCES_BASE_PATH"]; ok {

@@ -74,7 +74,7 @@ func participantRequest(req *lkpb.ParticipantEgressRequest) request {
 }
 
 func readTrackComposite(req *lkpb.TrackCompositeEgressRequest) (request, error) {
-	s := &source{Selection: component.Selection{EndsWithTracks: true}}
+	s := &source{EndsWithTracks: true}
 	if req.AudioTrackId != "" {
 		s.Rules = append(s.Rules, component.TrackRule{Kind: sfu.Audio, SID: req.AudioTrackId})
 	}
@@ -129,7 +129,7 @@ func trackRequest(req *lkpb.TrackEgressRequest) request {
 }
 
 func copyOf(track component.TrackRule) *source {
-	return &source{Selection: component.Selection{Rules: []component.TrackRule{track}, EndsWithTracks: true, Copies: true}}
+	return &source{Rules: []component.TrackRule{track}, EndsWithTracks: true, Copies: true}
 }
 
 // readMedia reads the source media of StartEgress into c. Unlike those of the older methods, it outlasts its tracks.
@@ -145,7 +145,7 @@ func readMedia(c *lkpb.RoomCompositeEgressRequest, media *lkpb.MediaSource) (*so
 	if err != nil {
 		return nil, err
 	}
-	s := &source{Selection: component.Selection{Rules: audio}}
+	s := &source{Rules: audio}
 
 	switch video := media.Video.(type) {
 	case *lkpb.MediaSource_VideoTrackId:

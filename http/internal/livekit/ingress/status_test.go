@@ -62,7 +62,7 @@ func TestRefusalDoesNotHideAStreamOfAnotherNode(t *testing.T) {
 	for _, earlierStream := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, _ := openService(t)
-			e := &Encoder{definition: definition{ID: "IN_1"}, service: s}
+			e := &Encoder{ID: "IN_1", service: s}
 			if earlierStream {
 				_, end := s.begin(e, "peer")
 				end(nil)

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -65,7 +64,7 @@ func TestUnmute(t *testing.T) {
 		"another client, not muted": {room: mutedRoom{peer: other}, enabled: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := service{Rooms: rooms.Rooms{Service: &c.room}, options: Options{RemoteUnmute: c.enabled}}
+			s := service{Service: &c.room, options: Options{RemoteUnmute: c.enabled}}
 			response, err := s.muteTrack(t.Context(), "r", &lkpb.MuteRoomTrackRequest{Identity: "ana", TrackSid: livekit.TrackSID("a", "t")})
 			if (err != nil) != (c.refusal != "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 				t.Errorf("%s: %v, want %q", name, err, c.refusal)
@@ -95,7 +94,7 @@ func (u *unpublishingRoom) Moderate(context.Context, room.ID, room.Action) error
 func TestMuteOfATrackThatEndsMeanwhileFailsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peer := room.Peer{ID: "a", Status: room.Connected, Identity: room.Identity{Subject: "ana"}, Tracks: []room.Track{{ID: "t", Type: "audio"}}}
-		s := service{Rooms: rooms.Rooms{Service: &unpublishingRoom{peer: peer}}}
+		s := service{Service: &unpublishingRoom{peer: peer}}
 
 		began := time.Now()
 		_, err := s.muteTrack(t.Context(), "r", &lkpb.MuteRoomTrackRequest{Identity: "ana", TrackSid: livekit.TrackSID("a", "t"), Muted: true})

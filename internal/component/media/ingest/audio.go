@@ -29,7 +29,7 @@ type Audio struct {
 
 // PublishAudio takes the advice for audio that fails.
 func (s *Source) PublishAudio(remedy string) (*Audio, error) {
-	err := s.publish(&s.sound, sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Audio, Codec: "opus"}, ClockRate: sound.Rate})
+	err := s.publish(&s.sound, sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: sound.Rate})
 	return &Audio{source: s, remedy: remedy, transcoder: transcoder{source: s}}, err
 }
 

@@ -69,7 +69,7 @@ func (s *Source) NewVideo(codec Codec, sets [][]byte, sampled func(timestamp uin
 
 // Publish comes before the first Write.
 func (v *Video) Publish() error {
-	return v.source.publish(&v.source.video, sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Video, Codec: "H264"}, ClockRate: videoRate, FMTP: component.FMTP})
+	return v.source.publish(&v.source.video, sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: videoRate, FMTP: component.FMTP})
 }
 
 // Backlog is how far ffmpeg's output is behind the latest frame of Write. ok is false without such output.

@@ -73,7 +73,7 @@ func (l *lab) speakAs(id string, identity sfu.Identity, packets [][]byte, networ
 	if err := l.room.AddEndpoint(s); err != nil {
 		l.Fatal(err)
 	}
-	tracks, err := s.member.Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: id, Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+	tracks, err := s.member.Publish(sfu.TrackConfig{ID: id, Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 	if err != nil {
 		l.Fatal(err)
 	}

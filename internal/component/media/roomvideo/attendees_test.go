@@ -53,7 +53,7 @@ func (s *slotLab) publish(owner string, kind sfu.Kind) *sfu.Track {
 		}
 	}
 	codec := map[sfu.Kind]string{sfu.Audio: "opus", sfu.Video: "VP8"}[kind]
-	tracks, err := s.members[owner].Publish(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: fmt.Sprint(kind, s.now), Kind: kind, Codec: codec}, ClockRate: 48000})
+	tracks, err := s.members[owner].Publish(sfu.TrackConfig{ID: fmt.Sprint(kind, s.now), Kind: kind, Codec: codec, ClockRate: 48000})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestParticipantWithoutAudioLevelsGetsATile(t *testing.T) {
 	s := newSlotLab(t)
 	for _, owner := range []string{"listener", "file", "muted", "encoder"} {
 		s.publish(owner, sfu.Audio) // has sent nothing yet
-		feed, err := s.members[owner].Feed(sfu.TrackConfig{TrackInfo: sfu.TrackInfo{ID: "fed", Kind: sfu.Audio, Codec: "opus"}, ClockRate: 48000})
+		feed, err := s.members[owner].Feed(sfu.TrackConfig{ID: "fed", Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ func TestFramesAreDrawnByTimestamp(t *testing.T) {
 	clock.Store(zero - int64(framePeriod)) // the composer may take its first step before it has a scene
 	out, group := &output{t: t}, run.NewGroup(t.Context(), "test", nil)
 	defer func() { _ = group.StopAndWait(context.Background()) }()
-	d := &director{Options: Options{FFmpeg: "ffmpeg", Emit: out.emit}, seat: component.NewSeat(component.SeatOptions{}), group: group, now: clock.Load}
+	d := &director{FFmpeg: "ffmpeg", Emit: out.emit, seat: component.NewSeat(component.SeatOptions{}), group: group, now: clock.Load}
 	c := d.startComposer()
 	tiles := []*tile{c.newTile(codec{"H264", "h264", h264Size}), c.newTile(codec{"H264", "h264", h264Size})}
 	c.show(scene{tiles: tiles, visible: tiles})

@@ -98,7 +98,7 @@ func (c *camera) start(room *seatlab.Room, id string, frames [][]byte) *camera {
 }
 
 func (c *camera) run(ctx context.Context, s *component.Seat) error {
-	config := sfu.TrackConfig{TrackInfo: sfu.TrackInfo{Kind: sfu.Video, Codec: c.codec}, ClockRate: 90000, KeyFrame: func(int) { c.requested.Store(!c.deaf) }}
+	config := sfu.TrackConfig{Kind: sfu.Video, Codec: c.codec, ClockRate: 90000, KeyFrame: func(int) { c.requested.Store(!c.deaf) }}
 	if c.screen {
 		config.Metadata = map[string]any{"type": "screenshare"}
 	}

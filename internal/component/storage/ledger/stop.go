@@ -33,7 +33,7 @@ func (l *Ledger) Stop() (list []Unjoined) {
 		if e.closed() || e.Meeting == nil && !slices.ContainsFunc(e.Parts, stored) {
 			continue
 		}
-		u := Unjoined{Job: Job{Manifest: e.Manifest, Part: e.finalPart(), Partial: true}}
+		u := Unjoined{Manifest: e.Manifest, Part: e.finalPart(), Partial: true}
 		if m := e.Meeting; m != nil {
 			uploading := func(p Part) bool { return p.Name == u.Part && p.Location == "" && p.Node == l.options.Node }
 			u.Order, u.Latest = m.order, slices.Contains(e.Own, u.Part) || slices.ContainsFunc(e.Parts, uploading)
