@@ -19,13 +19,14 @@ const (
 	kindStored     = 1
 	kindCompressed = 2
 
-	// Texts outside of these sizes are stored. The upper one bounds what a frame can make its receiver allocate.
-	minCompressed = 80
+	// Texts outside of these sizes are stored. For a shorter flush, the levels up to 6 find no matches and forget
+	// their window. The upper size bounds what a frame can make its receiver allocate.
+	minCompressed = 128
 	maxCompressed = 4 << 20
 
 	window = 32 << 10 // of DEFLATE
-	// level is the fastest one that keeps its window across short flushes.
-	level = 2
+	// For the messages of a meeting, level 7 saves 5 % of the bytes, and takes half as much CPU time again.
+	level = 6
 )
 
 var errMalformed = errors.New("malformed frame")
@@ -61,7 +62,7 @@ func (e *Encoder) Encode(text []byte) []byte {
 	return append(binary.AppendUvarint(frame, uint64(len(text))), e.out.Bytes()...)
 }
 
-// Trim frees the compressor, about 800 kB, if it was not used since the last call. The stream
+// Trim frees the compressor, about 1 MB, if it was not used since the last call. The stream
 // continues, because the next compressor refers to no earlier text.
 func (e *Encoder) Trim() {
 	if !e.used {

@@ -51,6 +51,19 @@ func TestFramesReferToEarlierOnes(t *testing.T) {
 	}
 }
 
+func TestShortTextsKeepTheWindow(t *testing.T) {
+	text := records(rand.New(rand.NewPCG(1, 0)), 30)
+	for size := range 2 * minCompressed {
+		var e Encoder
+		first := e.Encode(text)
+		e.Encode(bytes.Repeat([]byte("x"), size))
+
+		if second := e.Encode(text); 2*len(second) > len(first) {
+			t.Fatalf("after a text of %d bytes, one that took %d takes %d", size, len(first), len(second))
+		}
+	}
+}
+
 func TestInflationIsBounded(t *testing.T) {
 	var d Decoder
 	for _, size := range []int{maxCompressed, maxCompressed + 1} {
