@@ -42,7 +42,7 @@ func sendAs(api http.Handler, bearer, method, path, body string) *httptest.Respo
 var (
 	publicRoutes = regexp.MustCompile(`^GET /(livez|readyz|openapi\.json|client\.js|(docs|dashboard|call)(/[\w-]+\.(js|css))?|)$`)
 	signedRoutes = regexp.MustCompile(`^GET /((hls|recording)/\{\w+\}|.*/signed/\{signature\})/\{filename\}$`)
-	guestRoutes  = regexp.MustCompile(`^POST /call/(join|info|stop_waiting)$`)
+	guestRoutes  = regexp.MustCompile(`^POST /call/(join|info|stop_waiting|leave)$`)
 	hostRoutes   = regexp.MustCompile(`^POST /call/`)
 )
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 )
 
@@ -114,7 +116,7 @@ func (a *Admission) enter(ctx context.Context, r joinRequest, join func(token.Cl
 	if peer.Waiting {
 		return admit.ErrWaiting
 	}
-	ticket := admit.Ticket{Issued: r.peer.Issued, Expired: r.expired, Replace: r.replace}
+	ticket := admit.Ticket{Issued: r.peer.Issued, Expired: r.expired, Replace: r.replace, Admitted: !r.expired}
 	err = join(token.Claims{Room: string(r.room), Peer: peer.ID}, ticket)
 	if errors.Is(err, room.ErrNotFound) && r.create != nil && !r.expired && a.checkRevocations(r) == nil {
 		return fmt.Errorf("the room ended during the join, and a retry creates it: %w", room.ErrUnreachable)
@@ -142,13 +144,13 @@ func (a *Admission) AddGuest(ctx context.Context, guest token.Peer) error {
 	return err
 }
 
-// ReturnGuest is AddGuest for a token of any age whose guest is in the waiting room, or has lost its
-// peer in a restricted room. room.ErrPeerNotFound.
+// ReturnGuest is AddGuest for a token of any age whose guest is in the waiting room, or whom the room
+// remembers. room.ErrPeerNotFound.
 func (a *Admission) ReturnGuest(ctx context.Context, guest token.Peer) error {
 	ctx, cancel := context.WithTimeout(ctx, admitLimit)
 	defer cancel()
 	cfg := guestConfig(guest.Peer, *guest.Guest, admit.Find)
-	cfg.Entry.Returning = true
+	cfg.Entry.Returning, cfg.Entry.LinkExpired = true, time.Now().Unix() >= guest.Guest.Until
 	_, err := a.Rooms().AddPeer(ctx, room.ID(guest.Room), cfg)
 	return err
 }
@@ -247,6 +249,7 @@ func readCreate(id room.ID, given any) (*room.Config, error) {
 	}
 	if cfg.RoomID = id; cfg.PeerlessPurgeTimeout == nil {
 		cfg.PeerlessPurgeTimeout = new(emptyRoomSeconds)
+		cfg.Attributes = roomattr.Encode(map[string]string{roomattr.DefaultPeerless: strconv.Itoa(emptyRoomSeconds)})
 	}
 	return &cfg, cfg.CheckLimits()
 }

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -11,8 +11,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/services/hostrec"
 )
 
 // Errors of requests with an invitation; callErrors has their texts.
@@ -79,47 +81,61 @@ func (a *callAPI) refuseLink(c *gin.Context, err error) {
 	}
 }
 
-// caller returns what a request is granted, and its room.
-func (a *callAPI) caller(c *gin.Context) (token.Invitation, room.Room, error) {
-	invited, r, err := a.grantOf(c)
-	if err != nil {
-		return invited, r, err
-	}
-	return invited, r, checkCallFields(c)
+// callGrant is what a request with an invitation may do.
+type callGrant struct {
+	token.Invitation
+	// leftAt is set for a host whose session is of an earlier meeting, in Unix milliseconds. It only downloads
+	// the recordings that began before.
+	leftAt int64
 }
 
-// grantOf is caller without the check of the fields. Expiry and revocation limit only the start of a session:
-// after them, the peer token of a session that still runs grants what the invitation did, with a zero Until.
-func (a *callAPI) grantOf(c *gin.Context) (token.Invitation, room.Room, error) {
+// caller returns what a request is granted, and its room.
+func (a *callAPI) caller(c *gin.Context) (callGrant, room.Room, error) {
+	granted, r, err := a.grantOf(c)
+	if err != nil {
+		return granted, r, err
+	}
+	return granted, r, checkCallFields(c)
+}
+
+// grantOf is caller without the check of the fields. After an invitation has expired or was revoked, a token
+// from /call/join grants what it did, with a zero Until, for as long as its peer may return.
+func (a *callAPI) grantOf(c *gin.Context) (callGrant, room.Room, error) {
+	ctx := c.Request.Context()
 	invited, refusal := a.invitation(c)
 	peer, isGuest := a.guestToken(c)
 	if refusal == nil {
-		r, err := a.invitedRoom(c, invited, peer.Peer)
+		r, err := a.invitedRoom(ctx, invited, peer.Peer)
 		if err != nil || !r.Meeting.Revokes(invited.Edition) {
-			return invited, r, err
+			return callGrant{Invitation: invited}, r, err
 		}
 		refusal = room.ErrTokenRevoked
-	} else if !errors.Is(refusal, token.ErrExpired) {
-		return invited, room.Room{}, refusal
 	}
-	if !isGuest {
-		return invited, room.Room{}, refusal
+	if !isGuest || errors.Is(refusal, token.ErrInvalid) {
+		return callGrant{}, room.Room{}, refusal
 	}
-	invited = token.Invitation{Room: peer.Room, Life: peer.Guest.Life, Chat: peer.Guest.Chat, Host: peer.Guest.Host, Viewer: peer.Guest.Viewer}
-	r, err := a.invitedRoom(c, invited, peer.Peer)
-	present, now := slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.ID == peer.Peer }), time.Now().UnixMicro()
-	meeting := r.Meeting.For(peer.Guest.Host)
-	waits := !peer.Guest.Host && meeting.Knows(peer.Peer, now)
-	hasSession := waits || meeting.HasSession(peer.Peer, now)
-	if err == nil && !present && (!hasSession || meeting.RefusesGuest(peer.Peer, peer.Guest.Edition, now)) {
+
+	guest := peer.Guest
+	granted := callGrant{Room: peer.Room, Life: guest.Life, Since: guest.Since, Chat: guest.Chat, Host: guest.Host, Viewer: guest.Viewer}
+	r, err := a.invitedRoom(ctx, granted.Invitation, peer.Peer)
+	if err != nil || indexOfPeer(r, peer.Peer) >= 0 || r.Meeting.Knows(peer.Peer, time.Now().UnixMicro()) {
+		return granted, r, err
+	}
+
+	r, err = a.invitedRoom(room.WithAway(ctx, peer.Peer), granted.Invitation)
+	switch {
+	case err != nil:
+	case len(r.Away) == 0:
 		err = refusal
+	case r.Away[0].Ended:
+		granted.leftAt = r.Away[0].LeftAt
 	}
-	return invited, r, err
+	return granted, r, err
 }
 
 // invitedRoom is the room of an invitation, with its attending and the named peers. A later room with its id is ErrNotFound.
-func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation, peers ...string) (room.Room, error) {
-	ctx, id := c.Request.Context(), room.ID(invited.Room)
+func (a *callAPI) invitedRoom(ctx context.Context, invited token.Invitation, peers ...string) (room.Room, error) {
+	id := room.ID(invited.Room)
 	r, err := a.Rooms.Get(room.WithAttendingPeers(ctx, peers...), id)
 	if err != nil || invited.Life == 0 {
 		return r, err
@@ -136,16 +152,26 @@ func (a *callAPI) invitedRoom(c *gin.Context, invited token.Invitation, peers ..
 	return r, err
 }
 
-// hostedRoom is the room of a host's request. Otherwise it responds.
-func (a *callAPI) hostedRoom(c *gin.Context) (room.Room, bool) {
-	invited, r, err := a.caller(c)
-	if err == nil && !invited.Host {
+// hostOf is caller for a host of any meeting. Otherwise it responds.
+func (a *callAPI) hostOf(c *gin.Context) (callGrant, room.Room, bool) {
+	granted, r, err := a.caller(c)
+	if err == nil && !granted.Host {
 		err = errNotHost
 	}
 	if err != nil {
 		a.refuseLink(c, err)
 	}
-	return r, err == nil
+	return granted, r, err == nil
+}
+
+// hostedRoom is the room of a request by a host of its present meeting. Otherwise it responds.
+func (a *callAPI) hostedRoom(c *gin.Context) (room.Room, bool) {
+	granted, r, ok := a.hostOf(c)
+	if ok && granted.leftAt != 0 {
+		a.joinFailed(c, room.ErrTokenRevoked)
+		return r, false
+	}
+	return r, ok
 }
 
 // asHost is the handler of an action that needs a host's invitation. The room is always that of
@@ -175,15 +201,31 @@ func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	}
 }
 
-// endMeeting keeps the room, and so its invitations.
-// A peer with a stream key stays, because its removal would revoke the key. So does one that the
-// backend has added, if it is not connected.
+// endMeeting keeps the room, and so its invitations. The components go first, so that none gets the next
+// meeting, and a host can repeat a request that has failed halfway.
 func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
-	err := a.Rooms.Moderate(c.Request.Context(), r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
-	if errors.Is(err, admit.ErrNoHostTools) { // the meeting continues, and so must its recording
-		return err
+	ctx := c.Request.Context()
+	for _, listener := range r.Components {
+		var err error
+		switch {
+		case hostrec.Lists(r, listener.ID):
+			err = a.stopHostRecording(ctx, r, listener.ID)
+		case isLiveListener(listener):
+			err = a.Rooms.DeleteComponent(ctx, r.ID, listener.ID)
+		}
+		if err != nil && !errors.Is(err, room.ErrComponentNotFound) {
+			return err
+		}
 	}
-	return cmp.Or(err, a.stopRecording(c, r))
+	return a.Rooms.Moderate(ctx, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
+}
+
+// isLiveListener reports whether a component passes the meeting on to viewers or to a phone. Other segments are a recording.
+func isLiveListener(c room.Component) bool {
+	if room.WritesSegments(c) {
+		return c.Properties[component.LiveProperty] == true
+	}
+	return c.Type == room.ComponentHLS || c.Type == room.ComponentRTMP || c.Type == room.ComponentSIP
 }
 
 func recordingsOf(r room.Room) []room.Component {
@@ -229,4 +271,19 @@ func (a *callAPI) showMeetingToHost(c *gin.Context) {
 		}
 	}
 	writeJSON(c.Writer, http.StatusOK, data{meeting})
+}
+
+// showAwayToHost is POST /call/away. Unlike the rest of the meeting, the page needs it only while its panel is open.
+func (a *callAPI) showAwayToHost(c *gin.Context) {
+	r, ok := a.hostedRoom(c)
+	if !ok {
+		return
+	}
+
+	r, err := a.Rooms.Get(room.WithAway(room.WithAttendingPeers(c.Request.Context()), ""), r.ID)
+	if err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+	writeJSON(c.Writer, http.StatusOK, data{awayToJSON(r)})
 }

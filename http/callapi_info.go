@@ -58,9 +58,9 @@ func (a *callAPI) callInfo(c *gin.Context) {
 	}
 	if invited.Host && !info.Expired {
 		invited.Host = false
-		info.GuestInvitation = a.Tokens.Invite(invited)
+		info.GuestInvitation = a.Tokens.Invite(invited.Invitation)
 		invited.Viewer = true
-		info.ViewerInvitation = a.Tokens.Invite(invited)
+		info.ViewerInvitation = a.Tokens.Invite(invited.Invitation)
 	}
 	writeJSON(c.Writer, http.StatusOK, data{info})
 }

@@ -52,7 +52,10 @@ func (a *callAPI) joinCall(c *gin.Context) {
 	}
 
 	name, _ := paramsOf(c.Request).body["name"].(string)
-	guest := token.Guest{Life: invited.Life, Edition: invited.Edition, Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name))}
+	guest := token.Guest{
+		Life: invited.Life, Edition: invited.Edition, Since: invited.Since, Until: invited.Until.Unix(),
+		Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name)),
+	}
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
 	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Rooms, room.ID(invited.Room), cfg)
 	if err != nil {
@@ -72,7 +75,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 // A guest that is in the call stays there.
 func (a *callAPI) stopWaiting(c *gin.Context) {
 	if text, isJoinToken := a.joinToken(c); isJoinToken {
-		a.withdrawIdentity(c, text)
+		a.actAsIdentity(c, text, admit.Withdraw)
 		return
 	}
 
@@ -98,14 +101,41 @@ func (a *callAPI) stopWaiting(c *gin.Context) {
 	noContent(c)
 }
 
-// withdrawIdentity is stopWaiting for a join token, which must stay usable.
-func (a *callAPI) withdrawIdentity(c *gin.Context, text string) {
-	request, ok := a.readJoinToken(c, text)
-	if !ok {
+// leave is POST /call/leave. A participant gives up its pass, which a closed connection alone keeps.
+func (a *callAPI) leave(c *gin.Context) {
+	if text, isJoinToken := a.joinToken(c); isJoinToken {
+		a.actAsIdentity(c, text, admit.Leave)
 		return
 	}
 
-	command := admit.Command{Tool: admit.Withdraw, Target: request.peer.Identity.Subject}
+	peer, isGuest := a.guestToken(c)
+	err := checkCallFields(c)
+	if !isGuest {
+		err = token.ErrInvalid
+	}
+	if err == nil {
+		err = a.Rooms.Moderate(c.Request.Context(), room.ID(peer.Room), room.HostAction{Command: admit.Command{Tool: admit.Leave, Target: peer.Peer}})
+	}
+	if err != nil {
+		a.refuseLink(c, err)
+		return
+	}
+	noContent(c)
+}
+
+// actAsIdentity carries out a participant's own tool for a join token, which stays usable.
+func (a *callAPI) actAsIdentity(c *gin.Context, text string, tool admit.Tool) {
+	request, err := a.Admission.read(text)
+	if err != nil && !request.expired { // it may have expired during the call
+		a.refuseLink(c, err)
+		return
+	}
+	if err = checkCallFields(c); err != nil {
+		a.joinFailed(c, err)
+		return
+	}
+
+	command := admit.Command{Tool: tool, Target: request.peer.Identity.Subject}
 	if err := a.Admission.Rooms().Moderate(c.Request.Context(), request.room, room.HostAction{Command: command}); err != nil {
 		a.joinFailed(c, err)
 		return

@@ -118,7 +118,34 @@ func promotion(peer string, given any) ([]room.Action, error) {
 	return actionsOf(admit.Command{Tool: admit.Promote, Target: peer}), nil
 }
 
-// meetingJSON is the response to GET /room/:room_id/meeting.
+// awayJSON is someone who is not connected, and may return.
+type awayJSON struct {
+	visitorJSON
+	Host   bool       `json:"host,omitempty"`
+	LeftAt *time.Time `json:"leftAt"` // null: it has not connected
+	Pass   string     `json:"pass"`
+}
+
+func awayToJSON(r room.Room) []awayJSON {
+	list := make([]awayJSON, len(r.Away))
+	for i, a := range r.Away {
+		j := awayJSON{ID: a.ID, Identity: a.Identity, Name: a.Name, Host: a.Host, Pass: string(a.Standing)}
+		if a.LeftAt != 0 {
+			j.LeftAt = new(time.UnixMilli(a.LeftAt).UTC())
+		}
+
+		switch {
+		case a.Exempt || a.Host:
+			j.Pass = "exempt"
+		case a.Moved:
+			j.Pass = "moved"
+		}
+		list[i] = j
+	}
+	return list
+}
+
+// meetingJSON is what the backend and the hosts see of a meeting.
 type meetingJSON struct {
 	JoinMuted      bool          `json:"joinMuted"`
 	JoinMutedAbove int           `json:"joinMutedAbove"`

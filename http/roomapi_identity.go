@@ -37,6 +37,16 @@ func (a *roomAPI) changePeer(c *gin.Context) {
 		return
 	}
 	actions = append(actions, promote...)
+
+	if given := peerField(p, "exempt"); given != nil {
+		var cfg room.PeerConfig
+		if err := cfg.ReadExempt(given); err != nil {
+			refuseIdentity(c, err)
+			return
+		}
+		actions = append(actions, room.SetExempt{Peer: c.Param("id"), Exempt: cfg.Entry.Exempt})
+	}
+
 	if len(actions) == 0 || peerField(p, "permissions") != nil {
 		permissions, err := permissionsAction(c, p)
 		if err != nil {

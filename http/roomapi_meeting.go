@@ -57,12 +57,18 @@ func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 	return false
 }
 
+// backendMeetingJSON is the response to GET /room/:room_id/meeting.
+type backendMeetingJSON struct {
+	Away []awayJSON `json:"away"`
+	meetingJSON
+}
+
 func (a *roomAPI) showMeeting(c *gin.Context) {
 	id := room.ID(c.Param("room_id"))
-	r, err := a.Rooms.Get(room.WithAttendingPeers(c.Request.Context()), id)
+	r, err := a.Rooms.Get(room.WithAway(room.WithAttendingPeers(c.Request.Context()), ""), id)
 	if err != nil {
 		a.errors.roomFailed(c, id, err)
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{meetingToJSON(r)})
+	writeJSON(c.Writer, http.StatusOK, data{backendMeetingJSON{awayToJSON(r), meetingToJSON(r)}})
 }

@@ -40,7 +40,7 @@ func TestStreamKeyOfARoomNamedV1IsNotForLiveKit(t *testing.T) {
 		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
 		o.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	})
-	key := s.tokens.StreamKey(token.Claims{Room: "v1", Peer: "p"})
+	key := s.tokens.StreamKey(token.Claims{Room: "v1", Peer: "p"}, true)
 
 	w := fetch(api, "/whip/v1", "Authorization", "Bearer "+key)
 	if w.Code != http.StatusNoContent {

@@ -27,7 +27,7 @@ func TestOfferWithAKeyForTheOtherDirectionIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		key := s.tokens.StreamKey(token.Claims{Room: string(id), Peer: peer.ID})
+		key := s.tokens.StreamKey(token.Claims{Room: string(id), Peer: peer.ID}, true)
 
 		w := send(api, "Bearer "+key, c.path, "application/sdp", strings.NewReader("v=0"))
 		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), c.want) {

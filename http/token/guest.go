@@ -6,8 +6,8 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// guestKey has {Life, Flags, Name}, and an Edition that is not 0, in the payload of a guest's token. The rest
-// is an ordinary peer token.
+// guestKey has {Life, Flags, Name, Edition, Since, Until} in the payload of a guest's token, which may lack all
+// after Flags. The rest is an ordinary peer token.
 const guestKey = etf.Atom("guest")
 
 // viewerGuestKey replaces peer_id for a viewer. Clients keep tokens of this form.
@@ -22,6 +22,8 @@ type Guest struct {
 	Name    string // for the waiting room
 	Issued  time.Time
 	Edition int64 // as in Invitation
+	Since   int64 // likewise
+	Until   int64 // when its invitation expires, in Unix seconds
 }
 
 // SignGuest is Sign for the guest of an invitation.
@@ -31,10 +33,7 @@ func (s *Signer) SignGuest(c Claims, g Guest) string {
 	if g.Viewer {
 		key = viewerGuestKey
 	}
-	fields := etf.Tuple{g.Life, flags, []byte(g.Name)}
-	if g.Edition != 0 {
-		fields = append(fields, g.Edition)
-	}
+	fields := etf.Tuple{g.Life, flags, []byte(g.Name), g.Edition, g.Since, g.Until}
 	return s.current().sign(encodeAs(key, c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: fields}))
 }
 
@@ -43,15 +42,21 @@ func readGuest(claims etf.Map, signedAt int64) *Guest {
 	if len(fields) < 2 {
 		return nil
 	}
-	life, _ := fields[0].(int64)
-	flags, _ := fields[1].(int64)
+
+	number := func(i int) (n int64) {
+		if i < len(fields) {
+			n, _ = fields[i].(int64)
+		}
+		return n
+	}
 	var name []byte
 	if len(fields) > 2 {
 		name, _ = fields[2].([]byte)
 	}
-	var edition int64
-	if len(fields) > 3 {
-		edition, _ = fields[3].(int64)
+
+	flags := number(1)
+	return &Guest{
+		Life: number(0), Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name),
+		Edition: number(3), Since: number(4), Until: number(5), Issued: time.UnixMilli(signedAt),
 	}
-	return &Guest{Life: life, Edition: edition, Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name), Issued: time.UnixMilli(signedAt)}
 }

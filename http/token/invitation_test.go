@@ -121,3 +121,20 @@ func TestGuestCannotBecomeHost(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
+
+func TestOnlyAHostsInvitationHasTheLastEnd(t *testing.T) {
+	s := signer(t, goldenSecret)
+	for _, host := range []bool{true, false} {
+		for _, edition := range []int64{0, 5} {
+			want := Invitation{Room: "r", Life: 3, Until: time.Unix(goldenAt.Unix()+60, 0), Chat: true, Host: host, Edition: edition, Since: 7}
+			got, err := s.ReadInvitation(s.Invite(want), goldenAt)
+
+			if !host {
+				want.Since = 0
+			}
+			if got != want || err != nil {
+				t.Errorf("%+v reads as %+v: %v", want, got, err)
+			}
+		}
+	}
+}

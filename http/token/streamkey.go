@@ -11,15 +11,31 @@ import (
 // each in base64 and after a dot. It has no expiry: deleting the peer revokes it.
 const streamKeyPrefix = "fjsk"
 
+// publishOnly stands before the signature of a key that cannot play. That signature has a key of its own, so
+// that no node takes it for one that can.
+const publishOnly = ".p"
+
 func (s *Signer) streamKeySignature(signed string) []byte {
+	if strings.HasSuffix(signed, publishOnly) { // no id is one character in base64
+		return mac(mac(s.key, "fjord stream key that only publishes"), signed)
+	}
 	return mac(mac(s.key, "fjord stream key"), signed)
 }
 
-// StreamKey signs one. It is valid for WHIP, WHEP and RTMP only.
-func (s *Signer) StreamKey(c Claims) string {
+// StreamKey signs one. It is valid for WHIP and RTMP, and with plays for WHEP.
+func (s *Signer) StreamKey(c Claims, plays bool) string {
 	encode := base64.RawURLEncoding.EncodeToString
 	signed := streamKeyPrefix + "." + encode([]byte(c.Room)) + "." + encode([]byte(c.Peer))
+	if !plays {
+		signed += publishOnly
+	}
 	return signed + "." + encode(s.current().streamKeySignature(signed))
+}
+
+// OnlyPublishes reports whether a text that VerifyForOffer has accepted cannot play.
+func OnlyPublishes(text string) bool {
+	signed, _, _ := strings.CutLast(text, ".")
+	return strings.HasPrefix(text, streamKeyPrefix+".") && strings.HasSuffix(signed, publishOnly)
 }
 
 // VerifyForOffer is Verify that also takes a stream key.

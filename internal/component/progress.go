@@ -15,6 +15,9 @@ const KeepExistingOption = "keepExisting"
 // SegmentsProperty is true for a component hls that is an egress. It is not the stream that the room's routes serve.
 const SegmentsProperty = "segments"
 
+// LiveProperty is true for such an egress that the backend has started with a live playlist.
+const LiveProperty = "live"
+
 // HeadersField is the field of a recording's credentials in which an egress passes store.Headers.
 const HeadersField = "egressHeaders"
 

@@ -32,3 +32,17 @@ func PeerNamed(ctx context.Context) (name string, only bool) {
 	view, only := ctx.Value(peerViewKey{}).(peerName)
 	return string(view), only
 }
+
+type awayKey struct{}
+
+// WithAway has a Service.Get fill Room.Away with all who may return, or only with the one that has a name as its id
+// or identity. Such a Get waits for the room.
+func WithAway(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, awayKey{}, name)
+}
+
+// AwayNamed returns the argument of WithAway, and whether ctx comes from it.
+func AwayNamed(ctx context.Context) (name string, wanted bool) {
+	name, wanted = ctx.Value(awayKey{}).(string)
+	return name, wanted
+}

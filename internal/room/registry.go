@@ -25,6 +25,7 @@ var actions = struct {
 var _ = []ActionKind{
 	Register[SetPermissions]("set_permissions", nil),
 	Register[SetGrants]("set_grants", nil),
+	Register[SetExempt]("set_exempt", nil),
 	Register[MuteTrack]("mute_track", nil),
 	Register[SendPacket]("send_packet", nil),
 	Register("set_identity", checkSetIdentity),

@@ -2,6 +2,7 @@ package roomactor
 
 import (
 	"log/slog"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/room"
@@ -126,6 +127,8 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 		a.err = r.callComponent(m)
 	case restoreMembers:
 		a.err = r.restore(self, m)
+	case listAway:
+		a.value = r.record.Away(m.name, time.Now())
 	case findPeer:
 		a.value, a.err = r.findPeer(self, m)
 	default:

@@ -48,6 +48,9 @@ func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 	for _, peer := range gone {
 		r.dismiss(self, peer)
 	}
+	for event := range events(e.Effects) {
+		r.closeIfEnded(self, event)
+	}
 	return err
 }
 

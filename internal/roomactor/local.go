@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -247,7 +248,10 @@ func (l *Local) start(n newcomer) error {
 	return nil
 }
 
-// Get returns the room's latest snapshot; it never waits for the room.
+// listAway is the request of room.WithAway.
+type listAway struct{ name string }
+
+// Get returns the room's latest snapshot; it waits for the room only with room.WithAway.
 // ErrNotFound, ErrSuspended. The snapshot must not be changed.
 func (l *Local) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	l.waiters.Add(ctx, id)
@@ -256,13 +260,15 @@ func (l *Local) Get(ctx context.Context, id room.ID) (room.Room, error) {
 		return room.Room{}, fmt.Errorf("room %s: %w", id, err)
 	}
 
-	if name, only := room.PeerNamed(ctx); only {
-		return e.withSpeech(r.named(name)), nil
+	found := e.withSpeech(r.view(ctx))
+	if name, wanted := room.AwayNamed(ctx); wanted {
+		away, err := l.ask(ctx, id, listAway{name})
+		if err != nil {
+			return room.Room{}, fmt.Errorf("room %s: %w", id, err)
+		}
+		found.Away, _ = away.([]admit.Absentee)
 	}
-	if also, only := room.AttendingPeers(ctx); only {
-		return e.withSpeech(r.attending(also)), nil
-	}
-	return e.withSpeech(r.room()), nil
+	return found, nil
 }
 
 // Snapshot is Get without Track.Speaking, and zero for a missing room. LocalOptions.Events may call it,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/actor"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
@@ -30,8 +31,13 @@ func (r *roomActor) findPeer(self *actor.Self, request findPeer) (*member, error
 	if err := p.MayJoin(request.agent, request.ticket, time.Now()); err != nil {
 		return nil, err
 	}
+	if err := r.edit(self, func(e *roomrecord.Edit) error { return e.Enter(p.ID, request.ticket) }); err != nil {
+		return nil, err
+	}
+
 	m := r.members.byID[p.ID]
 	if m == nil {
+		p = r.record.Entry(p.ID).Peer // it may have joined muted
 		m = newMember(r.entry, &p)
 		m.rules, m.clientName = rulesOf(&p, r.record.Attributes()), r.members.clientNames[p.ID]
 		if err := r.startPeer(self, m); err != nil {

@@ -96,15 +96,27 @@ func (r *roomActor) dismiss(self *actor.Self, peer departed) {
 	}
 }
 
+// closeIfEnded closes the connection of a peer that outlasts its meeting.
+func (r *roomActor) closeIfEnded(self *actor.Self, event room.Event) {
+	ended, ok := event.(room.PeerDisconnected)
+	if m := r.members.byID[ended.Peer]; ok && ended.Reason == room.Removed && m != nil {
+		r.members.deactivate(m)
+		m.stop(self, room.Removed, closeNormal, removalText(admit.MeetingEnded))
+	}
+}
+
 func (r *roomActor) peerJoined(self *actor.Self, m joined) {
 	if !r.members.has(m.member) {
 		m.request.Reply(reply{err: room.ErrPeerNotFound}, nil)
 		return
 	}
 	e, id := r.begin(), m.member.id
-	e.SetSession(id, admit.TicketOf(m.session.sink).Session)
+	ticket := admit.TicketOf(m.session.sink)
+	e.SetSession(id, ticket.Session)
 	if was := r.record.Entry(id).Presence; !was.Connected { // else it has changed sockets
-		e.TakeReport(id, was.Next(e.Stamp(), roomrecord.Local, m.session.client.Signaling(), e.Now))
+		next := was.Next(e.Stamp(), roomrecord.Local, m.session.client.Signaling(), e.Now)
+		next.Hosted = ticket.Publishes && next.Signaling != room.SignalingHTTP // an RTMP encoder
+		e.TakeReport(id, next)
 	}
 	_ = r.carryOut(self, e) // it adds no peer
 	if !m.taken.CompareAndSwap(false, true) {

@@ -1,6 +1,7 @@
 package roomactor
 
 import (
+	"context"
 	"slices"
 	"sync"
 
@@ -15,6 +16,17 @@ type snapshot struct {
 	copies *peerCopies
 	// attendingCopies serve all reads of this snapshot that name no further peer.
 	attendingCopies peerCopies
+}
+
+// view has the peers that a context asks for.
+func (s *snapshot) view(ctx context.Context) room.Room {
+	if name, only := room.PeerNamed(ctx); only {
+		return s.named(name)
+	}
+	if also, only := room.AttendingPeers(ctx); only {
+		return s.attending(also)
+	}
+	return s.room()
 }
 
 // room must not be changed by the caller.

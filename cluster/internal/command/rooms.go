@@ -10,6 +10,7 @@ import (
 // The arguments of the commands that are not actions.
 type (
 	removal      struct{ Peer, Reason string }
+	absentee     struct{ Name string }
 	target       struct{ Component string }
 	dialing      struct{ Component, PhoneNumber string }
 	tones        struct{ Component, Digits string }
@@ -22,6 +23,9 @@ type (
 var (
 	getRoom = define("get", func(ctx context.Context, rooms room.Operations, id room.ID, _ none) (room.Room, error) {
 		return rooms.Get(ctx, id)
+	})
+	getAway = define("get_away", func(ctx context.Context, rooms room.Operations, id room.ID, a absentee) (room.Room, error) {
+		return rooms.Get(room.WithAway(ctx, a.Name), id)
 	})
 	getLife = define("life", func(ctx context.Context, rooms room.Operations, id room.ID, _ none) (int64, error) {
 		return rooms.Life(ctx, id)
@@ -70,6 +74,9 @@ var (
 
 // Get implements room.Operations.
 func (c Client) Get(ctx context.Context, id room.ID) (room.Room, error) {
+	if name, wanted := room.AwayNamed(ctx); wanted {
+		return getAway(ctx, c, id, absentee{name})
+	}
 	return getRoom(ctx, c, id, none{})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // Get reads a room. room.ErrNotFound.
@@ -33,6 +34,15 @@ func (r *Replica) GetNamed(id room.ID, name string) (room.Room, error) {
 		return room.Room{}, err
 	}
 	return s.NamedSnapshot(name), nil
+}
+
+// Away is that of roomrecord.Record, and empty for a room that does not exist.
+func (r *Replica) Away(id room.ID, name string) []admit.Absentee {
+	s, err := r.find(id)
+	if err != nil {
+		return nil
+	}
+	return s.Away(name, r.world.Now())
 }
 
 // Owned lists the rooms that this node owns.

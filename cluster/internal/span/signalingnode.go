@@ -50,7 +50,11 @@ func (s *signalingNode) Join(ctx context.Context, id room.ID, peer string, sink 
 			if j.record, err = s.startup.awaitPeer(ctx, id, peer); err != nil {
 				return nil, err
 			}
-			if err = j.record.MayJoin(j.client.Agent, j.ticket, time.Now()); err != nil {
+			err = j.record.MayJoin(j.client.Agent, j.ticket, time.Now())
+			if err == nil {
+				err = locked(s.shared, func() error { return s.replica.Enter(id, peer, j.ticket) })
+			}
+			if err != nil {
 				return nil, fmt.Errorf("room %s: %w", id, err)
 			}
 			j.step = hasRecord

@@ -76,7 +76,10 @@ type response struct {
 	Answers bool   `json:",omitzero"`
 }
 
-var refusals = []error{room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType, admit.ErrNoSession}
+var refusals = []error{
+	room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType, room.ErrTokenRevoked,
+	admit.ErrNoSession, admit.ErrLocked, admit.ErrWaiting, admit.ErrDenied, admit.ErrWaitingRoomFull,
+}
 
 // Options connect a Service to its node.
 type Options struct {

@@ -17,7 +17,7 @@ type Admitter interface {
 	Enter(ctx context.Context, text string, join func(token.Claims, admit.Ticket) error) error
 	// AddGuest adds the peer of a guest's token if the room lacks it.
 	AddGuest(ctx context.Context, guest token.Peer) error
-	// ReturnGuest adds it for an older token, if a lock or a waiting room knows the guest.
+	// ReturnGuest adds it for an older token, if the room remembers the guest.
 	ReturnGuest(ctx context.Context, guest token.Peer) error
 	// Removed reports whether the backend or a host has removed a peer.
 	Removed(peer string) bool

@@ -68,6 +68,10 @@ func (k Kind) checkEgress(o component.Options) (map[string]any, error) {
 		// Fishjam's SDKs refuse a component of this type without these.
 		"playable": false, "lowLatency": false, "persistent": false, "targetWindowDuration": nil, "s3": nil,
 	}
+	if l := layoutOf(o); l.Live != "" && !l.KeepExisting {
+		properties[component.LiveProperty] = true
+	}
+
 	warning, err := k.Uploads.CheckBucket(o, "s3", "")
 	if warning != "" {
 		properties["problem"] = warning

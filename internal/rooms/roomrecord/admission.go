@@ -1,8 +1,6 @@
 package roomrecord
 
 import (
-	"cmp"
-	"log/slog"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
@@ -33,27 +31,6 @@ func (s *Record) places(cfg room.PeerConfig, now time.Time) (places admit.Places
 	return places
 }
 
-// endLapsedAdmission removes the peer of a join token's identity if it has left, so that the lock and the
-// waiting room decide about its return. No timer does that, unless the room has a PeerDisconnectedTimeout.
-// A peer for which the backend has a token or a stream key stays, because they would end with it.
-func (e *Edit) endLapsedAdmission(cfg room.PeerConfig) {
-	needsConsent := cfg.Step == admit.Connect && e.meeting.State.Restricted() && !cfg.Arrival("").Exempt
-	if !needsConsent {
-		return
-	}
-
-	p, _ := e.withSubject(cfg.Identity.Subject)
-	if p == nil || p.Invited || p.named() || p.wasInCall() {
-		return
-	}
-
-	leftAt := time.UnixMilli(cmp.Or(p.DisconnectedAt, p.Added.Time/1000))
-	if e.Now.Sub(leftAt) >= room.InvitedTimeout*time.Second {
-		e.log(slog.LevelInfo, p.ID, "Removing peer because it has left and must be admitted again")
-		e.evict(p.Peer)
-	}
-}
-
 func (p *PeerState) hold(cfg room.PeerConfig, now time.Time) {
 	if cfg.Step == admit.Connect && !p.Connected() {
 		p.heldUntil = now.Add(admit.Hold)
@@ -67,7 +44,7 @@ func (p *Peer) mergeSession(o Peer) bool {
 	return p.Session.merge(o.Session) || later
 }
 
-// MayJoin returns why a client cannot connect as this peer. room.ErrPeerType, admit.ErrWaiting,
+// MayJoin returns why a client cannot connect as this peer, whatever its pass. room.ErrPeerType, admit.ErrWaiting,
 // admit.ErrNoSession.
 func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
 	if agent != (p.Identity.Value.Agent || p.Options != nil && p.Options.SampleRate != 0) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ type modelGuest struct {
 	peer      string
 	issued    time.Time // its token
 	connected bool
+	revoked   bool
 	// It may enter a restricted meeting until mayUntil, and must be let in until mustUntil.
 	mayUntil, mustUntil time.Time
 }
@@ -69,13 +71,9 @@ func (a *appointments) step(g *modelGuest) {
 	case 0, 1, 2, 3:
 		a.openLink(g)
 	case 4:
-		a.disconnect(g, room.Left, room.InvitedTimeout*time.Second, room.InvitedTimeout*time.Second)
+		a.disconnect(g, room.Left)
 	case 5:
-		may := admit.Grace + admit.VisitorMemory
-		if g.subject != "" && a.Config().PeerDisconnectedTimeout == nil { // its peer stays
-			may = 365 * 24 * time.Hour
-		}
-		a.disconnect(g, room.NodeLost, admit.Grace, may)
+		a.disconnect(g, room.NodeLost)
 	case 6, 7:
 		if g.id != "" && a.meeting.State.Knows(g.id, a.now.UnixMicro()) && a.command(admit.Command{Tool: admit.Admit, Target: g.id}) {
 			g.mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
@@ -89,6 +87,11 @@ func (a *appointments) step(g *modelGuest) {
 		}
 	case 10:
 		a.command(admit.Command{Tool: admit.Revoke, Edition: a.meeting.State.NextEdition(a.now.UnixMicro())})
+		for i, g := range a.guests {
+			if g.subject == "" {
+				a.guests[i].mustUntil, a.guests[i].revoked = time.Time{}, true
+			}
+		}
 	default:
 		for range []int{1, 4, 7, 25, 800}[a.random.IntN(5)] {
 			a.pass(5 * time.Second)
@@ -99,7 +102,7 @@ func (a *appointments) step(g *modelGuest) {
 func (a *appointments) configure() {
 	name, value := []string{admit.Locked, admit.WaitingRoom}[a.random.IntN(2)], a.random.IntN(2)
 	for i, g := range a.guests {
-		waits := a.meeting.State.Knows(g.id, a.now.UnixMicro()) && !a.hasSession(g.id)
+		waits := slices.Contains(a.meeting.State.Waiting(a.now.UnixMicro()), g.id)
 		if name == admit.WaitingRoom && value == 0 && waits { // that admits all who wait
 			a.guests[i].mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
 		}
@@ -109,7 +112,7 @@ func (a *appointments) configure() {
 	a.command(admit.Command{Tool: admit.Configure, Settings: map[string]int{name: value}})
 }
 
-func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect, must, may time.Duration) {
+func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect) {
 	if !g.connected {
 		return
 	}
@@ -118,7 +121,10 @@ func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect, must, m
 	presence := a.Entry(g.peer).Presence.Lost()
 	presence.Reason = reason
 	a.edit().TakeReport(g.peer, presence)
-	g.connected, g.mustUntil, g.mayUntil = false, a.now.Add(must), a.now.Add(may+time.Second)
+	g.connected, g.mustUntil, g.mayUntil = false, a.now.Add(admit.ReturnTime), a.now.Add(admit.ReturnTime+time.Second) // no host is connected
+	if g.revoked {
+		g.mustUntil, g.mayUntil = a.now.Add(admit.Grace), a.now.Add(admit.Grace+time.Second)
+	}
 }
 
 // openLink tries the guest's earlier token first, as the call page does.
@@ -182,52 +188,6 @@ func (d *desk) lock(t *testing.T) {
 	}
 }
 
-// A client returns 30 s after the end of its connection as the peer "first".
-func TestWhoPassesALockAfterLeaving(t *testing.T) {
-	const refused = ""
-	for name, c := range map[string]struct {
-		unlocked, exempt, liveKit, byBackend, lost, ticks bool
-		want                                              string
-	}{
-		"a join token":                    {want: refused},
-		"after its timeout":               {ticks: true, want: refused},
-		"without a lock":                  {unlocked: true, want: "first"},
-		"an exempt one":                   {exempt: true, want: "first"},
-		"after a lost connection":         {lost: true, want: "first"},
-		"LiveKit's":                       {liveKit: true, want: "first"},
-		"LiveKit's after its timeout":     {liveKit: true, ticks: true, want: "second"},
-		"the backend's":                   {byBackend: true, want: "first"},
-		"the backend's after its timeout": {byBackend: true, ticks: true, want: "second"},
-	} {
-		d := newDesk(room.Config{PeerDisconnectedTimeout: new(room.InvitedTimeout)})
-		cfg := joinToken("ana", d.now)
-		cfg.Entry.Exempt, cfg.Invited = c.exempt, c.liveKit
-		first := cfg
-		if c.byBackend {
-			first = room.PeerConfig{Identity: cfg.Identity}
-		}
-
-		d.connect(t, "first", first)
-		if !c.unlocked {
-			d.lock(t)
-		}
-		end := room.PeerDisconnected{Reason: room.Left}
-		if c.lost {
-			end.Reason = room.NodeLost
-		}
-		d.report("first", end)
-		d.now = d.now.Add(room.InvitedTimeout * time.Second)
-		if c.ticks {
-			d.edit().Tick()
-		}
-
-		peer, err := d.edit().AddPeer("second", cfg)
-		if peer.ID != c.want || errors.Is(err, admit.ErrLocked) != (c.want == refused) {
-			t.Errorf("%s: peer %q, want %q: %v", name, peer.ID, c.want, err)
-		}
-	}
-}
-
 func TestGuestThatNeverConnectsHasNoAdmission(t *testing.T) {
 	d := newDesk(room.Config{})
 	if _, err := d.edit().AddPeer("guest", invited("guest", false)); err != nil {
@@ -269,7 +229,7 @@ func TestSampleOfTheLastEnd(t *testing.T) {
 	}
 
 	const now = 1000000100000000
-	if s := m.State; err != nil || s.HasSession("earlier", now) || !s.HasSession("later", now) || !s.For(true).HasSession("earlier", now) {
+	if s := m.State; err != nil || s.Knows("earlier", now) || !s.Knows("later", now) || len(s.Visitors) != 2 {
 		t.Errorf("it reads as %+v: %v", s, err)
 	}
 }

@@ -201,7 +201,7 @@ func (p *Peer) mutes() []string {
 	}
 	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
 		return name == hiddenMark || name == evictedMark || name == mergedMark ||
-			name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost
+			name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost || name == admit.MarkRevoked
 	})
 }
 

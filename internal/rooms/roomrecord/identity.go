@@ -75,7 +75,7 @@ func (s *Record) withSubject(subject string) (found *PeerState, revoked int64) {
 }
 
 // readmit takes an AddPeer for an identity or a guest that the room knows. It reports false for a new one.
-func (e *Edit) readmit(cfg room.PeerConfig, d grant.Decisions) (_ room.Peer, known bool, _ error) {
+func (e *Edit) readmit(cfg room.PeerConfig, a admit.Arrival, d grant.Decisions) (_ room.Peer, known bool, _ error) {
 	found, revoked := e.withSubject(cfg.Identity.Subject)
 	guest := e.peers[cfg.GuestID]
 	if cfg.IssuedUntil(revoked) || found == nil && e.refusesNewPeer(cfg, d) || guest != nil && guest.Removed.Value != nil {
@@ -105,6 +105,11 @@ func (e *Edit) readmit(cfg room.PeerConfig, d grant.Decisions) (_ room.Peer, kno
 	if cfg.Conflicts(p.Config()) {
 		return room.Peer{}, true, room.ErrIdentityTaken
 	}
+	if err := e.reenter(found, cfg, a); err != nil {
+		return room.Peer{}, true, err
+	}
+
+	p = found.Peer
 	found.hold(cfg, e.Now)
 	if guest != nil || cfg.Step == admit.Find || cfg.AwaitsJoin(p.Snapshot()) {
 		return p.Snapshot(), true, nil
@@ -113,6 +118,19 @@ func (e *Edit) readmit(cfg room.PeerConfig, d grant.Decisions) (_ room.Peer, kno
 	e.setRegion(&p, cfg.Region)
 	e.commit(e.Header, p)
 	return found.Snapshot(), true, nil
+}
+
+// reenter takes a request for a peer that exists. A token changes the exemption only of a peer that tokens have made.
+func (e *Edit) reenter(found *PeerState, cfg room.PeerConfig, a admit.Arrival) error {
+	if cfg.Step == admit.Find || found.Marked(admit.MarkWaiting) {
+		return nil
+	}
+
+	if p := found.Peer; (a.ByBackend || !p.named()) && p.Exempt.Value != cfg.Entry.Exempt {
+		p.Exempt = write(e, cfg.Entry.Exempt)
+		e.commit(e.Header, p)
+	}
+	return e.enter(found, a)
 }
 
 // setIdentity changes the identity and merges the attributes of a peer.

@@ -19,15 +19,20 @@ type index struct {
 	connected peerList
 	aliased   peerList // present, and another peer has merged into it
 	gone      map[*PeerState]struct{}
-	// unchecked are the tombstones that Forget has to look at. The others are stripped revocations, which
-	// stay until a peer of their identity changes.
+	// unchecked are the tombstones that Forget has to look at. The others wait in kept, or are stripped
+	// revocations, which stay until a peer of their identity changes.
 	unchecked map[*PeerState]struct{}
 	subjects  map[string][]*PeerState // with the tombstones
+
+	timeouts deadlines // of peers that are away
+	kept     deadlines // of tombstones
 
 	placed       int // present, and not auxiliary
 	occupants    int // placed, and connected
 	participants int // present, and not hidden
 	keyed        int // present, with a stream key
+	hosts        int // connected
+	movedOut     int // away or gone, in another room
 }
 
 // class is what the index has of a peer. The zero value is a peer that it lacks.
@@ -35,6 +40,7 @@ type class struct {
 	present, away, yielding, gone        bool
 	placed, occupant, participant, keyed bool
 	invited, waiting, connected, aliased bool
+	host, movedOut                       bool
 	subject                              string
 }
 
@@ -44,8 +50,9 @@ func (s *Record) classify(p *PeerState) class {
 		c.away, c.placed, c.participant, c.keyed = !p.Connected(), !s.Auxiliary(&p.Peer), !p.identity().Hidden, p.Keyed
 		c.yielding, c.occupant = c.away && (p.Invited || p.Signed), c.placed && !c.away
 		c.invited, c.waiting = c.away && p.Invited, c.away && p.Marked(admit.MarkWaiting)
-		c.connected, c.aliased = !c.away, p.hasAlias()
+		c.connected, c.aliased, c.host = !c.away, p.hasAlias(), !c.away && p.isHost()
 	}
+	c.movedOut = p.Pass.Value.Moved && !c.connected && p.canReturn()
 	return c
 }
 
@@ -87,6 +94,13 @@ func (x *index) move(p *PeerState, to class) {
 	x.occupants += change(from.occupant, to.occupant)
 	x.participants += change(from.participant, to.participant)
 	x.keyed += change(from.keyed, to.keyed)
+	x.hosts += change(from.host, to.host)
+	x.movedOut += change(from.movedOut, to.movedOut)
+	if from.away && !to.away {
+		x.timeouts.remove(p)
+	} else if from.gone && !to.gone {
+		x.kept.remove(p)
+	}
 	if delete(x.gone, p); to.gone {
 		x.gone[p] = struct{}{}
 	}

@@ -2,6 +2,7 @@ package roomrecord
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -43,7 +44,7 @@ func TestForgetSkipsRevocationsUntilTheirIdentityChanges(t *testing.T) {
 	}
 }
 
-func TestTickReadsNoPeerWithoutATimeout(t *testing.T) {
+func TestTickReadsOnlyPeersThatAreDue(t *testing.T) {
 	d := newDesk(room.Config{Persistent: true})
 	for i := range 100 {
 		d.addVisitor(t, fmt.Sprint(i), fmt.Sprint("visitor", i))
@@ -51,7 +52,7 @@ func TestTickReadsNoPeerWithoutATimeout(t *testing.T) {
 	if _, err := d.edit().AddPeer("guest", room.PeerConfig{Invited: true}); err != nil {
 		t.Fatal(err)
 	}
-	if timed := d.withAwayLimit(); len(timed) != 1 || timed[0].ID != "guest" {
+	if timed := slices.Collect(d.index.timeouts.takeDue(d.now.Add(time.Hour))); len(timed) != 1 || timed[0].ID != "guest" {
 		t.Errorf("a tick reads %d peers", len(timed))
 	}
 	d.report("9", nil)

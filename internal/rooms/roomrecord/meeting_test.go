@@ -28,7 +28,9 @@ func (d *desk) pass(duration time.Duration) {
 	d.edit().Forget(never, never)
 }
 
-func (d *desk) hasSession(id string) bool { return d.meeting.State.HasSession(id, d.now.UnixMicro()) }
+func (d *desk) mayReturn(id string) bool {
+	return slices.ContainsFunc(d.Away("", d.now), func(a admit.Absentee) bool { return a.ID == id })
+}
 
 func TestHostsSessionOutlastsItsPeer(t *testing.T) {
 	d := newDesk(room.Config{})
@@ -53,15 +55,15 @@ func TestHostsSessionOutlastsItsPeer(t *testing.T) {
 		_, err := d.edit().AddPeer(id, cfg)
 		return err
 	}
-	for id, want := range map[string]error{"host": nil, "removed": nil, "guest": room.ErrPeerNotFound, "unused": room.ErrPeerNotFound} {
+	for id, want := range map[string]error{"host": nil, "removed": nil, "guest": nil, "unused": room.ErrPeerNotFound} {
 		if err := returns(id); !errors.Is(err, want) {
 			t.Errorf("%s returns: %v, want %v", id, err, want)
 		}
 	}
-	if err := d.edit().RemovePeer("removed", ""); err != nil || d.hasSession("removed") || returns("removed") == nil {
+	if err := d.edit().RemovePeer("removed", ""); err != nil || d.mayReturn("removed") || returns("removed") == nil {
 		t.Errorf("a removed host keeps its session: %v", err)
 	}
-	if d.pass(2 * time.Minute); d.hasSession("late") || returns("late") == nil {
+	if d.pass(2 * time.Minute); d.mayReturn("late") || returns("late") == nil {
 		t.Error("a session lasts for more than an hour without its peer")
 	}
 }
@@ -79,7 +81,7 @@ func TestEndRevokesNoLink(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_ = d.edit().Do(room.Retain{Peer: "encoder"})
+	d.publishWithKey(t, "encoder")
 	command(admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.WaitingRoom: 1}})
 	_, _ = d.edit().AddPeer("waiting", invited("waiting", false))
 
@@ -89,11 +91,11 @@ func TestEndRevokesNoLink(t *testing.T) {
 		left = append(left, p.ID)
 	}
 	slices.Sort(left)
-	hostStays := d.meeting.State.For(true).HasSession("host", d.now.UnixMicro())
-	if !slices.Equal(left, []string{"encoder", "next week"}) || !hostStays || d.hasSession("guest") {
+	hostStays := d.Away("host", d.now)[0].Ended
+	if !slices.Equal(left, []string{"encoder", "next week"}) || !hostStays || !d.Entry("encoder").Connected() || len(d.Away("", d.now)) > 0 {
 		t.Errorf("peers %q and visitors %+v are left", left, d.meeting.State.Visitors)
 	}
-	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrDenied) {
+	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrWaiting) {
 		t.Errorf("the waiting guest gets %v", err)
 	}
 	command(admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.WaitingRoom: 0}})

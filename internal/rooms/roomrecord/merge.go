@@ -106,7 +106,7 @@ func (s *Record) mergePeer(in Peer, now time.Time, tell func(room.Event)) bool {
 			return false
 		}
 	}
-	p.stripped = false
+	p.stripped, p.forgotten = false, false
 	s.reindex(p)
 	s.unsettled = s.unsettled || s.mayBeDuplicate(p, before.ID == "")
 	s.tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead})

@@ -24,6 +24,11 @@ type Peer struct {
 	DisconnectedAt int64                   `json:",omitzero"` // in Unix milliseconds, by the owner's clock
 	Entered        Register[int64]         `json:",omitzero"` // in Unix milliseconds; see EnteredAt. New in entered-1.
 
+	// These are new in pass-1.
+	Pass   Register[Pass] `json:",omitzero"`
+	Exempt Register[bool] `json:",omitzero"`
+	Name   string         `json:",omitzero"` // for the list of those who are away; it does not merge
+
 	Region        Register[string] `json:",omitzero"` // named by the backend
 	Options       *PeerOptions     `json:",omitzero"`
 	Subscriptions Settings         `json:",omitzero"` // by the keys of room.Subscribe.Changes
@@ -66,11 +71,12 @@ func (p *Peer) Merge(o Peer) bool {
 	identity, options := p.mergeIdentity(o), p.mergeOptions(o)
 	session := p.mergeSession(o)
 	region, entered := p.Region.merge(o.Region), p.Entered.merge(o.Entered)
+	pass, exempt := p.Pass.merge(o.Pass), p.Exempt.merge(o.Exempt)
 	keyed := o.Keyed && !p.Keyed
 	p.Keyed = p.Keyed || o.Keyed
 	hand := o.HandLowered > p.HandLowered
 	p.HandLowered = max(p.HandLowered, o.HandLowered)
-	return entered || hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
+	return pass || exempt || entered || hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
 }
 
 // Visible is false for a tombstone.

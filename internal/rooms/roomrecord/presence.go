@@ -23,11 +23,12 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 	if p.Removed.Value != nil || presence.Compare(p.Presence) < 0 {
 		return
 	}
-	if p.Presence.Connected && !presence.Connected {
-		p.DisconnectedAt = e.Now.UnixMilli()
+	wasConnected := p.Presence.Connected || presence.Generation != p.Presence.Generation // a short one may have had no report
+	if wasConnected && !presence.Connected {
+		p.DisconnectedAt = max(e.Now.UnixMilli(), p.Pass.Value.Since) // another node's clock may be ahead
 	}
 	switch crashes := presence.Crash != nil && presence.Compare(p.Presence) > 0; {
-	case crashes && p.Invited && p.Identity.Value.Subject == "": // a guest's token names its peer, and must add it again
+	case crashes && p.isGuest(): // a guest's token names its peer, and must add it again
 		p.Expired = write(e, true)
 	case crashes:
 		p.Removed = write(e, presence.Crash)

@@ -24,6 +24,8 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	d.connect(t, "earlier host", invited("earlier host", true))
 	d.report("earlier host", room.PeerDisconnected{Reason: room.Left})
 	d.pass(time.Minute)
+	d.connect(t, "leaving host", invited("leaving host", true))
+	d.report("leaving host", room.PeerDisconnected{Reason: room.Left})
 	d.connect(t, "guest", invited("guest", false))
 	d.connect(t, "removed", invited("removed", true))
 	if _, err := d.edit().AddPeer("unused", invited("unused", false)); err != nil {
@@ -35,29 +37,30 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	if err := d.edit().RemovePeer("removed", ""); err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range []string{"earlier host", "removed", "unused", "new"} {
+	for _, id := range []string{"earlier host", "leaving host", "removed", "unused", "new"} {
 		if _, err := d.edit().AddPeer(id, invited(id, true)); !errors.Is(err, room.ErrTokenRevoked) {
 			t.Errorf("%s: %v", id, err)
 		}
 	}
 	for range 3 { // each time, the guest stays for longer than a visitor is remembered, and then loses its peer
 		d.pass(2 * time.Hour)
-		d.report("guest", room.PeerDisconnected{})
-		d.pass(time.Minute)
-		d.pass(10 * time.Minute)
+		d.report("guest", room.PeerDisconnected{Reason: room.Left})
+		d.pass(room.InvitedTimeout * time.Second)
+		d.pass(admit.Grace - (room.InvitedTimeout+1)*time.Second)
 		d.connect(t, "guest", invited("guest", false))
 	}
+	d.report("guest", room.PeerDisconnected{})
+	d.now = d.now.Add(admit.Grace)
+	if _, err := d.edit().AddPeer("guest", invited("guest", false)); !errors.Is(err, room.ErrTokenRevoked) {
+		t.Errorf("after two minutes, the guest gets %v", err)
+	}
+
 	cfg := invited("new", false)
 	cfg.Entry.Edition = edition
 	d.connect(t, "new", cfg)
-	d.report("new", room.PeerDisconnected{})
-	d.pass(time.Minute)
-	if d.hasSession("new") {
-		t.Error("holders of a valid link can add any number of sessions")
-	}
 
 	d.revoke(t, edition)
-	if d.meeting.State.Revokes(edition) {
+	if d.meeting.State.Revokes(edition) || d.Entry("new").Marked(admit.MarkRevoked) {
 		t.Error("a repeated request has revoked its own links")
 	}
 	d.revoke(t, edition-1)
@@ -108,7 +111,7 @@ func TestSampleOfRevokedLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	const edition, now = 1000000060000000, 1000000100000000
-	if s := m.State; s.Edition() != edition || s.RefusesGuest("stayed", 0, now) || !s.RefusesGuest("earlier", 0, now) || s.RefusesGuest("new", edition, now) {
+	if s := m.State; s.Edition() != edition || !s.Knows("stayed", now) || s.Knows("earlier", now) || !s.Revokes(0) || s.Revokes(edition) {
 		t.Errorf("it reads as %+v", s)
 	}
 }

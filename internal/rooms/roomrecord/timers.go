@@ -3,7 +3,6 @@ package roomrecord
 import (
 	"log/slog"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
@@ -15,6 +14,9 @@ import (
 // Clients may have been unable to connect then.
 const overdueGrace = 30 * time.Second
 
+// visitorSeconds is how long a peer that only a join token has made outlasts its last connection.
+const visitorSeconds = 30 * 24 * 60 * 60
+
 // Tick removes the peers whose time is up, and reports whether that of the room is. Only the owner calls it.
 func (e *Edit) Tick() (roomIsDue bool) {
 	e.mergeDuplicates()
@@ -23,12 +25,13 @@ func (e *Edit) Tick() (roomIsDue bool) {
 			e.noteOccupation(&p.Peer)
 		}
 	}
-	for _, p := range slices.Clone(e.withAwayLimit()) {
-		if seconds := e.awayLimit(p); e.due(p.Since, seconds) {
-			e.log(slog.LevelInfo, p.ID, "Removing peer because it was disconnected for %d seconds", *seconds)
-			e.expire(p.Peer)
-		}
+	e.endMissedMeeting()
+
+	for p := range e.index.timeouts.takeDue(e.Now) {
+		e.timeOut(p)
 	}
+	e.wakeFor(e.index.timeouts)
+
 	e.planTimers(nil)
 	seconds := e.peerlessLimit()
 	if roomIsDue = e.due(e.touched, seconds); roomIsDue {
@@ -54,20 +57,52 @@ func (e *Edit) Abandon() {
 	e.commit(h)
 }
 
-// withAwayLimit lists the peers for which a timeout runs.
-func (s *Record) withAwayLimit() []*PeerState {
-	if s.Config().PeerDisconnectedTimeout == nil {
-		return s.index.invited
+// timeOut removes a peer if its time is up.
+func (e *Edit) timeOut(p *PeerState) {
+	at, runs := e.awayDeadline(p)
+	switch {
+	case !runs:
+		return
+	case e.Now.Before(at):
+		e.index.timeouts.set(p, at)
+		return
 	}
-	return s.index.away
+
+	e.log(slog.LevelInfo, p.ID, "Removing peer because it was disconnected for %d seconds", *e.awayLimit(p))
+	if room.AwayLimit(e.Config(), p.Invited, p.wasInCall()) == nil { // the backend has not asked for that, so its restrictions stay
+		e.evict(p.Peer)
+	} else {
+		e.expire(p.Peer)
+	}
 }
 
 // awayLimit is the timeout that runs for a peer, in seconds, or nil.
-func (e *Edit) awayLimit(p *PeerState) *int {
+func (s *Record) awayLimit(p *PeerState) *int {
 	if !p.class.away {
 		return nil
 	}
-	return room.AwayLimit(e.Config(), p.Invited, p.wasInCall())
+
+	seconds := room.AwayLimit(s.Config(), p.Invited, p.wasInCall())
+	if seconds == nil && !p.named() {
+		return new(visitorSeconds)
+	}
+	return seconds
+}
+
+func (e *Edit) awayDeadline(p *PeerState) (at time.Time, runs bool) {
+	seconds := e.awayLimit(p)
+	if seconds == nil {
+		return at, false
+	}
+	return e.deadline(p.Since, *seconds), true
+}
+
+// planTimeout follows each change of a peer that may have brought its deadline forward.
+func (e *Edit) planTimeout(p *PeerState) {
+	if at, runs := e.awayDeadline(p); runs {
+		e.index.timeouts.set(p, at)
+		e.wake(at)
+	}
 }
 
 // peerlessLimit is the timeout that runs for the room, in seconds, or nil.
@@ -75,7 +110,14 @@ func (s *Record) peerlessLimit() *int {
 	if !s.Visible() || s.index.occupants > 0 {
 		return nil
 	}
-	return roomattr.PeerlessTimeout(s.attributes.values, s.Config().PeerlessPurgeTimeout)
+
+	// A token would create the room again without its lock, and a move back would find no room.
+	isNeeded := s.meeting.State.Restricted() || s.index.movedOut > 0
+	seconds, isDefault := roomattr.PeerlessTimeout(s.attributes.values, s.Config().PeerlessPurgeTimeout)
+	if isDefault && isNeeded {
+		return new(int(admit.ReturnTime.Seconds()))
+	}
+	return seconds
 }
 
 // deadline is 68 years away at most, because much longer durations overflow.
@@ -112,8 +154,8 @@ func (e *Edit) planTimers(peers []string) {
 	for _, id := range peers {
 		if p := e.peers[id]; !p.Visible() {
 			e.wake(p.Since.Add(Remember))
-		} else if seconds := e.awayLimit(p); seconds != nil {
-			e.wake(e.deadline(p.Since, *seconds))
+		} else {
+			e.planTimeout(p)
 		}
 	}
 	if seconds := e.peerlessLimit(); seconds != nil {
@@ -134,6 +176,7 @@ func (e *Edit) RestartTimers() {
 	e.touched, e.Effects.Unsaved = e.Now, true
 	for _, p := range e.index.away {
 		p.Since = e.Now
+		e.planTimeout(p)
 		e.changed(p.ID)
 	}
 	e.wake(e.Now)
@@ -159,7 +202,7 @@ type Timers struct {
 func (s *Record) Copy(now time.Time) Update {
 	u, timers := s.Whole(), Timers{Peerless: now.Sub(s.touched).Milliseconds(), Away: map[string]int64{}}
 	for _, p := range s.index.away {
-		if room.AwayLimit(s.Config(), p.Invited, p.wasInCall()) != nil {
+		if s.awayLimit(p) != nil {
 			timers.Away[p.ID] = now.Sub(p.Since).Milliseconds()
 		}
 	}
@@ -186,6 +229,7 @@ func (e *Edit) takeTimers(t *Timers, first bool) {
 	e.Effects.Unsaved = e.Visible() && take(&e.touched, t.Peerless) || e.Effects.Unsaved
 	for id, milliseconds := range t.Away {
 		if p := e.peers[id]; p != nil && p.class.away && take(&p.Since, milliseconds) {
+			e.planTimeout(p)
 			e.changed(id)
 		}
 	}

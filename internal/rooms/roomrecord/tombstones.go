@@ -21,37 +21,74 @@ const Remember = (2*room.InvitedTimeout + 1) * time.Second
 // Tombstones yields those of the peers, in no order.
 func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.gone) }
 
-// Forget drops the tombstones of peers, except the revocations and those that another copy needs. It
-// strips the ones that stay, unless their peer may still be connected elsewhere and so return.
+// Forget drops the tombstones of peers, except the revocations, those of Away and those that another copy needs.
+// It strips the ones that stay, unless their peer may still be connected elsewhere and so return.
 func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	e.forgetVisitors()
+	for p := range e.index.kept.takeDue(e.Now) {
+		e.index.check(p)
+	}
+
 	for p := range e.index.unchecked {
-		if e.Now.Sub(p.Since) < Remember {
-			e.wake(p.Since.Add(Remember))
+		staysWhole := func() bool { return p.Removed.Value == nil && mayReturn(p) }
+		if e.keepForLater(p, staysWhole) {
+			delete(e.index.unchecked, p)
 			continue
 		}
+
 		switch revocation := e.isRevocation(p); {
 		case p.stripped && revocation:
 			delete(e.index.unchecked, p)
-			continue
-		case !revocation && !needed(p) && !e.awaitsGuest(p):
+		case !revocation && !needed(p):
 			e.Drop(p)
-		case p.stripped && p.class.subject == "", p.Removed.Value == nil && mayReturn(p):
-			continue
+			e.changed(p.ID)
+		case (p.stripped && p.class.subject == "") || staysWhole():
 		default:
-			p.Peer, p.stripped = p.strip(revocation), true
-			p.changes++
-			e.reindex(p)
+			e.replaceTombstone(p, p.strip(revocation))
 		}
-		e.changed(p.ID)
 	}
+
+	e.wakeFor(e.index.kept)
+	e.planTimers(nil) // a participant that was moved out may have extended the room's timeout
 }
 
-// awaitsGuest reports whether a guest may still return to a restricted room, and must then get its mutes
-// and permissions back.
-func (e *Edit) awaitsGuest(p *PeerState) bool {
-	return p.Invited && p.Removed.Value == nil && p.class.subject == "" && (len(p.mutes()) > 0 || p.Permissions.At != Stamp{}) &&
-		e.meeting.State.Knows(p.ID, e.Now.UnixMicro())
+// keepForLater reports whether a tombstone stays for a time of its own, and plans the next look at it.
+func (e *Edit) keepForLater(p *PeerState, staysWhole func() bool) bool {
+	if until := p.Since.Add(Remember); e.Now.Before(until) {
+		e.index.kept.set(p, until)
+		return true
+	}
+
+	until := e.awayUntil(p)
+	hasPlace := p.stripped || len(e.index.kept) < maxAway
+	if !e.Now.Before(until) || !hasPlace {
+		e.index.kept.remove(p)
+		p.stripped, p.forgotten = p.stripped && p.forgotten, true
+		return false
+	}
+
+	if !p.stripped && !staysWhole() {
+		e.replaceTombstone(p, p.withPass(p.strip(e.isRevocation(p))))
+	}
+	e.index.kept.set(p, until)
+	return true
+}
+
+func (e *Edit) replaceTombstone(p *PeerState, bare Peer) {
+	p.Peer, p.stripped = bare, true
+	p.changes++
+	e.reindex(p)
+	e.changed(p.ID)
+}
+
+// withPass adds to a result of strip what Away and the return of its holder need.
+func (p *PeerState) withPass(bare Peer) Peer {
+	bare.Pass, bare.DisconnectedAt, bare.Name = p.Pass, p.leftAt(), p.name()
+	bare.Mutes, bare.Muted = p.Mutes, p.Muted
+	if subject := p.class.subject; subject != "" {
+		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: subject}}
+	}
+	return bare
 }
 
 // strip leaves of a tombstone only ids, times and switches. A revocation also keeps its subject. What

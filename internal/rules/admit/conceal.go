@@ -12,12 +12,15 @@ const concealedMark = "\x01"
 // Conceal returns the hash that is stored in place of a removed identity, and returns such a hash
 // unchanged. It has no secret, because all nodes must agree on it through every change of their keys.
 func Conceal(room, subject string) string {
-	if subject == "" || strings.HasPrefix(subject, concealedMark) {
+	if subject == "" || IsConcealed(subject) {
 		return subject
 	}
 	sum := sha256.Sum256([]byte(SubjectKey(room, subject)))
 	return concealedMark + base64.RawURLEncoding.EncodeToString(sum[:16])
 }
+
+// IsConcealed reports whether a subject is a result of Conceal.
+func IsConcealed(subject string) bool { return strings.HasPrefix(subject, concealedMark) }
 
 // ConcealKey replaces the identity in a key of Deletions, if it has one.
 func ConcealKey(key string) string {

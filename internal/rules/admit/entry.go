@@ -14,7 +14,7 @@ const (
 	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
 	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
 	MarkHost     = "\x00host"     // it has joined with a host's invitation
-	MarkRevoked  = "\x00revoked"  // its invitation is revoked, so it can return only with its session
+	MarkRevoked  = "\x00revoked"  // its invitation was revoked during its call, so it returns only with a Valid pass
 )
 
 // Entry is what a request for a peer says to a Meeting.
@@ -23,9 +23,11 @@ type Entry struct {
 	Name   string // that a guest has chosen
 	// Edition is that of a guest's invitation. See Meeting.Edition.
 	Edition int64
-	// Returning turns Find into Connect for a visitor that the Meeting knows. A node without
+	// Returning turns Find into Connect for a guest that the room remembers. A node without
 	// meetings only finds, and so adds no peer.
 	Returning bool
+	// LinkExpired says that such a guest needs a pass or a place in the waiting room.
+	LinkExpired bool `json:",omitzero"`
 	// Overrides marks a token that applies at once and in full, whatever other tokens have said, unless
 	// the backend has restricted the peer since. If it changes Hidden, it gets a new peer.
 	Overrides bool
@@ -41,13 +43,15 @@ type Entry struct {
 	MovedOut int64 `json:",omitzero"`
 }
 
-// Arrival is a request for a peer that the room does not have.
+// Arrival is a request to enter.
 type Arrival struct {
 	Entry
 	Step           Step
 	Peer, Identity string
 	ByBackend      bool
 	Hidden         bool
+	Standing       Standing
+	HostPresent    bool
 }
 
 // VisitorID is the same for all tokens of an identity, and safe in a URL.
@@ -63,8 +67,8 @@ func VisitorID(peer, identity string) string {
 type Decision struct {
 	Err      error
 	Deferred bool     // the guest gets its token but no peer
-	Change   Meeting  // applies with Err, or when the peer is added
-	Marks    []string // of the new peer
+	Change   Meeting  // applies with Err, or when the peer enters
+	Marks    []string // for the peer
 }
 
 // Enter decides about an arrival. participants counts the peers that are not hidden.
@@ -78,8 +82,9 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	case a.Exempt || !m.Restricted() || status == admitted:
 	case status == denied:
 		return Decision{Err: ErrDenied}
-	case a.MovedOut*1000 > m.Settings[lastEnd].At:
-	case m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
+	case a.Standing == Valid || a.MovedOut*1000 > m.LastEnd():
+	case a.Standing == Lapsed && !a.HostPresent:
+	case a.Standing == NoPass && m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
 		return Decision{Err: ErrLocked}
 	case a.ByBackend:
 		d.Marks = append(d.Marks, MarkWaiting)
@@ -91,7 +96,9 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	if status != "" {
 		d.Change = changeOf(id, m.next(id, entered, now))
 	}
-	if !a.Exempt && !a.Hidden && (m.On(JoinMuted) || m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value) {
+
+	isNewcomer := !a.Exempt && !a.Hidden && a.Standing == NoPass
+	if isNewcomer && (m.On(JoinMuted) || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)) {
 		d.Marks = append(d.Marks, MarkMuted)
 	}
 	return d

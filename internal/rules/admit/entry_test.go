@@ -43,6 +43,12 @@ func TestWhoEnters(t *testing.T) {
 		{WaitingRoom, Arrival{Peer: "denied"}, ErrDenied, nil, ""},
 		{WaitingRoom, Arrival{Peer: "new", ByBackend: true}, nil, []string{MarkWaiting}, ""},
 		{WaitingRoom, Arrival{Peer: "new", Entry: exempt}, nil, nil, ""},
+		{Locked, Arrival{Peer: "new", Standing: Valid, HostPresent: true}, nil, nil, ""},
+		{Locked, Arrival{Peer: "new", Standing: Lapsed}, nil, nil, ""},
+		{Locked, Arrival{Peer: "new", Standing: Lapsed, HostPresent: true}, ErrWaiting, nil, waiting},
+		{Locked, Arrival{Peer: "waiting", Standing: Lapsed}, nil, nil, entered},
+		{Locked, Arrival{Peer: "denied", Standing: Lapsed}, ErrDenied, nil, ""},
+		{JoinMuted, Arrival{Peer: "new", Standing: Valid}, nil, nil, ""},
 		{JoinMuted, Arrival{Peer: "new"}, nil, []string{MarkMuted}, ""},
 		{JoinMuted, Arrival{Peer: "new", Entry: exempt}, nil, nil, ""},
 		{JoinMuted, Arrival{Peer: "new", Hidden: true}, nil, nil, ""},
@@ -63,9 +69,8 @@ func TestAdmissionExpires(t *testing.T) {
 			t.Errorf("at %d: %v, want %v", now, d.Err, want)
 		}
 	}
-	m := meetingWith(Locked)
-	if m.Knows("entered", 20) || !meetingWith("").Remember("a", 20).IsZero() || m.Remember("a", 20).Visitors["a"].Status != admitted {
-		t.Error("only a peer that has timed out of a restricted room may return")
+	if meetingWith(Locked).Knows("entered", 20) {
+		t.Error("an admission is not used up")
 	}
 }
 

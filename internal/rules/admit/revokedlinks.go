@@ -16,16 +16,10 @@ func (m Meeting) Revokes(edition int64) bool { return edition < m.Edition() }
 // NextEdition is the Command.Edition for a revocation at a time.
 func (m Meeting) NextEdition(now int64) int64 { return max(now, m.Edition()+1) }
 
-// RefusesGuest reports whether a revocation keeps out a guest that has no peer. It spares a session that
-// has begun since, because that one's guest was in the call.
-func (m Meeting) RefusesGuest(id string, edition, now int64) bool {
-	return m.Revokes(edition) && (!m.HasSession(id, now) || m.Visitors[id].At < m.Edition())
-}
-
-// waitsWithRevokedLink reports whether a guest was in the waiting room at the last revocation. Hosts
-// cannot admit it, because that would begin a session. A visitor with an identity has a join token.
-func (m Meeting) waitsWithRevokedLink(v Visitor) bool {
-	return v.Status == waiting && v.Identity == "" && v.At < m.Edition()
+// hasRevokedLink reports whether a guest was waiting or admitted at the last revocation, and so needs a new link.
+// A visitor with an identity has a join token.
+func (m Meeting) hasRevokedLink(v Visitor) bool {
+	return v.Status != denied && v.Identity == "" && v.At < m.Edition()
 }
 
 // RefusesRevocation reports whether another revocation has overtaken the link with which a host asks for one.

@@ -14,7 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 )
 
-// Grace is how long a session outlasts a lost connection. It covers several reconnection attempts
+// Grace is how long a session and a pass outlast a connection. It covers several reconnection attempts
 // at the client's longest backoff, which is 30 s.
 const Grace = 2 * time.Minute
 
@@ -44,6 +44,10 @@ type Ticket struct {
 	Rejoins bool `json:",omitzero"`
 	// Starts is for the first websocket of a session whose later ones only resume.
 	Starts bool `json:",omitzero"`
+	// Publishes is for a connection that can receive nothing, as those of WHIP and RTMP.
+	Publishes bool `json:",omitzero"`
+	// Admitted says that the room's owner has just let the peer in, which this node's copy may not show yet.
+	Admitted bool `json:"-"`
 }
 
 // Retries reports whether the client tries another node after a refusal. LiveKit's SDKs give up, or start a new session.

@@ -15,6 +15,9 @@ import (
 const (
 	// DepartureTimeout is in seconds. It replaces the peerless timeout once the room has Occupied.
 	DepartureTimeout = "fjord.departureTimeout"
+	// DefaultDeparture and DefaultPeerless repeat a timeout that the room's creation has not named.
+	DefaultDeparture = "fjord.defaultDepartureTimeout"
+	DefaultPeerless  = "fjord.defaultPeerlessTimeout"
 	// Occupied is set by a room with a DepartureTimeout when the first peer connects that is not auxiliary.
 	Occupied = "fjord.occupied"
 	// Auxiliary is "name=value". Peers with that verified attribute neither keep the room alive nor count
@@ -113,11 +116,11 @@ func OnConnect(attributes map[string]string, peer signal.Identity) map[string]st
 }
 
 // PeerlessTimeout is the number of seconds after which a room without peers ends; nil: never.
-func PeerlessTimeout(attributes map[string]string, configured *int) *int {
+func PeerlessTimeout(attributes map[string]string, configured *int) (_ *int, isDefault bool) {
 	if attributes[Occupied] != "" {
 		if seconds, err := strconv.Atoi(attributes[DepartureTimeout]); err == nil && seconds > 0 {
-			return &seconds
+			return &seconds, attributes[DefaultDeparture] == attributes[DepartureTimeout]
 		}
 	}
-	return configured
+	return configured, configured != nil && attributes[DefaultPeerless] == strconv.Itoa(*configured)
 }

@@ -71,7 +71,7 @@ func startKeys(t *testing.T, state *statestore.Store, settings string) *keyring 
 	return s.keys
 }
 
-func linkOf(r *keyring) string { return r.signer.StreamKey(token.Claims{Room: "r", Peer: "p"}) }
+func linkOf(r *keyring) string { return r.signer.StreamKey(token.Claims{Room: "r", Peer: "p"}, true) }
 
 func opens(r *keyring, link string) bool {
 	_, err := r.signer.VerifyForOffer(link, time.Now())

@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ const MaxListed = 20
 // start is the value of a startKey. Fields may be added, but not renamed.
 type start struct {
 	At int64 // in Unix milliseconds
+	// Meeting is the room's last end of a meeting at that time. It is new in host-recordings-2.
+	Meeting int64 `json:",omitzero"`
 	// Cursor precedes the recording's outcome in the event log.
 	Cursor string `json:",omitzero"`
 	// Plain says that the room's node has ignored the option meetingFile.
@@ -70,7 +73,7 @@ type Recording struct {
 
 // Start lists the component that add returns. The component is valid even with an error.
 func (x Index) Start(ctx context.Context, r room.Room, add func() (room.Component, error)) (room.Component, error) {
-	s := start{At: time.Now().UnixMilli(), Cursor: x.endOfEvents(ctx)}
+	s := start{At: time.Now().UnixMilli(), Meeting: r.Meeting.LastEnd(), Cursor: x.endOfEvents(ctx)}
 	added, err := add()
 	if err != nil {
 		return room.Component{}, err
@@ -84,9 +87,26 @@ func (x Index) Start(ctx context.Context, r room.Room, add func() (room.Componen
 	return added, x.set(ctx, r.ID, changes)
 }
 
+// Lists reports whether a host has started a component.
+func Lists(r room.Room, id string) bool { return r.Attributes[startKey+id] != "" }
+
+// Within returns a room that lists only the recordings which began after the end of a meeting, and unless
+// until is 0, up to that time in Unix milliseconds.
+func Within(r room.Room, lastEnd, until int64) room.Room {
+	_, byID := starts(r)
+	r.Attributes = maps.Clone(r.Attributes)
+	for id, s := range byID {
+		isEarlier := max(s.Meeting, s.At*1000) < lastEnd // the end has a logical clock, which may be ahead
+		if isEarlier || (until != 0 && s.At > until) {
+			delete(r.Attributes, startKey+id)
+		}
+	}
+	return r
+}
+
 // Stop notes that a host stops a recording. It precedes the deletion of the component.
 func (x Index) Stop(ctx context.Context, r room.Room, id string) error {
-	if r.Attributes[startKey+id] == "" {
+	if !Lists(r, id) {
 		return nil
 	}
 	return x.set(ctx, r.ID, map[string]string{stopKey + id: "true"})

@@ -55,6 +55,8 @@ type Options struct {
 	Replaces bool
 	// Exempt is that of admit.Entry, for a participant that the backend has ordered.
 	Exempt bool
+	// MovedOut is that of admit.Entry.
+	MovedOut int64
 	// Packet, if set, takes the data packets of the others. It must not block.
 	Packet func(*lkpb.DataPacket)
 }
@@ -95,7 +97,7 @@ func (h *Host) AddPeer(ctx context.Context, o Options) (peer room.Peer, err erro
 	cfg := room.PeerConfig{
 		Type: room.PeerWebRTC, Issued: admit.EndOfSecond(time.Now().UnixMilli()), Step: admit.Find,
 		Invited: true, // no backend request would delete the peer
-		Entry:   admit.Entry{Overrides: true, Exempt: o.Exempt, Name: o.Profile.Name, Grants: livekit.Further(permission)},
+		Entry:   admit.Entry{Overrides: true, Exempt: o.Exempt, MovedOut: o.MovedOut, Name: o.Profile.Name, Grants: livekit.Further(permission)},
 		Permissions: room.Permissions{
 			PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen, Subscribe: &may.Subscribe, SendMessages: &may.SendMessages,
 		},

@@ -62,6 +62,8 @@ type call struct {
 	settle  func()
 	moves   chan handover
 	moving  atomic.Bool
+	// movedOut has the admit.Entry.MovedOut of its earlier rooms. It belongs to whoever has set moving.
+	movedOut map[room.ID]int64
 
 	// Of its goroutine.
 	member            *participant.Participant // nil: it has no room yet
@@ -82,7 +84,7 @@ type call struct {
 func (s *Service) newCall(status Call) *call {
 	status.ID = newID("SCL_")
 	c := &call{service: s, status: status, settled: make(chan struct{}), log: s.options.Logger.With("call_id", status.ID)}
-	c.moves, c.attributes = make(chan handover), map[string]string{}
+	c.moves, c.attributes, c.movedOut = make(chan handover), map[string]string{}, map[room.ID]int64{}
 	c.settle = sync.OnceFunc(func() { close(c.settled) })
 	c.life, c.hangUp = context.WithCancel(s.options.Group.Context())
 	return c

@@ -137,8 +137,11 @@ func (c *call) move(ctx context.Context, m Move) error {
 
 	ctx, cancel := context.WithTimeout(ctx, moveLimit)
 	defer cancel()
-	member, err := c.newMember(ctx, m.joinAs(m.Identity))
+	options := m.joinAs(m.Identity)
+	options.MovedOut = c.movedOut[m.To]
+	member, err := c.newMember(ctx, options)
 	if err == nil {
+		c.noteDeparture(ctx)
 		if err = c.offer(ctx, m, member); err != nil {
 			c.leaveLater(member, lkpb.DisconnectReason_JOIN_FAILURE)
 		}
@@ -152,6 +155,13 @@ func (c *call) move(ctx context.Context, m Move) error {
 		return fmt.Errorf("%w: %w", room.ErrUnreachable, err)
 	}
 	return err
+}
+
+// noteDeparture lets the phone be moved back past the lock of its present room.
+func (c *call) noteDeparture(ctx context.Context) {
+	status := c.read()
+	c.movedOut[status.Room] = time.Now().UnixMilli()
+	_ = c.service.options.Participants.Rooms().Moderate(ctx, status.Room, room.MoveOut(status.Identity)) // the move does not depend on it
 }
 
 // offer publishes in the new room, and passes the member to the call's goroutine.

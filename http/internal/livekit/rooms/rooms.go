@@ -112,6 +112,12 @@ func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 		livekit.RoomAttribute: encode(fixed), livekit.MetadataAttribute: req.GetMetadata(),
 		roomattr.DepartureTimeout: strconv.Itoa(toInt(fixed.DepartureTimeout)), roomattr.Auxiliary: livekit.Auxiliary,
 	}
+	if req.GetDepartureTimeout() == 0 {
+		attributes[roomattr.DefaultDeparture] = strconv.Itoa(departureTimeout)
+	}
+	if req.GetEmptyTimeout() == 0 && r.Defaults.EmptyTimeout == 0 {
+		attributes[roomattr.DefaultPeerless] = strconv.Itoa(emptyTimeout)
+	}
 	if r.Recreates {
 		attributes[RecreatedAttribute] = "true"
 	}

@@ -165,11 +165,19 @@ func (a Admission) validate(ctx context.Context, j *join) error {
 
 func (a Admission) checkPlace(ctx context.Context, j *join) error {
 	r, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), j.room)
+	if err == nil && r.Meeting.Restricted() {
+		r, err = a.Rooms.Service.Get(room.WithAway(room.WithAttendingPeers(ctx), j.claims.Subject), j.room)
+	}
 	if err != nil {
 		return err
 	}
-	connected := 0
+
+	arrival, connected := j.peer.Arrival(""), 0
+	if len(r.Away) > 0 {
+		arrival.Standing = r.Away[0].Standing
+	}
 	for _, p := range r.Peers {
+		arrival.HostPresent = arrival.HostPresent || (p.Host && p.Status == room.Connected)
 		if p.Status == room.Connected && !roomattr.IsAuxiliary(r.Attributes, p.Identity) {
 			connected++
 		}
@@ -177,5 +185,5 @@ func (a Admission) checkPlace(ctx context.Context, j *join) error {
 	if r.Config.MaxPeers != nil && connected >= *r.Config.MaxPeers && !roomattr.IsAuxiliary(r.Attributes, j.peer.Identity) {
 		return room.ErrPeerLimit
 	}
-	return r.Meeting.Enter(j.peer.Arrival(""), func() int { return connected }, time.Now().UnixMicro()).Err
+	return r.Meeting.Enter(arrival, func() int { return connected }, time.Now().UnixMicro()).Err
 }

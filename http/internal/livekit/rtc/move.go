@@ -78,6 +78,9 @@ func (s *session) move(ctx context.Context, m Move) (formerSID string, err error
 		return "", err
 	}
 
+	// The move does not depend on it, because the client's token has the way back.
+	_ = s.handler.Admission.Rooms.Service.Moderate(ctx, s.join.room, room.MoveOut(s.join.claims.Subject))
+
 	former, _ := rooms.OfPeer(&peer).Profile()
 	return former.SID, s.depart(m, destination, peer.ID, claims.Refresh.Issued)
 }

@@ -1,0 +1,122 @@
+package roomrecord
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+const (
+	// maxAway bounds the tombstones that stay for their passes, against a client that joins and leaves in a loop.
+	maxAway = 20_000
+	// longAbsence is how long the tombstone of a restricted guest or a moved participant stays. A guest's token is no older.
+	longAbsence = 24 * time.Hour
+)
+
+// name is what a host calls the peer. A peer with an identity never has the one that its client has chosen.
+func (p *PeerState) name() string {
+	var chosen struct{ Name string }
+	if p.class.subject == "" {
+		_ = json.Unmarshal(p.Presence.Metadata.Text, &chosen) // only an object has a name
+	}
+
+	given, _ := p.Identity.Value.Attributes.Map()["name"].(string)
+	return fmt.Sprintf("%.60s", cmp.Or(given, chosen.Name, p.Name))
+}
+
+// hostedEarlier reports whether a peer is a host whose meeting has ended.
+func (s *Record) hostedEarlier(p *PeerState) bool {
+	if !p.isHost() || p.Visible() || p.Pass.Value.Void {
+		return false
+	}
+	if why := p.Removed.Value; why != nil {
+		return why.Ended
+	}
+	return !s.inMeeting(p)
+}
+
+// hasMovedOut reports whether the backend can move a participant back past the lock.
+func (s *Record) hasMovedOut(p *PeerState) bool {
+	return p.Pass.Value.Moved && p.canReturn() && s.inMeeting(p)
+}
+
+// remembersRestriction reports whether a guest must get its mutes and permissions back if it returns.
+func (s *Record) remembersRestriction(p *PeerState) bool {
+	return p.isGuest() && p.canReturn() && s.inMeeting(p) && (len(p.mutes()) > 0 || p.Permissions.At != Stamp{})
+}
+
+// awayUntil is the time for which a tombstone stays for the sake of its holder, or zero.
+func (s *Record) awayUntil(p *PeerState) time.Time {
+	since := time.UnixMilli(p.awaySince())
+	switch {
+	case p.forgotten:
+		return time.Time{}
+	case s.hasMovedOut(p), s.remembersRestriction(p):
+		return p.Since.Add(longAbsence)
+	case p.awaySince() == 0:
+		return time.Time{}
+	case s.standing(p, since) != admit.NoPass, s.hostedEarlier(p):
+		return since.Add(admit.ReturnTime)
+	}
+	return time.Time{}
+}
+
+// absentee reports false for a peer that is connected, or has no more rights than a newcomer.
+func (s *Record) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
+	if p == nil || p.Connected() || p.Marked(admit.MarkWaiting) {
+		return admit.Absentee{}, false
+	}
+
+	a := admit.Absentee{
+		ID: p.ID, Standing: s.standing(p, now), LeftAt: p.leftAt(), Host: p.isHost(), Moved: s.hasMovedOut(p),
+		Exempt: p.Visible() && p.needsNoPass(),
+	}
+	a.Ended = s.hostedEarlier(p) && now.Sub(time.UnixMilli(a.LeftAt)) < admit.ReturnTime
+	if a.Standing == admit.NoPass && !a.Moved && !a.Exempt && !a.Ended {
+		return a, false
+	}
+
+	a.Name = p.name()
+	if !admit.IsConcealed(p.class.subject) {
+		a.Identity = p.class.subject
+	}
+	return a, true
+}
+
+// Away lists those who may return, the latest first. With an id or an identity, it has only that one,
+// who may also be a host of an earlier meeting.
+func (s *Record) Away(name string, now time.Time) (list []admit.Absentee) {
+	if name != "" {
+		if a, isAway := s.absentee(s.holderOf(name, name), now); isAway {
+			list = append(list, a)
+		}
+		return list
+	}
+
+	list = s.meeting.State.Admitted(now.UnixMicro())
+	for _, p := range slices.AppendSeq(slices.Clone(s.index.away), s.Tombstones()) {
+		a, isAway := s.absentee(p, now)
+		if isAway && !a.Ended && !s.meeting.State.Knows(admit.VisitorID(a.ID, a.Identity), now.UnixMicro()) {
+			list = append(list, a)
+		}
+	}
+	slices.SortFunc(list, func(a, b admit.Absentee) int { return cmp.Or(cmp.Compare(b.LeftAt, a.LeftAt), cmp.Compare(a.ID, b.ID)) })
+	return list
+}
+
+// removeAway is RemovePeer for an entry of Away that has no peer. It reports whether there is one.
+func (e *Edit) removeAway(id string, why Removal) bool {
+	p := e.peers[id]
+	if a, isAway := e.absentee(p, e.Now); isAway && !a.Ended {
+		e.remove(p.Peer, why)
+		return true
+	}
+
+	change := e.meeting.State.Dismiss(id, e.Now.UnixMicro())
+	e.commitMeeting(change)
+	return !change.IsZero()
+}

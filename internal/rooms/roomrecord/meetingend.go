@@ -1,0 +1,100 @@
+package roomrecord
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
+)
+
+// endMeeting ends what was given for the present meeting: connections that can listen, passes, and mutes.
+func (e *Edit) endMeeting(change admit.Meeting) {
+	var changed []Peer
+	for _, found := range e.sorted() {
+		if p, differs := e.afterMeeting(found); differs {
+			changed = append(changed, p)
+		}
+	}
+
+	e.Clock.Witness(change.LastEnd()) // so that all later writes are of the next meeting
+	e.commitMeeting(change, changed...)
+}
+
+// afterMeeting is a peer at the end of its meeting. The passes of those who are away need no write; see inMeeting.
+func (e *Edit) afterMeeting(found *PeerState) (p Peer, differs bool) {
+	p = found.Peer
+	if p.Keyed && p.Connected() && p.Presence.onlyPublishes() {
+		return e.voided(p), true
+	}
+
+	muted := slices.DeleteFunc(p.mutes(), func(name string) bool { return strings.HasPrefix(name, aliasMark) })
+	for _, name := range muted {
+		e.mark(&p, name, false)
+	}
+
+	// A removal would revoke the stream key, or a peer token that is not in use.
+	stays := p.Keyed || p.Marked(admit.MarkWaiting) || (!p.Connected() && !p.Invited && !p.Signed)
+	switch {
+	case p.Visible() && !stays:
+		p.Removed = write(e, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
+	case p.Connected():
+		p.Presence = Presence{Generation: e.Stamp(), Seat: p.Presence.Seat, Metadata: p.Presence.Metadata, Reason: room.Removed}
+		p.DisconnectedAt = e.Now.UnixMilli()
+		p = e.voided(p)
+	case p.Pass.Value.Moved:
+		p = e.voided(p)
+	default:
+		return p, len(muted) > 0
+	}
+	return p, true
+}
+
+// onlyPublishes reports whether a connection is an encoder's. A player has no tracks.
+func (p Presence) onlyPublishes() bool {
+	return len(p.Tracks) > 0 && (p.Signaling == room.SignalingHTTP || p.Hosted)
+}
+
+// endMissedMeeting removes those who were connected to a node that the end of their meeting did not know of.
+func (e *Edit) endMissedMeeting() {
+	if e.meeting.State.LastEnd() == 0 {
+		return
+	}
+
+	var changed []Peer
+	for _, found := range e.index.connected {
+		if !found.Keyed && !e.inMeeting(found) {
+			p, _ := e.afterMeeting(found)
+			changed = append(changed, p)
+		}
+	}
+	if changed != nil {
+		e.commit(e.Header, changed...)
+	}
+}
+
+// revokeInvitations spares only the guests and hosts who are connected, because their tokens would replace the link.
+func (e *Edit) revokeInvitations(change admit.Meeting) {
+	if change.Edition() == e.meeting.State.Edition() { // the command is repeated
+		return
+	}
+
+	var guests []Peer
+	for _, found := range e.sorted() {
+		p := found.Peer
+		switch {
+		case !p.isGuest() || p.Keyed:
+			continue
+		case p.Connected(), p.Visible() && found.awaitsReconnect():
+			e.mark(&p, admit.MarkRevoked, true)
+		case p.Visible():
+			p.Removed = write(e, &Removal{At: e.Now.UnixMilli()})
+		case e.awayUntil(found).IsZero():
+			continue
+		default:
+			p = e.voided(p)
+		}
+		guests = append(guests, p)
+	}
+	e.commitMeeting(change, guests...)
+}
