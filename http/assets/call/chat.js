@@ -160,6 +160,14 @@ function followMeeting() {
   store(allSinceEntering);
 }
 
+/** The tab's next user must not read it. The cursor stays, so that the server does not send it again. */
+export function forgetChat() {
+  lines.length = 0;
+  log.replaceChildren();
+  [unread, failure, input.value] = [0, "", ""];
+  store(messageCursor());
+}
+
 /** Continues with what a reload, an outage or the last visit has left pending. */
 export function resumeChat() {
   followMeeting();

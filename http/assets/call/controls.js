@@ -1,5 +1,6 @@
 // @ts-check
 // The buttons of a call.
+import { forgetChat } from "./chat.js";
 import { drawDeviceButtons, isOn, sendsTest, silence, turn } from "./devices.js";
 import { copy, onPress } from "./dom.js";
 import { byId, setButton, setText, setUnavailable } from "./elements.js";
@@ -9,7 +10,7 @@ import { makeSpeechDetector } from "./level.js";
 import { attempt, hasComponent, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
 import { refreshAdvice, refreshRecordings } from "./recordings.js";
-import { call, self, setHand } from "./session.js";
+import { call, leave, self, setHand } from "./session.js";
 
 /** @typedef {import("./fjord.js").Device} Device */
 
@@ -99,7 +100,10 @@ export function startControls() {
     hand: () => setHand(!self.hand),
     copy: copyLink,
     "show-settings": openPicker,
-    leave: call.leave,
+    leave: () => {
+      forgetChat();
+      leave();
+    },
   };
   for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
   onPress(byId("record"), () => attempt(toggleRecording));

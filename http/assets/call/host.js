@@ -2,7 +2,7 @@
 // The host's panel: settings, muting everyone, the waiting room, raised hands, viewers and the end of the call.
 import { chime } from "./audio.js";
 import { confirmed } from "./confirm.js";
-import { copy, onPress } from "./dom.js";
+import { copy, matcher, onPress } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText, setUnavailable } from "./elements.js";
 import { explain } from "./errors.js";
 import { deadLinkText, info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
@@ -17,11 +17,14 @@ const POLL_MS = 2000;
 const MAX_ROWS = 50; // of each list
 const settings = /** @type {const} */ (["locked", "waitingRoom", "joinMuted"]);
 const search = find("viewer-search", HTMLInputElement);
+const awaySearch = find("away-search", HTMLInputElement);
 
 /** @type {{waiting: Entry[], viewers: Entry[], muted?: Record<string, string[]>} & Partial<Record<typeof settings[number], boolean>>} */
 let meeting = { waiting: [], viewers: [] };
 /** @type {Entry[]} */
 let raised = [];
+/** @type {Entry[]} Those who may return. */
+let away = [];
 // A response is outdated if a later request has begun, or while a change is in flight.
 let [requests, changing] = [0, 0];
 let changed = () => {};
@@ -42,14 +45,17 @@ function setTrouble(text) {
 async function refresh() {
   const own = ++requests;
   let trouble = "";
-  /** @type {typeof meeting | undefined} */
-  const next = await request("meeting").catch((error) => {
-    trouble = `The host tools cannot show who is waiting. ${explain(error)}`;
-  });
+  const load = (/** @type {string} */ path, /** @type {string} */ who) =>
+    request(path).catch((error) => {
+      trouble ||= `The host tools cannot show who is ${who}. ${explain(error)}`;
+    });
+  /** @type {[typeof meeting | undefined, Entry[] | undefined]} */
+  const [next, nextAway] = await Promise.all([load("meeting", "waiting"), byId("host").hidden ? [] : load("away", "away")]);
   if (own !== requests || changing || byId("call").hidden) return;
   setTrouble(trouble);
   const known = new Set([...meeting.waiting, ...meeting.viewers.filter(({ hand }) => hand)].map(({ id }) => id));
   meeting = next ?? meeting;
+  away = nextAway ?? away;
   if (meeting.waiting.some(({ id }) => !known.has(id))) {
     showHint(byId("host").hidden ? "A guest is waiting. Open the host tools to admit them." : "A guest is waiting.");
     chime();
@@ -103,6 +109,7 @@ function makeList(name, ...actions) {
 const drawWaiting = makeList("waiting", { text: "Admit", label: "Admit %", path: "waiting/%/admit" }, { text: "Deny", label: "Deny %", path: "waiting/%/deny" });
 const drawHands = makeList("hands", { text: "Lower", label: "Lower the hand of %", path: "peer/%/lower_hand" });
 const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" }, { text: "Remove", label: "Remove %" });
+const drawAway = makeList("away", { text: "Remove", label: "Remove %" });
 
 /** A link that has only expired can still revoke the others. */
 function drawLinks() {
@@ -127,6 +134,10 @@ function drawLists() {
   if (wasEmpty && waiting.length) byId("host").scrollTop = 0;
   drawHands([...raised, ...viewers.filter(({ hand }) => hand)]);
   drawViewers(found.sort((a, b) => Number(b.hand ?? 0) - Number(a.hand ?? 0)), viewers.length);
+
+  const matches = matcher(awaySearch.value);
+  awaySearch.hidden = away.length <= MAX_ROWS && !awaySearch.value;
+  drawAway(away.filter(({ name, identity }) => matches(name || identity || "Guest")), away.length);
 }
 
 /** @param {import("./attendees.js").Attendee[]} attendees */
@@ -151,7 +162,7 @@ export async function replaceLinks() {
 
 async function confirmRevocation() {
   if (info.revoked) throw new Error(deadLinkText());
-  if (await confirmed("Revoke", "Revoke all links to this call, and make new ones? Those who are in the call stay.")) await replaceLinks();
+  if (await confirmed("Revoke", "Revoke all links to this call, and make new ones? Those who are connected stay.")) await replaceLinks();
 }
 
 async function copyHostLink() {
@@ -161,9 +172,8 @@ async function copyHostLink() {
 }
 
 async function endForEveryone() {
-  if (!(await confirmed("End the call", "End the call for everyone? A recording stops. The links stay valid."))) return;
+  if (!(await confirmed("End the call", "End the call for everyone? Your recording and live streams stop. The links stay valid."))) return;
   await request("end");
-  meeting.waiting = [];
   refreshRecordings();
 }
 
@@ -197,6 +207,6 @@ export function startHost(redraw, remove) {
   onPress(byId("revoke-links"), () => attempt(confirmRevocation));
   Object.assign(byId("host-link"), { hidden: !renewed(), onclick: () => attempt(copyHostLink) });
   onPress(byId("end-call"), () => attempt(endForEveryone));
-  search.oninput = drawLists;
+  search.oninput = awaySearch.oninput = drawLists;
   void poll();
 }

@@ -16,7 +16,8 @@ import { call, PAGE_SIZE } from "./session.js";
 /** @param {{id: string, name: string, verified: boolean}} peer a participant or a viewer */
 export async function confirmRemoval({ id, name, verified }) {
   const [revoke, waitingRoom] = [find("removal-revoke", HTMLInputElement), find("removal-waiting", HTMLInputElement)];
-  revoke.checked = waitingRoom.checked = byId("removal-options").hidden = false;
+  revoke.checked = byId("removal-options").hidden = false;
+  waitingRoom.checked = !verified; // or the link would let them in again
   revoke.disabled = Boolean(info.revoked);
   byId("removal-links").hidden = verified; // the backend has let them in, not a link
   byId("removal-note").hidden = verified || !revoke.disabled;

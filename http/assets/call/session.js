@@ -2,7 +2,7 @@
 // The page's one Call, and what this participant publishes about itself.
 import { Call } from "./fjord.js";
 import { endedText } from "./errors.js";
-import { chatKey, credentials, forgetPeer, hasEndedSince, info, loadInfo, newCredentials, personal } from "./invitation.js";
+import { chatKey, credentials, forgetPeer, hasEndedSince, info, loadInfo, newCredentials, personal, request } from "./invitation.js";
 import { followWebsocket } from "./node.js";
 import { tabStorage } from "./storage.js";
 
@@ -19,6 +19,9 @@ export let isInOwnMeeting = false;
 export let joinedAt = 0;
 
 let cursorIsVoid = false;
+
+/** @type {Promise<unknown> | undefined} */
+let leaving;
 
 const RETRY_MS = 1000;
 
@@ -66,17 +69,20 @@ export function voidCursor() {
 export async function join(name) {
   [refusal, joinedMeeting, joinedAt] = [undefined, undefined, Date.now()];
   Object.assign(self, { name, hand: undefined, connection: undefined });
-  const { lastEnd } = info;
+  await leaving; // or it could void the pass of this join
   const { url, token } = await credentials(name);
 
   try {
     await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() });
   } catch (error) {
-    // The end of a call denies those who wait, although no host has decided about them.
-    const isDenied = /** @type {{code?: string}} */ (error).code === "entry-denied";
-    if (isDenied) await loadInfo().catch(() => {});
-    throw isDenied && hasEndedSince(lastEnd) ? new Error("The host has ended the call. You can join again when the next one begins.") : (refusal ?? error);
+    throw refusal ?? error;
   }
+}
+
+/** Unlike a reload or a closed tab, it gives up the right to return past a lock. */
+export function leave() {
+  leaving = request("leave").catch(() => {}); // the pass then lapses by itself
+  call.leave();
 }
 
 /**
