@@ -83,13 +83,16 @@ func (b *Bus) Publish(e room.Event) {
 	}
 }
 
-// PublishQuietly is room.LocalOptions.QuietEvents for a node without distribution, whose backend gets
-// no event when a persistent room stops and returns. In a cluster, the other nodes report such a room as crashed.
+// PublishQuietly takes an event that the backend does not get, because its room stops and returns.
+// The other nodes learn only of the return, so that they can report a later crash.
 func (b *Bus) PublishQuietly(e room.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.tap(e)
 	b.hand(Notification{Event: e, Own: true, Quiet: true})
+	if _, returns := e.(room.RoomCreated); returns && b.out != nil {
+		b.out.Event(e)
+	}
 }
 
 // PublishMetrics takes this node's metrics report, a JSON object. The cluster

@@ -325,6 +325,15 @@ func (r *Rooms) EndedOnAbsentNode(id room.ID) bool {
 	return false
 }
 
+// Suspend drops the rooms of a node that stops and has stored them, so that they do not crash with it.
+func (r *Rooms) Suspend(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if m := r.nodes[node]; m != nil {
+		clear(m.rooms)
+	}
+}
+
 // lose ends all rooms of a node.
 func (r *Rooms) lose(node string, m *member, now time.Time) []Change {
 	changes := make([]Change, 0, len(m.rooms))

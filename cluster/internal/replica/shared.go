@@ -15,6 +15,7 @@ type shared struct {
 	rooms map[room.ID]*state
 	schedule
 	disk       roomrecord.Disk // nil: none
+	otherDisks bool            // see RelyOnOtherDisks
 	conditions Conditions
 }
 
