@@ -25,8 +25,8 @@ const manEnd = `
 
 # SIGNALS
 
-SIGTERM and SIGINT stop the server. A single server stores its rooms for its next start, and a node of a cluster drains.
-Either waits for at most **FJ_DRAIN_TIMEOUT**, and a second signal ends that wait.
+SIGTERM and SIGINT stop the server. It stores its rooms for its next start if no other server continues, and otherwise drains.
+It waits for at most **FJ_DRAIN_TIMEOUT**, and a second signal ends that wait.
 SIGHUP is logged and ignored.
 
 # SEE ALSO

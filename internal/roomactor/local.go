@@ -55,6 +55,8 @@ type LocalOptions struct {
 	// QuietEvents gets, in place of Events, those which say that a persistent room and its peers
 	// end with a stop, or begin with their restoration. nil: Events gets them.
 	QuietEvents func(room.Event)
+	// SuspendedQuietly reports whether the backend takes a stored room for running. nil: it never does.
+	SuspendedQuietly func(room.ID) bool
 	// WebhookChanged is called, under the rules of Events, with the URL of a recreated room.
 	WebhookChanged func(id room.ID, url string)
 }
@@ -72,10 +74,10 @@ type Local struct {
 	noPeers bool
 	kinds   map[string]component.Kind
 
-	store           *statestore.Store
-	quietEvents     func(room.Event)
-	suspendsQuietly bool // LocalOptions.QuietEvents is set
-	webhookChanged  func(room.ID, string)
+	store            *statestore.Store
+	quietEvents      func(room.Event)
+	suspendedQuietly func(room.ID) bool
+	webhookChanged   func(room.ID, string)
 
 	rooms       *registry
 	suspended   suspensions
@@ -114,9 +116,10 @@ func NewLocal(opts LocalOptions) *Local {
 		rooms:   newRegistry(),
 		emptied: make(chan struct{}, 1),
 
-		store:          opts.Store,
-		quietEvents:    opts.QuietEvents,
-		webhookChanged: opts.WebhookChanged,
+		store:            opts.Store,
+		quietEvents:      opts.QuietEvents,
+		suspendedQuietly: opts.SuspendedQuietly,
+		webhookChanged:   opts.WebhookChanged,
 	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
@@ -124,7 +127,9 @@ func NewLocal(opts LocalOptions) *Local {
 	if l.events == nil {
 		l.events = func(room.Event) {}
 	}
-	l.suspendsQuietly = l.quietEvents != nil
+	if l.suspendedQuietly == nil {
+		l.suspendedQuietly = func(room.ID) bool { return false }
+	}
 	if l.quietEvents == nil {
 		l.quietEvents = l.events
 	}

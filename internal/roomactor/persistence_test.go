@@ -233,7 +233,8 @@ func TestRoomThatExpiresWhileSuspendedIsDeleted(t *testing.T) {
 			must(t, errors.Join(err, n.Moderate(t.Context(), "r", room.Retain{Until: time.Now().Add(time.Hour)}), n.StopAll(t.Context(), true)))
 			time.Sleep(2 * time.Hour)
 			var events []string
-			n.suspendsQuietly, n.Local.events = quietly, func(e room.Event) { events = append(events, fmt.Sprintf("%T", e)) }
+			n.suspendedQuietly = func(room.ID) bool { return quietly }
+			n.Local.events = func(e room.Event) { events = append(events, fmt.Sprintf("%T", e)) }
 			n.Drain(false)
 			synctest.Wait()
 			must(t, n.store.Flush(t.Context()))

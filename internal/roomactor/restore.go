@@ -130,7 +130,7 @@ func (l *Local) endIfExpired(ctx context.Context, r *roomrecord.Stored) bool {
 	if r.Persistent(l.store.ExpiryTime()) {
 		return false
 	}
-	if !l.suspendsQuietly || !r.Visible() {
+	if !l.suspendedQuietly(r.ID) || !r.Visible() {
 		l.endStored(r.Header)
 		return true
 	}

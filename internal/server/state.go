@@ -91,9 +91,7 @@ func (s *server) keepRooms(o *roomactor.LocalOptions) {
 	}
 	o.Store = s.state
 	o.WebhookChanged = s.delivery.Hooks.SetURL
-	if !s.cfg.Dist.Enabled {
-		o.QuietEvents = s.bus.PublishQuietly
-	}
+	o.QuietEvents, o.SuspendedQuietly = s.delivery.PublishSuspension, s.delivery.SuspendedQuietly
 }
 
 // backup is httpapi.Options.OpenBackup.

@@ -33,6 +33,8 @@ type stopStep struct {
 func stopSteps(spanning, drained bool) (steps []stopStep) {
 	if spanning {
 		steps = []stopStep{{"wait for other nodes", timeForNodes(drained)}, {"hand over the rooms", handOverTime}}
+	} else if !drained {
+		steps = []stopStep{{"wait for the signals of other nodes", drain.SignalWait}}
 	}
 	return append(steps,
 		stopStep{"end the rooms", roomsTime},
@@ -72,13 +74,25 @@ func (s *server) deadlineForNodes() time.Time {
 	return time.Time{}
 }
 
+// restartsAtOnce is drain.Service.RestartsAtOnce, and shortens the rest of the stop.
+func (s *server) restartsAtOnce(ctx context.Context) bool {
+	s.quickRestart.Store(s.drain.RestartsAtOnce(ctx))
+	return s.quickRestart.Load()
+}
+
 // leaveCluster gives the rooms of a spanning node to the others. A second signal ends the waits before the handover.
-func (s *server) leaveCluster(force context.Context) {
+func (s *server) leaveCluster(signals Shutdown) {
 	if !s.spans() || s.node == nil {
 		return
 	}
 
-	ctx, cancel := s.withNodesDeadline(force)
+	unforced, cancel := s.withNodesDeadline(context.WithoutCancel(signals.Force))
+	defer cancel()
+	if signals.Graceful.Err() != nil {
+		s.drain.KeepRooms(unforced)
+	}
+
+	ctx, cancel := s.withNodesDeadline(signals.Force)
 	defer cancel()
 	if len(s.cfg.LiveKit.Keys) > 0 {
 		s.finishLiveKitJoins(ctx)
@@ -88,7 +102,21 @@ func (s *server) leaveCluster(force context.Context) {
 		s.delivery.Hooks.AwaitBacklog()
 	}
 
-	ctx, cancel = s.withNodesDeadline(context.WithoutCancel(force))
+	s.cluster.HandOver(unforced, !s.drain.Drained())
+}
+
+// endRooms follows leaveCluster, which has decided on the rooms that span.
+func (s *server) endRooms(ctx context.Context, signalled bool) error {
+	ctx, cancel := context.WithTimeout(ctx, roomsTime)
 	defer cancel()
-	s.cluster.HandOver(ctx, !s.drain.Drained())
+
+	if signalled && !s.spans() {
+		keeping, cancel := context.WithTimeout(ctx, drain.StopShare)
+		defer cancel()
+		if s.drain.KeepRooms(keeping) {
+			s.delivery.StopQuietly()
+		}
+	}
+
+	return s.rooms.StopAll(ctx, !s.drain.Drained())
 }

@@ -72,7 +72,7 @@ func (s *server) openRevocations() (err error) {
 
 func (s *server) newDrain(ctx context.Context) *drain.Service {
 	return drain.New(ctx, drain.Options{
-		Config: s.cfg, Spans: s.spans(), Logger: s.main, Store: s.state, Rooms: s.rooms, Participants: &s.frontend.participants,
+		Config: s.cfg, Spans: s.spans(), Logger: s.main, Store: s.state, Nodes: &s.nodes, Rooms: s.rooms, Participants: &s.frontend.participants,
 		Recordings: s.recordings, Holders: []drain.Holder{s.keys, s.delivery}, EventsBehind: s.delivery.Behind, Cluster: s.nodes.cluster.Load,
 		TimeAfterDrain: timeAfterDrain(s.cfg),
 	})

@@ -25,6 +25,9 @@ const (
 	stopInterrupted = "interrupted" // a node did not respond, so rooms and connections may be open as after a crash
 )
 
+// stopSuspended is the note of a node whose rooms do not span, after Service.StopQuietly.
+const stopSuspended = "suspended"
+
 // previousRun is what the log shows as open from before this start. The backend gets the events that
 // close whatever of it no longer exists, regardless of how it ended.
 //
@@ -43,7 +46,8 @@ type previousRun struct {
 	suspended   map[string]bool   // rooms that were open at a graceful stop, and should have been restored
 	expired     map[string]bool   // spanning rooms whose last invitation has expired since the stop
 	returned    []eventlog.Record // see findReturned
-	reached     atomic.Bool       // a client has made a request, so this node is not cut off
+	suspensions suspensions
+	reached     atomic.Bool // a client has made a request, so this node is not cut off
 
 	mu         sync.Mutex // taken under the lock of the spanning rooms
 	rooms      notification.Unfinished
@@ -73,9 +77,10 @@ func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *ca
 	}
 	open, inspects := notification.Unfinished{}, p.mayHaveLeftRooms()
 	crashed := notification.Crashed{}
+	neverReportsReturns, stoppedQuietly := o.Spans || !o.Config.Dist.Enabled, log.StopNote() == stopSuspended
 	for r := range log.Read(eventlog.Query{Essential: true}) {
 		_ = run.Item("event", r.ID, func() {
-			if p.opts.Spans || !p.opts.Config.Dist.Enabled {
+			if neverReportsReturns || stoppedQuietly {
 				crashed.Add(r, p.local[r.Stream])
 			}
 			if report, ok := notification.ReportOf(r); ok {
@@ -102,7 +107,14 @@ func readEventLog(o *Options, events *events, hooks *httpapi.Webhooks, calls *ca
 		clear(connections.Reports)
 	}
 	resumeWebhooks()
-	return p, p.findReturned(crashed)
+
+	if neverReportsReturns {
+		return p, p.findReturned(crashed)
+	}
+	if stoppedQuietly {
+		p.suspensions.startQuietly(crashed)
+	}
+	return p, nil
 }
 
 // findReturned covers a change from a cluster without spanning rooms, whose stop reports its persistent rooms

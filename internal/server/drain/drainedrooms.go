@@ -40,6 +40,15 @@ func (d drainedRooms) Running(ctx context.Context) bool {
 	return err != nil || slices.ContainsFunc(rooms, runsAnything)
 }
 
+// cannotResume has the rooms with a client that this node's stop would disconnect for good.
+func (d drainedRooms) cannotResume() map[room.ID]bool {
+	ids := d.RoomsThatCannotResume()
+	for id := range d.opts.Cluster().SocketsThatCannotResume() {
+		ids[id] = true
+	}
+	return ids
+}
+
 func runsAnything(r room.Room) bool {
 	return len(r.Components) > 0 || slices.ContainsFunc(r.Peers, func(p room.Peer) bool { return p.Status == room.Connected })
 }

@@ -3,23 +3,23 @@ package drain
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
-// loneStop is what a node without other media servers waits for after a signal. Such a node refuses
-// every new room while it drains, so it does not wait for what its next start brings back: its
+// loneStop is what a node waits for after a signal if no other media server continues. Every new room
+// is refused meanwhile, so it does not wait for what its next start brings back: its
 // rooms, their components, and the clients that reconnect by themselves.
 type loneStop struct {
 	drainedRooms
 	*store.Uploads
-	// applies reports whether the server is alone, and has stored its rooms. It is checked at each look,
+	// applies reports whether the server is the last, and has stored its rooms. It is checked at each look,
 	// because other nodes may come or go during the drain.
 	applies func() bool
 
@@ -28,25 +28,23 @@ type loneStop struct {
 	looked time.Time
 }
 
-// alone reports whether no other member may be a media server.
-func (o *Options) alone() bool {
-	return !slices.ContainsFunc(o.Cluster().Members(), func(m cluster.MemberStatus) bool { return !m.NoServer })
-}
-
 // look finds the rooms whose calls a restart would end, and whether anything runs in them.
 func (l *loneStop) look(ctx context.Context) (lost []room.ID, running bool) {
 	rooms, err := l.opts.Cluster().Hosted().List(ctx)
 	if err != nil {
 		return make([]room.ID, max(1, l.drainedRooms.Usage().Rooms)), true
 	}
-	interrupted := l.RoomsThatCannotResume()
+	interrupted := l.cannotResume()
 	inCall := func(c room.Component) bool { return c.Type == room.ComponentSIP && c.Properties["call"] != nil }
 	for _, r := range rooms {
 		if interrupted[r.ID] || slices.ContainsFunc(r.Components, inCall) {
 			lost, running = append(lost, r.ID), running || runsAnything(r)
 		}
+		delete(interrupted, r.ID)
 	}
-	return lost, running
+
+	// The rest are spanning rooms of other owners.
+	return slices.AppendSeq(lost, maps.Keys(interrupted)), running || len(interrupted) > 0
 }
 
 // recent is look at most once in idleLook, but never an earlier finding that nothing is left.

@@ -3,11 +3,9 @@ package drain
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/base/run"
-	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/cluster"
 )
 
 // restartRetention is how long a quick restart makes rooms persistent. It covers a reboot. A room that has
@@ -18,19 +16,27 @@ const restartRetention = 15 * time.Minute
 // meanwhile, and the next start delivers the rest. It lets a healthy receiver respond, which avoids duplicates.
 const QuickDeliveryTime = 500 * time.Millisecond
 
-// retainBatch is how many rooms wait for the disk at once, and so share one write.
-const retainBatch = 256
-
 var errNoStateFile = errors.New("the server has no state file")
 
-// RestartsAtOnce reports whether the server can stop at once after a signal, because its next start
-// brings all rooms back. Otherwise the caller drains.
+// NoteSignal begins a stop. It finds out whether the other media servers are stopping too.
+func (s *Service) NoteSignal(ctx context.Context) { s.atSignal = s.joint.noteSignal(ctx) }
+
+// JointStop is closed when all media servers are known to be stopping.
+func (s *Service) JointStop() <-chan struct{} { return s.joint.found }
+
+// Handlers serve the requests of other nodes.
+func (s *Service) Handlers() cluster.Questions {
+	return cluster.Questions{requestJointStop: s.joint.serve}
+}
+
+// RestartsAtOnce reports whether the server can stop at once after a signal, because no other one
+// continues, and its next start brings all rooms back. Otherwise the caller drains.
 func (s *Service) RestartsAtOnce(ctx context.Context) bool {
-	if s.opts.Config.RestartWaits() {
+	if s.opts.Config.RestartWaits() || !s.joint.isLast() {
 		return false
 	}
 
-	interrupted := len(s.rooms.RoomsThatCannotResume())
+	interrupted := len(s.rooms.cannotResume())
 	if !s.storeRooms(ctx, 0) {
 		return false
 	}
@@ -39,10 +45,46 @@ func (s *Service) RestartsAtOnce(ctx context.Context) bool {
 	return true
 }
 
-// storeRooms reports whether this is a single server whose next start brings all rooms back. wait is how long it
-// may still run. It tries once, as soon as the server is alone, so that a kill during that wait loses no room.
+// AwaitSignals lets a node that does not drain learn of a joint stop, whose signals never arrive at the same
+// instant. It waits only if that could save a room.
+func (s *Service) AwaitSignals(ctx context.Context) {
+	canStore := s.opts.Config.RestartInPlace && s.opts.Store != nil
+	othersMayStop := s.atSignal.staying > 0 && s.atSignal.unknown+s.atSignal.silent == 0
+	if s.opts.Spans || !canStore || !othersMayStop || s.rooms.Usage().Rooms == 0 {
+		return
+	}
+
+	s.rooms.Drain(true)
+	select {
+	case <-s.joint.found:
+	case <-ctx.Done():
+	case <-time.After(SignalWait):
+	}
+}
+
+// KeepRooms is the last chance to store the rooms of a server that has got a signal, and precedes their end.
+// A node that drains or is silent was worth the wait, but does not count as staying any longer.
+//
+// It reports whether the rooms are stored, and no other node will report them as crashed.
+func (s *Service) KeepRooms(ctx context.Context) (unnoticed bool) {
+	s.joint.signalled.Store(true) // a signal during the start has not reached NoteSignal
+
+	if !s.opts.Config.RestartInPlace {
+		return false
+	}
+	last := s.joint.isLast() || s.joint.tell(ctx, stopNotice{}).noneServes()
+	if !last || !s.storeRooms(ctx, 0) {
+		return false
+	}
+
+	s.joint.tell(ctx, stopNotice{Joint: true, Stored: true})
+	return !s.opts.Cluster().AnyCutOff()
+}
+
+// storeRooms reports whether the next start brings all rooms back. wait is how long the server may still run.
+// It tries once, as soon as the server is the last, so that a kill during that wait loses no room.
 func (s *Service) storeRooms(ctx context.Context, wait time.Duration) bool {
-	if !s.opts.Config.RestartInPlace || !s.opts.alone() {
+	if !s.opts.Config.RestartInPlace {
 		return false
 	}
 
@@ -67,25 +109,5 @@ func (s *Service) retainRooms(ctx context.Context, until time.Time) error {
 		return err
 	}
 	s.rooms.Drain(true) // the list would miss later rooms
-	hosted := s.opts.Cluster().Hosted()
-	rooms, err := hosted.List(ctx)
-	if err != nil {
-		return fmt.Errorf("list rooms: %w", err)
-	}
-	retain := room.Retain{Until: until}
-	var all run.Parallel
-	all.SetLimit(retainBatch)
-	for _, r := range rooms {
-		if r.Config.Persistent {
-			continue
-		}
-		all.Go(func() error {
-			err := hosted.Moderate(ctx, r.ID, retain)
-			if errors.Is(err, room.ErrNotFound) { // it has ended since the list
-				return nil
-			}
-			return err
-		})
-	}
-	return all.Wait()
+	return s.opts.Cluster().RetainRooms(ctx, until)
 }

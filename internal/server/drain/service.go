@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -42,6 +43,7 @@ type Options struct {
 	Spans        bool // rooms span nodes
 	Logger       *slog.Logger
 	Store        *statestore.Store // nil: the node runs in memory
+	Nodes        nodes.Cluster
 	Rooms        *roomactor.Local
 	Participants *participant.Host
 	// Recordings have the files that a removal copies, and Holders all other data but the rooms.
@@ -61,14 +63,16 @@ type Service struct {
 	rooms   drainedRooms
 	drainer *drainer
 	remover *remover
+	joint   *jointStop
 
-	storing sync.Once // see storeRooms
-	stored  bool
+	atSignal survey    // see NoteSignal
+	storing  sync.Once // see storeRooms
+	stored   bool
 }
 
 // New begins no drain.
 func New(ctx context.Context, o Options) *Service {
-	s := &Service{opts: &o, rooms: drainedRooms{o.Rooms, &o}}
+	s := &Service{opts: &o, rooms: drainedRooms{o.Rooms, &o}, joint: &jointStop{opts: &o, found: make(chan struct{})}}
 	s.drainer = newDrainer(ctx, s.rooms, o.Recordings.Uploads, o.Logger)
 	s.drainer.timeAfter = o.TimeAfterDrain
 	s.remover = &remover{opts: s.opts, rooms: s.rooms, drainer: s.drainer}
@@ -96,7 +100,9 @@ func (s *Service) Undrain() error {
 // DrainAfterSignal begins the drain that FJ_DRAIN_TIMEOUT asks for.
 func (s *Service) DrainAfterSignal(ctx context.Context) {
 	stop := &loneStop{drainedRooms: s.rooms, Uploads: s.opts.Recordings.Uploads}
-	stop.applies = func() bool { return s.storeRooms(ctx, s.opts.Config.DrainTimeout) && s.opts.Store.Unwritable() == nil }
+	stop.applies = func() bool {
+		return s.joint.isLast() && s.storeRooms(ctx, s.opts.Config.DrainTimeout) && s.opts.Store.Unwritable() == nil
+	}
 	if n := s.rooms.Usage().Rooms; stop.applies() && n > 0 {
 		s.opts.Logger.Info("Not waiting for calls that reconnect after a restart. The rooms return with the next start", "rooms", n)
 	}

@@ -40,6 +40,8 @@ type Ending struct {
 	Limit time.Duration
 	// CollectBy, if set, ends the wait until other nodes have collected the segments of streams that have moved.
 	CollectBy time.Time
+	// Restarts says that no node continues, and that the next start has this disk. Other nodes may still be connected.
+	Restarts bool
 }
 
 // FlushTime bounds FlushUploads, apart from Unused and the wait until CollectBy.

@@ -80,7 +80,9 @@ func (s *Service) FlushUploads(ctx context.Context, e Ending) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	s.Uploads.Flush(flush)
-	s.secureMeetings(meetings)
+	if !e.Restarts {
+		s.secureMeetings(meetings)
+	}
 	ctx, cancel = context.WithTimeout(ctx, syncTime)
 	defer cancel()
 	s.Ledger.Sync(ctx, s.opts.Nodes, time.Now())

@@ -53,6 +53,7 @@ func startClosingLab(t *testing.T, routing string, binaries []string, persistent
 		n := l.AddNode(map[string]string{
 			"FJ_ROOM_ROUTING": routing, "FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_PEER_HOST": "", "FJ_WEBHOOK_FORMAT": "json",
 			"FJ_LIVEKIT_KEYS": "key: " + jsonHookKey, "FJ_LIVEKIT_WEBHOOK_URL": server.URL + "/livekit", "FJ_DIST_ENABLED": fmt.Sprint(routing != "off"),
+			"FJ_RESTART_IN_PLACE": fmt.Sprint(persistent), // or a stop would store the room
 		})
 		n.Binary = binary
 	}

@@ -448,7 +448,9 @@ func TestLeavingSpanningReportsOnlyLostRooms(t *testing.T) {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			simlab.Subtest(t, mode+" "+signal.String(), func(t *testing.T) {
 				l := newModeLab(t, nodes)
-				l.Nodes[0].Env["FJ_RESTART_IN_PLACE"] = "false" // a single server would keep every room
+				for _, n := range l.Nodes {
+					n.Env["FJ_RESTART_IN_PLACE"] = "false" // the stop would keep every room
+				}
 				l.start("spanning", l.Nodes...)
 				lost := l.Nodes[0].MustPostRoom(t, fmt.Sprintf(`{"webhookUrl":%q}`, l.hook.url)).ID
 				l.add(4)
@@ -470,6 +472,7 @@ func TestBackendLearnsOfRoomsThatReturnInAnotherMode(t *testing.T) {
 	for _, mode := range []string{standalone, "spanning"} {
 		simlab.Subtest(t, mode, func(t *testing.T) {
 			l := newModeLab(t, 1)
+			l.Nodes[0].Env["FJ_RESTART_IN_PLACE"] = "false" // the last node would stop without events
 			l.start("off", l.Nodes...)
 			l.add(1)
 			for range 2 {

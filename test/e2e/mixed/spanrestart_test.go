@@ -187,7 +187,7 @@ func TestNoFalseCrashBesideANodeThatDoesNotSpan(t *testing.T) {
 
 func TestRoomsEndOnceWhenAllNodesStopTogether(t *testing.T) {
 	simlab.Run(t, func(t *testing.T) {
-		c := spanlab.Start(t, nil)
+		c := spanlab.Start(t, map[string]string{"FJ_RESTART_IN_PLACE": "false"})
 		ears := newAudience(t, c)
 		var rooms []string
 		for range 6 {
