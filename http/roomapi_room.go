@@ -1,11 +1,9 @@
 package httpapi
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -91,12 +89,7 @@ func (a *roomAPI) listRooms(c *gin.Context) {
 		a.errors.roomFailed(c, "", err)
 		return
 	}
-	slices.SortFunc(rooms, func(a, b room.Room) int { return cmp.Compare(a.ID, b.ID) }) // the same at every node
-	list := make([]roomJSON, len(rooms))
-	for i, r := range rooms {
-		list[i] = toJSON(r).forClient(c.Request)
-	}
-	writeJSON(c.Writer, http.StatusOK, data{list})
+	writeJSON(c.Writer, http.StatusOK, data{roomList{rooms, c.Request}})
 }
 
 // showRoom is GET /room/:room_id.

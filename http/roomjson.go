@@ -1,7 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"maps"
+	"net/http"
+	"slices"
 
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -56,6 +61,30 @@ type (
 		Type     string `json:"type"`
 	}
 )
+
+// roomList encodes one room at a time, and moves none of them. Garbage collection and sorting would otherwise
+// take a third of a long list's time.
+type roomList struct {
+	rooms  []room.Room
+	client *http.Request
+}
+
+// MarshalJSONTo orders the rooms by id, so that the list is the same at every node.
+func (l roomList) MarshalJSONTo(e *jsontext.Encoder) error {
+	sorted := make([]*room.Room, len(l.rooms))
+	for i := range l.rooms {
+		sorted[i] = &l.rooms[i]
+	}
+	slices.SortFunc(sorted, func(a, b *room.Room) int { return cmp.Compare(a.ID, b.ID) })
+
+	var j roomJSON
+	err := e.WriteToken(jsontext.BeginArray)
+	for i := 0; i < len(sorted) && err == nil; i++ {
+		j = toJSON(*sorted[i]).forClient(l.client)
+		err = jsonv2.MarshalEncode(e, &j) // with the encoder's options
+	}
+	return cmp.Or(err, e.WriteToken(jsontext.EndArray))
+}
 
 // toJSON renders a snapshot; empty lists are [] and never null.
 func toJSON(r room.Room) roomJSON {
