@@ -27,6 +27,8 @@ type SeatOptions struct {
 	Logger *slog.Logger
 	// Webhook is what Seat.Webhook returns.
 	Webhook string
+	// Lives is Seat.Lives; nil: the seat is in no room with a record.
+	Lives func() []int64
 
 	Selection *Selection // replaces Manual; nil: there is none
 	Restored  bool       // the component has run before, also if it has saved nothing
@@ -40,6 +42,9 @@ type SeatOptions struct {
 // Seat is a component's place in a room.
 type Seat struct {
 	Selector *Selector // nil without a Selection; it never changes
+	// Lives tell the room from others with its id: its present life, and then those that have merged into it. The
+	// call does not block, and also works after the room's end. The caller must not change the result.
+	Lives func() []int64
 
 	options SeatOptions
 	log     *slog.Logger
@@ -76,11 +81,14 @@ func NewSeat(o SeatOptions) *Seat {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	if o.Lives == nil {
+		o.Lives = func() []int64 { return nil }
+	}
 	s := &Seat{
 		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, others: map[string]sfu.EndpointInfo{}, clocks: map[clockKey]*sharedClock{},
 		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
 		published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
-		Selector: newSelector(o.Selection, o.Restored),
+		Selector: newSelector(o.Selection, o.Restored), Lives: o.Lives,
 	}
 	s.Subscribe(o.Previous.Origins)
 	return s

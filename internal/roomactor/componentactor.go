@@ -105,7 +105,7 @@ func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 	e := m.room
 	mode, _ := m.config.Options["subscribeMode"].(string)
 	return component.NewSeat(component.SeatOptions{
-		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook,
+		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook, Lives: e.knownLives,
 		Set:  func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
 		Tell: func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
 		Call: func(status room.CallStatus) {

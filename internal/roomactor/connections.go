@@ -46,13 +46,6 @@ func (l *Local) Connections() []room.PeerReport {
 	return reports
 }
 
-// SetPartLife gives the reports of a part the life of its whole room.
-func (l *Local) SetPartLife(id room.ID, life int64) {
-	if e, ok := l.rooms.get(id); ok {
-		e.wholeLife.Store(life)
-	}
-}
-
 // begin is called with the member's lock held, so that it precedes the session's report.
 func (s *session) begin(media MediaPeer) {
 	e := s.member.room
@@ -60,7 +53,7 @@ func (s *session) begin(media MediaPeer) {
 	s.stay.roomName, s.stay.details = e.name(), s.client.Details
 	s.watch()
 	if e.isPart {
-		s.stay.life = e.wholeLife.Load()
+		s.stay.life = e.knownLives()[0]
 	}
 	if r := e.snap.Load(); r != nil {
 		s.stay.webhook = r.header.Config.Webhook()

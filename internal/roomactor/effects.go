@@ -37,6 +37,7 @@ func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 		return nil
 	}
 	gone, err := r.updateMembers(e)
+	r.publishLives()
 	r.entry.snap.Store(r.snapshot())
 	r.entry.local.waiters.Wake(r.entry.id)
 	for event := range events(e.Effects) {

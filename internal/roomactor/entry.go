@@ -20,8 +20,8 @@ type entry struct {
 	local     *Local
 	id        room.ID
 	life      int64
-	wholeLife atomic.Int64 // see Local.SetPartLife
-	isPart    bool         // see Local.CreatePart
+	lives     atomic.Pointer[[]int64] // see knownLives
+	isPart    bool                    // see Local.CreatePart
 	restored  bool
 	restoring atomic.Bool                       // a crash leaves the room stored
 	replaced  atomic.Bool                       // see Local.Yield

@@ -28,3 +28,25 @@ func (l *Local) newLife() int64 {
 		}
 	}
 }
+
+// SetPartLives gives a part the Record.Lives of its whole room, for its reports and its components.
+func (l *Local) SetPartLives(id room.ID, lives []int64) {
+	if e, ok := l.rooms.get(id); ok && len(lives) > 0 {
+		e.lives.Store(&lives)
+	}
+}
+
+// publishLives follows a change of the record, which may have been a merge. A part's record has only the part's own life.
+func (r *roomActor) publishLives() {
+	if !r.entry.isPart {
+		r.entry.lives.Store(new(r.record.Lives()))
+	}
+}
+
+// knownLives is Record.Lives without a request to the actor. It keeps its last value when the room has ended.
+func (e *entry) knownLives() []int64 {
+	if lives := e.lives.Load(); lives != nil {
+		return *lives
+	}
+	return []int64{e.life}
+}

@@ -194,6 +194,7 @@ func (r *roomActor) restoreStored(self *actor.Self, components restoreMembers) e
 		return err
 	}
 	r.timer.set(self, e.Effects.Wake)
+	r.publishLives()
 	r.entry.started(r.snapshot(), l.quietEvents)
 	for event := range events(e.Effects) {
 		l.quietEvents(event)

@@ -130,7 +130,8 @@ type Duties struct {
 	Config     room.Config
 	Attributes map[string]string
 	Life       Stamp
-	Deleted    Stamp // what runs of a life up to this one has to end
+	Lives      []int64 // see Record.Lives
+	Deleted    Stamp   // what runs of a life up to this one has to end
 	Home       bool
 	HandedOver bool // the node with the components has given this one the room
 	InUse      bool // it has connected peers or components
@@ -147,6 +148,7 @@ func (r *Replica) Duties(id room.ID) Duties {
 		return Duties{}
 	}
 	d := Duties{Config: s.Config(), Attributes: s.Attributes(), Life: s.Life.At, Deleted: s.Deleted.At, Home: s.Visible() && s.Home.Value == r.self, Components: s.Running()}
+	d.Lives = s.Lives()
 	d.HandedOver, d.InUse = s.Home.At.Node == d.Components.Node, s.InUse()
 	d.Purged = s.Purged.Value && !s.Over(s.Life.At)
 	d.Refutable = d.Purged && s.hasLostPeer(r.world.Ended)

@@ -213,7 +213,7 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 		p.components.reset()
 	}
 	p.life = w.Life
-	local.SetPartLife(p.id, w.Life.Time)
+	local.SetPartLives(p.id, w.Lives)
 	errs := []error{putAttributes(ctx, local, p.id, w.Attributes)}
 	if len(w.others) > 0 {
 		errs = append(errs, local.StartMedia(p.id))
