@@ -16,25 +16,26 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
-// Streams are the HLS streams of this node's rooms.
+// Streams are the HLS streams of this node's rooms. A life restricts a call to one of the rooms that have
+// had an id (see room.Service.Life), and 0 stands for all of them.
 type Streams interface {
 	// Live reports whether a room is streamed now.
-	Live(room string) bool
+	Live(room string, life int64) bool
 	// Open finds a file of a room's stream, or waits for it if it is about to come. nil: the
 	// status of HTTP says why not (400, 404 or 503).
-	Open(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
+	Open(ctx context.Context, room string, life int64, name string, query url.Values) (StreamFile, int)
 	// OpenStored and OpenAnywhere also serve the streams of other nodes. The status 0 declines a request.
-	OpenStored(ctx context.Context, room, name string) (StreamFile, int)
-	OpenAnywhere(ctx context.Context, room, name string, query url.Values) (StreamFile, int)
+	OpenStored(ctx context.Context, room string, life int64, name string) (StreamFile, int)
+	OpenAnywhere(ctx context.Context, room string, life int64, name string, query url.Values) (StreamFile, int)
 }
 
 // PastStreams is what viewers get of a room's earlier streams.
 type PastStreams interface {
 	// Serves reports whether Streams.Open serves a room, also after its stream has ended.
-	Serves(room string) bool
+	Serves(room string, life int64) bool
 	// Locate finds another node that serves a room's stream, preferably a live one. The address
 	// is "" if there is none.
-	Locate(ctx context.Context, room string) (address string, live bool)
+	Locate(ctx context.Context, room string, life int64) (address string, live bool)
 	// Appends reports whether a stream is being added to the recording of a room.
 	Appends(room string) bool
 	// OpenEarlier returns a file of that recording as it was before, or nil.
@@ -58,8 +59,8 @@ func segmentCaching(v viewer) string {
 	if v.byToken {
 		scope = "private"
 	}
-	if !v.until.IsZero() {
-		age = max(0, min(age, time.Until(v.until)))
+	if !v.Until.IsZero() {
+		age = max(0, min(age, time.Until(v.Until)))
 	}
 	return scope + ", max-age=" + strconv.Itoa(int(age.Seconds()))
 }
@@ -76,12 +77,14 @@ func isStreamFile(name string) bool {
 }
 
 // streams reports whether a room is streamed now.
-func (a *fileAPI) streams(id string) bool { return a.Streams != nil && a.Streams.Live(id) }
+func (a *fileAPI) streams(id string, life int64) bool {
+	return a.Streams != nil && a.Streams.Live(id, life)
+}
 
 // appends reports whether a stream is being added to the recording of a room.
 func (a *fileAPI) appends(id string) bool {
 	if a.PastStreams == nil {
-		return a.streams(id)
+		return a.streams(id, 0)
 	}
 	return a.PastStreams.Appends(id)
 }
@@ -101,7 +104,13 @@ func (a *fileAPI) signStream(c *gin.Context) {
 		a.errors.roomFailed(c, id, err)
 		return
 	}
-	a.urls.writeSignedURL(c, a.addresses.peerAddress(id), liveStream(id), indexPlaylist, until)
+	life, err := a.Rooms.Life(c.Request.Context(), id)
+	if err != nil {
+		a.errors.roomFailed(c, id, err)
+		return
+	}
+
+	a.urls.writeSignedURL(c, a.addresses.peerAddress(id), liveStream(id).within(life), indexPlaylist, until)
 }
 
 // hlsFile is GET /hls/:room_id/:filename, and its signed form. It redirects to another node only
@@ -118,9 +127,9 @@ func (a *fileAPI) hlsFile(c *gin.Context) {
 	case !isStreamFile(name):
 		fileNotFound(c)
 	case a.clusterFile(c, v, string(id), name):
-	case a.streams(string(id)):
+	case a.streams(string(id), v.Scope):
 		a.streamFile(c, v, string(id), name)
-	case a.PastStreams != nil && a.PastStreams.Serves(string(id)):
+	case a.PastStreams != nil && a.PastStreams.Serves(string(id), v.Scope):
 		a.endedStreamFile(c, v, id, name)
 	case a.RoomElsewhere == nil:
 		fileNotFound(c)
@@ -134,7 +143,7 @@ func (a *fileAPI) clusterFile(c *gin.Context, v viewer, id, name string) bool {
 	if a.Streams == nil {
 		return false
 	}
-	file, status := a.Streams.OpenAnywhere(c.Request.Context(), id, name, c.Request.URL.Query())
+	file, status := a.Streams.OpenAnywhere(c.Request.Context(), id, v.Scope, name, c.Request.URL.Query())
 	if status != 0 {
 		writeStreamFile(c, v, name, file, status)
 	}
@@ -142,7 +151,7 @@ func (a *fileAPI) clusterFile(c *gin.Context, v viewer, id, name string) bool {
 }
 
 func (a *fileAPI) streamFile(c *gin.Context, v viewer, id, name string) {
-	file, status := a.Streams.Open(c.Request.Context(), id, name, c.Request.URL.Query())
+	file, status := a.Streams.Open(c.Request.Context(), id, v.Scope, name, c.Request.URL.Query())
 	writeStreamFile(c, v, name, file, status)
 }
 
@@ -171,7 +180,7 @@ func writeStreamFile(c *gin.Context, v viewer, name string, file StreamFile, sta
 // stream if another node has one, as after a handover.
 func (a *fileAPI) endedStreamFile(c *gin.Context, v viewer, id room.ID, name string) {
 	if name == indexPlaylist {
-		if address, live := a.PastStreams.Locate(c.Request.Context(), string(id)); live {
+		if address, live := a.PastStreams.Locate(c.Request.Context(), string(id), v.Scope); live {
 			a.redirectViewer(c, v, id, name, address)
 			return
 		}
@@ -182,7 +191,7 @@ func (a *fileAPI) endedStreamFile(c *gin.Context, v viewer, id room.ID, name str
 func (a *fileAPI) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string) {
 	address, elsewhere, err := a.RoomElsewhere(c.Request.Context(), id)
 	if err == nil && !elsewhere && a.PastStreams != nil { // a stream outlasts its room
-		address, _ = a.PastStreams.Locate(c.Request.Context(), string(id))
+		address, _ = a.PastStreams.Locate(c.Request.Context(), string(id), v.Scope)
 		elsewhere = address != ""
 	}
 	switch {
@@ -197,7 +206,7 @@ func (a *fileAPI) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string
 
 func (a *fileAPI) redirectViewer(c *gin.Context, v viewer, id room.ID, name, address string) {
 	switch {
-	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect
+	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect, and it opens every life
 		to := access.PublicURL(c.Request, address) + a.urls.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
 		if query := c.Request.URL.RawQuery; query != "" {
 			to += "?" + query

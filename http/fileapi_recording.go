@@ -94,17 +94,20 @@ func namedNode(c *gin.Context) (node string, ok bool) {
 	return node, ok
 }
 
-// forced reads the parameter force. If that is invalid, it responds and returns false for ok.
-func forced(c *gin.Context) (force, ok bool) {
-	v, given := paramsOf(c.Request).get("force")
+// forced reads the parameter force.
+func forced(c *gin.Context) (force, ok bool) { return flagParameter(c, "force") }
+
+// flagParameter reads an optional boolean. If that is invalid, it responds and returns false for ok.
+func flagParameter(c *gin.Context, name string) (set, ok bool) {
+	v, given := paramsOf(c.Request).get(name)
 	if !given || v == nil {
 		return false, true
 	}
-	force, err := strconv.ParseBool(fmt.Sprint(v))
+	set, err := strconv.ParseBool(fmt.Sprint(v))
 	if err != nil {
-		writeError(c.Writer, http.StatusBadRequest, "Expected force to be true or false, got: "+inspect(v))
+		writeError(c.Writer, http.StatusBadRequest, "Expected "+name+" to be true or false, got: "+inspect(v))
 	}
-	return force, err == nil
+	return set, err == nil
 }
 
 // archiveFailed responds with an error of the archive.
@@ -142,18 +145,34 @@ func (a *fileAPI) signRecording(c *gin.Context) {
 	if !ok {
 		return
 	}
-	address, err := a.Archive.StreamAddress(c.Request.Context(), id)
+	all, ok := flagParameter(c, "all")
+	if !ok {
+		return
+	}
+
+	var (
+		address string
+		life    int64
+		err     error
+	)
+	if all {
+		address, err = a.Archive.StreamAddress(c.Request.Context(), id)
+	} else {
+		address, life, err = a.Archive.LatestStream(c.Request.Context(), id)
+	}
 	if err != nil {
 		a.archiveFailed(c, err, recordingNotFound)
 		return
 	}
-	a.urls.writeSignedURL(c, address, storedStream(id), indexPlaylist, until)
+
+	a.urls.writeSignedURL(c, address, storedStream(id).within(life), indexPlaylist, until)
 }
 
 // recordingFile is GET /recording/:recording_id/:filename, and its signed form.
 func (a *fileAPI) recordingFile(c *gin.Context) {
 	id, name := c.Param("recording_id"), c.Param("filename")
-	if _, ok := a.urls.admit(c, storedStream(id)); !ok {
+	v, ok := a.urls.admit(c, storedStream(id))
+	if !ok {
 		return
 	}
 	switch {
@@ -163,6 +182,8 @@ func (a *fileAPI) recordingFile(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, "Invalid filename, got: "+name)
 	case !isStreamFile(name):
 		fileNotFound(c)
+	case v.Scope != 0:
+		a.storedLifeFile(c, id, v.Scope, name)
 	case a.appends(id):
 		a.earlierFile(c, id, name)
 	default:
@@ -177,7 +198,17 @@ func (a *fileAPI) storedStreamFile(c *gin.Context, id, name string) {
 		serveFile(c, folder, name)
 		return
 	}
-	switch file, status := a.Streams.OpenStored(c.Request.Context(), id, name); {
+	a.storedLifeFile(c, id, 0, name)
+}
+
+// storedLifeFile serves what any node has stored of a room's life.
+func (a *fileAPI) storedLifeFile(c *gin.Context, id string, life int64, name string) {
+	if a.Streams == nil {
+		fileNotFound(c)
+		return
+	}
+
+	switch file, status := a.Streams.OpenStored(c.Request.Context(), id, life, name); {
 	case file != nil:
 		defer file.Close()
 		serveContent(c, name, file.ModTime(), file)

@@ -18,17 +18,17 @@ import (
 // the query of the request.
 type liveStreams map[string]bool
 
-func (l liveStreams) Live(room string) bool { return l[room] }
+func (l liveStreams) Live(room string, _ int64) bool { return l[room] }
 
-func (liveStreams) OpenStored(context.Context, string, string) (httpapi.StreamFile, int) {
+func (liveStreams) OpenStored(context.Context, string, int64, string) (httpapi.StreamFile, int) {
 	return nil, 0
 }
 
-func (liveStreams) OpenAnywhere(context.Context, string, string, url.Values) (httpapi.StreamFile, int) {
+func (liveStreams) OpenAnywhere(context.Context, string, int64, string, url.Values) (httpapi.StreamFile, int) {
 	return nil, 0
 }
 
-func (liveStreams) Open(_ context.Context, _, name string, query url.Values) (httpapi.StreamFile, int) {
+func (liveStreams) Open(_ context.Context, _ string, _ int64, name string, query url.Values) (httpapi.StreamFile, int) {
 	return streamFile{strings.NewReader(name + query.Encode())}, http.StatusOK
 }
 

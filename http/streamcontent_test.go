@@ -48,11 +48,11 @@ func TestPlaylistsAreCompressed(t *testing.T) {
 // pastStreams decides by the words in a room's ID.
 type pastStreams struct{}
 
-func (pastStreams) Serves(room string) bool                       { return strings.Contains(room, "here") }
+func (pastStreams) Serves(room string, _ int64) bool              { return strings.Contains(room, "here") }
 func (pastStreams) Appends(string) bool                           { return false }
 func (pastStreams) OpenEarlier(string, string) httpapi.StreamFile { return nil }
 
-func (pastStreams) Locate(_ context.Context, room string) (string, bool) {
+func (pastStreams) Locate(_ context.Context, room string, _ int64) (string, bool) {
 	if strings.Contains(room, "other") {
 		return "other:1", strings.Contains(room, "live")
 	}

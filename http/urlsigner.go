@@ -39,6 +39,13 @@ type resource struct {
 	folder []string // segments of the path
 	file   string   // the only file that it opens, unless it is a stream
 	stream bool
+	scope  int64 // see token.URLGrant
+}
+
+// within restricts the signatures of a resource to a scope.
+func (r resource) within(scope int64) resource {
+	r.scope = scope
+	return r
 }
 
 // isPublic reports whether clients may read a resource without a signature or the API token.
@@ -66,7 +73,7 @@ func (r resource) path(more ...string) (path string) {
 
 // signedPath is the path of a file of a resource, with a signature.
 func (s urlSigner) signedPath(r resource, file string, until time.Time) string {
-	return r.path("signed", s.Tokens.SignURL(until, r.signed()...), file)
+	return r.path("signed", s.Tokens.SignURL(token.URLGrant{Until: until, Scope: r.scope}, r.signed()...), file)
 }
 
 type signedURLJSON struct {
@@ -102,17 +109,17 @@ func urlExpiry(c *gin.Context) (until time.Time, ok bool) {
 
 // viewer is a client that may read a resource.
 type viewer struct {
-	byToken bool      // only the API token permits it, so the URL alone must not open a cached copy
-	until   time.Time // when its signature expires; zero: it has none
+	token.URLGrant      // zero: it has no signature
+	byToken        bool // only the API token permits it, so the URL alone must not open a cached copy
 }
 
 // admit checks that a request may read a resource: by its signature, by the API token, or
-// because the resource is public. Otherwise it responds and returns false.
+// because the resource is public. Otherwise it responds and returns false. The caller enforces the viewer's Scope.
 func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	signature, signed := c.Params.Get("signature")
 	var err error
 	if signed {
-		if v.until, err = s.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
+		if v.URLGrant, err = s.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
 			return v, true
 		}
 	} else if s.isPublic(r) {
@@ -122,7 +129,7 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	case fault == "":
 		return viewer{byToken: true}, true
 	case errors.Is(err, token.ErrExpired):
-		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.until.Format(time.RFC3339))
+		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.Until.Format(time.RFC3339))
 	case signed:
 		writeError(c.Writer, http.StatusForbidden, "Invalid signature: the URL was changed, or signed with a key that this node does not have (FJ_SECRET_KEY_BASE)")
 	default:

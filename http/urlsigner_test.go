@@ -104,7 +104,7 @@ func TestSignedURLExpires(t *testing.T) {
 			t.Errorf("validSeconds %s: %d", seconds, answer.StatusCode)
 		}
 	}
-	expired := signer.SignURL(time.Unix(1_700_000_000, 0), "", "hls", "a")
+	expired := signer.SignURL(token.URLGrant{Until: time.Unix(1_700_000_000, 0)}, "", "hls", "a")
 	expectFile(t, api, "/hls/a/signed/"+expired+"/index.m3u8", 403, "The signed URL expired at 2023-11-14T22:13:20Z")
 }
 

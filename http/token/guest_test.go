@@ -45,7 +45,7 @@ func TestRotationAcceptsNoThirdSecret(t *testing.T) {
 		_, peer := rotating.Verify(s.Sign(claims, now), now)
 		_, invitation := rotating.ReadInvitation(s.Invite(Invitation{Room: "r", Life: 7, Host: true, Until: until}), now)
 		_, streamKey := rotating.VerifyForOffer(s.StreamKey(claims, true), now)
-		_, url := rotating.VerifyURL(s.SignURL(until, "r"), now, "r")
+		_, url := rotating.VerifyURL(s.SignURL(URLGrant{Until: until}, "r"), now, "r")
 		for kind, err := range map[string]error{"peer token": peer, "invitation": invitation, "stream key": streamKey, "URL": url} {
 			if (err == nil) != accepted {
 				t.Errorf("%s of the %s secret: %v", kind, secret, err)

@@ -176,7 +176,7 @@ func (p *storedPlaylist) update(s *segment, complete, sync bool) error {
 		}
 		return p.rewrite(s)
 	}
-	entry := string(s.appendEntry(nil, previous, false))
+	entry := string(s.appendStoredEntry(nil, previous))
 	if err := p.writeTail(entry+endList, sync); err != nil {
 		_ = p.writeTail(p.tail, false) // needs no new space
 		p.offset = 0

@@ -37,6 +37,9 @@ func testStream(t testing.TB, folder string, o streamOptions) *stream {
 	if o.playable == nil {
 		o.playable = func() {}
 	}
+	if o.lives == nil {
+		o.lives = func() []int64 { return nil }
+	}
 	began := time.Now()
 	o.wallClock = func(at int64) time.Time { return began.Add(time.Duration(at)) }
 	o.disk = newDisk(a, func(err error) { t.Error(err) })

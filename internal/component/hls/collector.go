@@ -129,6 +129,7 @@ func (c *collector) segments(ctx context.Context, from source) (list []*segment,
 	if list, err = readPlaylist(string(text)); err != nil {
 		return nil, err
 	}
+	claimUnnamed(list, c.stream.first, c.stream.lives())
 	return list, c.onDisk(func(a *archive) error { return a.admits(list, c.own) })
 }
 
@@ -172,11 +173,23 @@ func (c *collector) collect(ctx context.Context, from source) error {
 		if err != nil {
 			return err
 		}
-		if err := c.onDisk(func(a *archive) error { return a.merge(list, c.stream.first, readSummary(string(index))) }); err != nil {
+		if err := c.onDisk(func(a *archive) error { return c.merge(a, list, readSummary(string(index))) }); err != nil {
 			return err
 		}
 	}
 	c.release(ctx, from, copied)
+	return nil
+}
+
+// merge runs on the disk's goroutine.
+func (c *collector) merge(a *archive, list []*segment, m summary) error {
+	if err := a.merge(list, c.stream.first, m); err != nil {
+		return err
+	}
+
+	if c.stream.persistent {
+		c.stream.extendEarlier(a)
+	}
 	return nil
 }
 

@@ -122,21 +122,25 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 		lowLatency: o.Is("lowLatency"), persistent: out.persistent, window: float64(o.Or("targetWindowDuration", 0)), disk: out.disk,
 		wallClock: func(at int64) time.Time { return origin.Add(time.Duration(at)) },
 		save:      func(st state) { s.Save(st) },
+		lives:     s.Lives,
 		playable: func() {
 			s.Set("playable", true)
 			s.Tell(component.Playable)
 		},
 	}
+	var previous state
+	continues := s.Restore(&previous)
 	switch {
 	case out.persistent:
+		if continues {
+			claimUnnamed(a.playlists[0].segments, previous.First, s.Lives())
+		}
 		options.continueRecording(a)
 	case out.target == nil:
 		options.lowOnDisk = out.lowOnDisk
 	}
 	options.keepsFiles = out.persistent || out.target != nil && options.window <= 0
 	stream := newStream(options)
-	var previous state
-	continues := s.Restore(&previous)
 	if continues {
 		stream.restore(previous, orderly)
 		s.Set("playable", previous.Playable)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -156,36 +155,4 @@ func (o *output) lowOnDisk() bool {
 	}
 	o.problems.Report("space", low)
 	return low != nil
-}
-
-// earlier is a recording as it was before a stream was added to it.
-type earlier struct {
-	folder     string
-	playlists  map[string][]byte
-	next, init int // the first numbers that it does not have
-}
-
-// continueRecording gives a stream the numbers that follow those of the recording in its archive.
-func (o *streamOptions) continueRecording(a archive) {
-	before := a.playlists[0].segments
-	if len(before) == 0 {
-		return
-	}
-	last := before[len(before)-1]
-	o.next, o.init = last.number+1, last.init+1
-	o.earlier = &earlier{folder: a.folder, playlists: map[string][]byte{mediaName: storedText(before)}, next: o.next, init: o.init}
-	if index, err := os.ReadFile(filepath.Join(a.folder, indexName)); err == nil {
-		o.earlier.playlists[indexName] = index
-	}
-}
-
-// open returns nil for a file that the recording did not have.
-func (e *earlier) open(name string) *File {
-	if text, ok := e.playlists[name]; ok {
-		return memoryFile(time.Time{}, text)
-	}
-	if m, ok := parseMediaName(name); ok && (m.init && m.number < e.init || !m.init && m.number < e.next) {
-		return diskFile(e.folder, name)
-	}
-	return nil
 }

@@ -67,9 +67,17 @@ func storedText(segments []*segment) []byte {
 		target, versionMark, recordingVersion, first)
 	var previous *segment
 	for _, s := range segments {
-		b, previous = s.appendEntry(b, previous, false), s
+		b, previous = s.appendStoredEntry(b, previous), s
 	}
 	return append(b, endList...)
+}
+
+// appendStoredEntry begins with the segment's lives, unless they are those of the previous one.
+func (s *segment) appendStoredEntry(b []byte, previous *segment) []byte {
+	if previous == nil || !slices.Equal(s.lives, previous.lives) {
+		b = appendLives(b, s.lives)
+	}
+	return s.appendEntry(b, previous, false)
 }
 
 // appendEntry writes the entry of a segment. previous is nil for the first of a playlist.
@@ -179,10 +187,11 @@ func (m summary) indexText(live bool) []byte {
 		math.Ceil(max(m.peak, average)), math.Ceil(average), m.width, m.height, m.video+","+m.audio, mediaName)
 }
 
-// The format of recordings: see docs/develop/formats.md. To players, the mark is a comment.
+// The format of recordings: see docs/develop/formats.md. To players, the marks are comments.
 const (
 	versionMark      = "#FJORD-RECORDING:"
-	recordingVersion = 1
+	livesMark        = "#FJORD-LIVES:"
+	recordingVersion = 2
 )
 
 // errNewer says that a recording cannot be added to.
@@ -196,8 +205,12 @@ func readPlaylist(text string) (segments []*segment, err error) {
 		line = strings.TrimSpace(line)
 		name, value, _ := strings.Cut(line, ":")
 		switch {
-		case name+":" == versionMark && value != strconv.Itoa(recordingVersion):
-			return nil, errNewer
+		case name+":" == versionMark:
+			if version, _ := strconv.Atoi(value); version < 1 || version > recordingVersion {
+				return nil, errNewer
+			}
+		case name+":" == livesMark:
+			next.lives = parseLives(value)
 		case name == "#EXT-X-DISCONTINUITY":
 			next.discontinuity = true
 		case name == "#EXT-X-GAP":
@@ -213,7 +226,7 @@ func readPlaylist(text string) (segments []*segment, err error) {
 				s := next
 				segments = append(segments, &s)
 			}
-			next = segment{complete: true, independent: true, init: next.init}
+			next = segment{complete: true, independent: true, init: next.init, lives: next.lives}
 		}
 	}
 	return segments, nil

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -34,8 +33,9 @@ const (
 // fileRequest gets a status in two bytes, and then a chunk of media or a whole playlist as gzip.
 type fileRequest struct {
 	Room, Name, Query string
-	Live              bool // a stream that has ended counts as moved
-	Stored            bool // it is for the persistent stream
+	Life              int64 `json:",omitzero"`
+	Live              bool  // a stream that has ended counts as moved
+	Stored            bool  // it is for the persistent stream
 	Offset            int64
 }
 
@@ -53,7 +53,7 @@ func (l *Streams) Answer(ctx context.Context, args []byte) ([]byte, error) {
 	if f != nil {
 		defer f.Close()
 	}
-	if r.Live && !l.Live(r.Room) {
+	if r.Live && !l.Live(r.Room, r.Life) {
 		status = StatusMoved
 	}
 	b := bytes.NewBuffer(binary.BigEndian.AppendUint16(nil, uint16(status)))
@@ -80,11 +80,9 @@ func (l *Streams) openFor(ctx context.Context, r fileRequest) (f *File, status i
 	switch {
 	case !r.Stored:
 		query, _ := url.ParseQuery(r.Query) // the relay has encoded it
-		return l.Open(ctx, r.Room, r.Name, query)
-	case l.Appends(r.Room):
-		f = l.OpenEarlier(r.Room, r.Name)
-	case l.Resources != "" && (isMedia || r.isPlaylist()):
-		f = diskFile(filepath.Join(l.Resources, RecordingsFolder), filepath.Join(r.Room, r.Name))
+		return l.Open(ctx, r.Room, r.Life, r.Name, query)
+	case isMedia || r.isPlaylist():
+		f = l.OpenStored(r.Room, r.Life, r.Name)
 	}
 	if f == nil {
 		return nil, http.StatusNotFound
@@ -117,8 +115,8 @@ type fetch struct {
 }
 
 // Open is Streams.Open on another node. A node that does not respond gives StatusMoved.
-func (r *Relay) Open(ctx context.Context, node string, live bool, room, name string, query url.Values) (*File, int) {
-	request, directives := fileRequest{Room: room, Name: name, Live: live}, url.Values{}
+func (r *Relay) Open(ctx context.Context, node string, live bool, room string, life int64, name string, query url.Values) (*File, int) {
+	request, directives := fileRequest{Room: room, Life: life, Name: name, Live: live}, url.Values{}
 	for _, key := range []string{"_HLS_msn", "_HLS_part", "_HLS_skip"} {
 		if request.isPlaylist() && query.Has(key) {
 			directives.Set(key, query.Get(key))
@@ -128,9 +126,9 @@ func (r *Relay) Open(ctx context.Context, node string, live bool, room, name str
 	return r.open(ctx, node, request)
 }
 
-// OpenStored returns a file of a persistent stream on another node.
-func (r *Relay) OpenStored(ctx context.Context, node, room, name string) (*File, int) {
-	return r.open(ctx, node, fileRequest{Room: room, Name: name, Stored: true})
+// OpenStored is Streams.OpenStored on another node.
+func (r *Relay) OpenStored(ctx context.Context, node, room string, life int64, name string) (*File, int) {
+	return r.open(ctx, node, fileRequest{Room: room, Life: life, Name: name, Stored: true})
 }
 
 func (r *Relay) open(ctx context.Context, node string, request fileRequest) (*File, int) {

@@ -19,6 +19,7 @@ func FuzzNodeRequests(f *testing.F) {
 	f.Add([]byte(`{"Room":"..","Name":"outside.m3u8","Stored":true}`))
 	f.Add([]byte(`{"Room":"r","Name":"../../outside.m3u8","Stored":true,"Offset":-1}`))
 	f.Add([]byte(`{"Room":"r","Name":"index.m3u8","Query":"_HLS_msn=9","Live":true,"ID":"x"}`))
+	f.Add([]byte(`{"Room":"..","Name":"outside.m3u8","Stored":true,"Life":1}`))
 	f.Fuzz(func(t *testing.T, request []byte) {
 		streams := &Streams{Resources: root}
 		if response, _ := streams.Answer(t.Context(), request); len(response) > 2 {

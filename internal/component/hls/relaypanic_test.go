@@ -22,10 +22,10 @@ func TestPanicInTransferReleasesOtherViewers(t *testing.T) {
 		r := &Relay{Nodes: panickingNodes{}}
 		go func() {
 			defer func() { _ = recover() }()
-			r.OpenStored(t.Context(), "b@host", "r", "index.m3u8")
+			r.OpenStored(t.Context(), "b@host", "r", AnyLife, "index.m3u8")
 		}()
 		synctest.Wait()
-		_, status := r.OpenStored(t.Context(), "b@host", "r", "index.m3u8")
+		_, status := r.OpenStored(t.Context(), "b@host", "r", AnyLife, "index.m3u8")
 		if status != http.StatusServiceUnavailable || len(r.fetches) != 0 {
 			t.Errorf("status %d with %d transfers left, want 503 and none", status, len(r.fetches))
 		}

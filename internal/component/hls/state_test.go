@@ -105,7 +105,7 @@ func TestRelay(t *testing.T) {
 	s.add(mp4.Chunk{Data: bytes.Repeat([]byte("abc"), chunkSize), Duration: 0.5, EndsSegment: true})
 	relay := &Relay{Nodes: owner}
 	for _, name := range []string{indexName, mediaName, initName(0), segmentName(3), segmentName(3), segmentName(9)} {
-		if content(relay.Open(t.Context(), "a", true, "r", name, nil)) != content(s.open(t.Context(), name, nil)) {
+		if content(relay.Open(t.Context(), "a", true, "r", AnyLife, name, nil)) != content(s.open(t.Context(), name, nil)) {
 			t.Errorf("%s differs", name)
 		}
 	}
@@ -113,10 +113,10 @@ func TestRelay(t *testing.T) {
 		t.Errorf("%d requests, want four for the large segment and one for each other file", owner.requests)
 	}
 	owner.streams.suspend("r", s)
-	if _, status := relay.Open(t.Context(), "a", true, "r", mediaName, nil); status != StatusMoved {
+	if _, status := relay.Open(t.Context(), "a", true, "r", AnyLife, mediaName, nil); status != StatusMoved {
 		t.Errorf("after a move: %d", status)
 	}
-	if _, status := relay.OpenStored(t.Context(), "a", "r", mediaName); status != http.StatusNotFound {
+	if _, status := relay.OpenStored(t.Context(), "a", "r", AnyLife, mediaName); status != http.StatusNotFound {
 		t.Errorf("without a stored stream: %d", status)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
@@ -19,7 +19,7 @@ func TestStoredRecordings(t *testing.T) {
 	if err != nil || len(found) != recordingVersion {
 		t.Fatalf("%v, %v: there is a sample of each version", found, err)
 	}
-	for _, folder := range found {
+	for i, folder := range found {
 		var o streamOptions
 		a := archive{folder: folder}
 		if err := a.resume(); err != nil {
@@ -27,7 +27,7 @@ func TestStoredRecordings(t *testing.T) {
 		}
 		o.continueRecording(a)
 		before := a.playlists[0].segments
-		if len(before) != 2 || o.next != 2 || o.init != 1 {
+		if len(before) != 2 || o.next != 2 || o.init != []int{1, 2}[i] {
 			t.Fatalf("%s: %+v", folder, o)
 		}
 		length := 0.0
@@ -57,7 +57,9 @@ func TestStoredRecordings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again := string(storedText(before)); !strings.HasPrefix(again, strings.Split(string(text), "#EXT-X-PROGRAM")[0]) {
+		marks := regexp.MustCompile(`#FJORD-.*\n`)
+		again, isPresent := string(storedText(before)), i+1 == recordingVersion
+		if marks.ReplaceAllString(again, "") != marks.ReplaceAllString(string(text), "") || (isPresent && again != string(text)) {
 			t.Errorf("the playlist became\n%s", again)
 		}
 	}

@@ -21,7 +21,8 @@ type segment struct {
 	duration      float64 // seconds
 	size          int
 	complete      bool
-	missing       bool // is a gap in a stored playlist
+	missing       bool    // is a gap in a stored playlist
+	lives         []int64 // of its room when it began; none in the format recording-1
 
 	// Only a live stream has the rest.
 	start   float64 // seconds since the stream began
@@ -60,6 +61,7 @@ type streamOptions struct {
 	playable   func()                   // is called once
 	save       func(state)              // is called when a segment begins or ends; may be nil
 	wallClock  func(at int64) time.Time // converts the time of a chunk
+	lives      func() []int64           // see component.Seat.Lives
 	earlier    *earlier                 // the recording that it continues, or nil
 	next, init int                      // numbers to begin with
 }
@@ -199,7 +201,7 @@ func (s *stream) beginSegment(c mp4.Chunk) *segment {
 		s.init++
 	}
 	next := &segment{
-		number: s.next, init: s.init - 1, begun: s.wallClock(c.At), start: s.elapsed, independent: c.Independent,
+		number: s.next, init: s.init - 1, begun: s.wallClock(c.At), start: s.elapsed, independent: c.Independent, lives: s.lives(),
 		discontinuity: c.Header != nil && (!first || s.restored || s.earlier != nil),
 	}
 	// Runs overlap in a move, and their nodes' clocks differ. Dates may overlap by less than a second.

@@ -205,7 +205,7 @@ func TestEndedStreamIsServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l Streams
 		get := func(name string) string {
-			return content(l.Open(t.Context(), "r", name, url.Values{"_HLS_msn": {"11"}, "_HLS_skip": {"YES"}}))
+			return content(l.Open(t.Context(), "r", AnyLife, name, url.Values{"_HLS_msn": {"11"}, "_HLS_skip": {"YES"}}))
 		}
 		first, released := testStream(t, t.TempDir(), streamOptions{lowLatency: true}), make(chan struct{})
 		l.begin("r", first)
@@ -216,7 +216,7 @@ func TestEndedStreamIsServed(t *testing.T) {
 		addEnd(first)
 		l.end("r", first, ending{release: func() { close(released) }})
 		final := <-waited
-		if p := parse(t, final); !p.Ended || p.Duration() != 40.5 || l.Live("r") || !l.Serves("r") || get(indexName) == "" {
+		if p := parse(t, final); !p.Ended || p.Duration() != 40.5 || l.Live("r", AnyLife) || !l.Serves("r", AnyLife) || get(indexName) == "" {
 			t.Fatalf("after the end:\n%s", final)
 		}
 
@@ -260,9 +260,9 @@ func TestEndedStreamGoesEarly(t *testing.T) {
 			addEnd(s)
 			l.end("r", s, ending{release: func() {}, stored: folder, needed: func() bool { return len(low) > 0 }})
 			time.Sleep(time.Minute)
-			served := l.Serves("r")
-			if act(&l, folder, low); !served || l.Serves("r") {
-				t.Errorf("%s: served before: %v, and after: %v", why, served, l.Serves("r"))
+			served := l.Serves("r", AnyLife)
+			if act(&l, folder, low); !served || l.Serves("r", AnyLife) {
+				t.Errorf("%s: served before: %v, and after: %v", why, served, l.Serves("r", AnyLife))
 			}
 		})
 	}

@@ -29,6 +29,8 @@ type Streams struct {
 	Leftovers Leftovers
 	Runs      Runs // must be set before an egress runs
 
+	onDisk storedCache
+
 	mu      sync.Mutex
 	rooms   map[string][]*served // the newest last
 	numbers map[string]numbers   // of the last stream of a room that is no longer served
@@ -174,14 +176,18 @@ func (l *Streams) Close() {
 	}
 }
 
-// of returns the streams of a room, the newest first.
-func (l *Streams) of(room string) (list []served) {
+// of returns the streams of a room's life, the newest first.
+func (l *Streams) of(room string, life int64) (list []served) {
 	l.mu.Lock()
 	for _, entry := range slices.Backward(l.rooms[room]) {
 		list = append(list, *entry)
 	}
 	l.mu.Unlock()
-	return slices.DeleteFunc(list, func(s served) bool { return s.ending != nil && s.ending.stored != "" && !s.isStored() })
+
+	return slices.DeleteFunc(list, func(s served) bool {
+		wasStored := s.ending != nil && s.ending.stored != ""
+		return !s.isOf(life) || (wasStored && !s.isStored())
+	})
 }
 
 // isStored reports whether the recording of a persistent stream has not been deleted.
@@ -200,11 +206,14 @@ func (l *Streams) live(room string) *stream {
 	return nil
 }
 
-// Live reports whether a room is streamed now.
-func (l *Streams) Live(room string) bool { return l.live(room) != nil }
+// Live reports whether a room is streamed now, in a life.
+func (l *Streams) Live(room string, life int64) bool {
+	s := l.live(room)
+	return s != nil && s.isOf(life)
+}
 
-// Serves reports whether a room has a stream here, live or ended.
-func (l *Streams) Serves(room string) bool { return len(l.of(room)) > 0 }
+// Serves reports whether a room's life has a stream here, live or ended.
+func (l *Streams) Serves(room string, life int64) bool { return len(l.of(room, life)) > 0 }
 
 // Rooms lists the rooms that have a stream here, and whether it is live.
 func (l *Streams) Rooms() map[string]bool {
@@ -217,13 +226,29 @@ func (l *Streams) Rooms() map[string]bool {
 	return rooms
 }
 
-// Open finds a file of a room's stream; status is that of HTTP: 400, 404 or 503 without
+// Lives is Rooms for each life of a room.
+func (l *Streams) Lives() map[string]map[int64]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rooms := make(map[string]map[int64]bool, len(l.rooms))
+	for room, list := range l.rooms {
+		rooms[room] = map[int64]bool{}
+		for i, entry := range list {
+			for _, life := range entry.lives() {
+				rooms[room][life] = i == len(list)-1 && entry.ending == nil
+			}
+		}
+	}
+	return rooms
+}
+
+// Open finds a file of the stream of a room's life; status is that of HTTP: 400, 404 or 503 without
 // one. It may wait for what is about to come.
 //
 // Viewers of a stream that has ended get its segments although the room has a new stream, and its
 // media playlist until the new one is playable.
-func (l *Streams) Open(ctx context.Context, room, name string, query url.Values) (f *File, status int) {
-	for _, s := range l.of(room) {
+func (l *Streams) Open(ctx context.Context, room string, life int64, name string, query url.Values) (f *File, status int) {
+	for _, s := range l.of(room, life) {
 		if f, status = s.open(ctx, name, query); status != http.StatusNotFound || name == indexName {
 			return f, status
 		}
@@ -240,13 +265,18 @@ func (l *Streams) Appends(room string) bool {
 // HasEarlier reports whether a room has a recording from before the stream that is being added to it.
 func (l *Streams) HasEarlier(room string) bool {
 	s := l.live(room)
-	return s != nil && s.earlier != nil
+	return s != nil && s.earlierRecording() != nil
 }
 
 // OpenEarlier returns a file of that recording, or nil.
 func (l *Streams) OpenEarlier(room, name string) *File {
-	if s := l.live(room); s != nil && s.earlier != nil {
-		return s.earlier.open(name)
+	s := l.live(room)
+	if s == nil {
+		return nil
+	}
+
+	if e := s.earlierRecording(); e != nil {
+		return e.open(name)
 	}
 	return nil
 }

@@ -11,25 +11,31 @@ const (
 	maxKnownHolders   = 1000
 )
 
+// roomLife is one of the rooms that have had an id, or all of them.
+type roomLife struct {
+	id   string
+	life int64
+}
+
 // storedHolders remembers which node has the stored stream of a room.
 type storedHolders struct {
 	mu       sync.Mutex
-	byRoom   map[string]string
+	byRoom   map[roomLife]string
 	second   int64
 	searches int // in that second
 }
 
-func (h *storedHolders) get(id string) string {
+func (h *storedHolders) get(id roomLife) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.byRoom[id]
 }
 
-func (h *storedHolders) set(id, node string) {
+func (h *storedHolders) set(id roomLife, node string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byRoom == nil || len(h.byRoom) >= maxKnownHolders {
-		h.byRoom = map[string]string{}
+		h.byRoom = map[roomLife]string{}
 	}
 	h.byRoom[id] = node
 }

@@ -27,10 +27,10 @@ const (
 
 // OpenAnywhere is Open for a stream on any node, or between two runs. The status 0 leaves the request
 // to Fishjam's redirect.
-func (s *streams) OpenAnywhere(ctx context.Context, id, name string, query url.Values) (httpapi.StreamFile, int) {
+func (s *streams) OpenAnywhere(ctx context.Context, id string, life int64, name string, query url.Values) (httpapi.StreamFile, int) {
 	fresh := streamsFresh
 	for began := time.Now(); time.Since(began) < streamWait && ctx.Err() == nil; fresh = streamPoll {
-		file, status := s.openOnce(ctx, id, name, query, fresh)
+		file, status := s.openOnce(ctx, id, life, name, query, fresh)
 		if file != nil {
 			return file, status
 		} else if status != hls.StatusMoved {
@@ -41,27 +41,27 @@ func (s *streams) OpenAnywhere(ctx context.Context, id, name string, query url.V
 	return nil, http.StatusServiceUnavailable
 }
 
-func (s *streams) openOnce(ctx context.Context, id, name string, query url.Values, fresh time.Duration) (*hls.File, int) {
-	if s.Live(id) {
-		file, status := s.Streams.Open(ctx, id, name, query)
-		if status == http.StatusNotFound && !s.Live(id) {
+func (s *streams) openOnce(ctx context.Context, id string, life int64, name string, query url.Values, fresh time.Duration) (*hls.File, int) {
+	if s.Live(id, life) {
+		file, status := s.Streams.Open(ctx, id, life, name, query)
+		if status == http.StatusNotFound && !s.Live(id, life) {
 			status = hls.StatusMoved
 		}
 		return file, status
 	}
 	cfg := &s.opts.Config
 	spanning := cfg.RoomRouting == config.RoutingSpanning
-	node, live := s.locate(ctx, id, fresh)
+	node, live := s.locate(ctx, id, life, fresh)
 	switch {
-	case !live && s.expected(ctx, id):
+	case !live && s.expected(ctx, id) && !s.streamsOtherLife(ctx, id, life, fresh):
 		if s.stopping.Load() && len(s.ofOthers(ctx, fresh)) == 0 { // only a restart continues it
 			return nil, http.StatusServiceUnavailable
 		}
 		return nil, hls.StatusMoved
-	case !live && s.Serves(id), node.name == "", !spanning && node.Address != cfg.Host:
+	case !live && s.Serves(id, life), node.name == "", !spanning && node.Address != cfg.Host:
 		return nil, 0
 	}
-	file, status := s.relay.Open(ctx, node.name, live, id, name, query)
+	file, status := s.relay.Open(ctx, node.name, live, id, life, name, query)
 	if status == http.StatusServiceUnavailable { // the other node waits for less time than this one
 		status = hls.StatusMoved
 	}
@@ -70,7 +70,7 @@ func (s *streams) openOnce(ctx context.Context, id, name string, query url.Value
 
 // expected reports whether a room has a stream that is between two runs, or may have one.
 func (s *streams) expected(ctx context.Context, id string) bool {
-	if s.Leftovers.HasStream(id) && !s.Serves(id) {
+	if s.Leftovers.HasStream(id) && !s.Serves(id, hls.AnyLife) {
 		return true
 	}
 	if s.opts.Config.RoomRouting != config.RoutingSpanning {
@@ -78,6 +78,17 @@ func (s *streams) expected(ctx context.Context, id string) bool {
 	}
 	r, err := s.opts.Cluster().Hosted().Get(room.WithAttendingPeers(ctx), room.ID(id)) // asks no other node
 	return errors.Is(err, room.ErrUnreachable) || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentHLS && !room.WritesSegments(c) })
+}
+
+// streamsOtherLife reports whether a room's live stream is that of another life, so that a viewer has no run to wait for.
+func (s *streams) streamsOtherLife(ctx context.Context, id string, life int64, fresh time.Duration) bool {
+	if s.Live(id, hls.AnyLife) {
+		return !s.Live(id, life)
+	}
+
+	node, live := s.locate(ctx, id, hls.AnyLife, fresh)
+	isOwn, _ := node.serves(id, life)
+	return live && !isOwn
 }
 
 // sweep stores or deletes what earlier runs have left of streams that have ended.
@@ -112,7 +123,7 @@ func (s *streams) awaitCollection(ctx context.Context, limit time.Duration) {
 	if len(s.Leftovers.Rooms()) == 0 || len(s.ofOthers(ctx, 0)) == 0 {
 		return
 	}
-	moved := func(id string) bool { _, live := s.locate(ctx, id, streamPoll); return live }
+	moved := func(id string) bool { _, live := s.locate(ctx, id, hls.AnyLife, streamPoll); return live }
 	for began := time.Now(); time.Since(began) < limit; time.Sleep(streamPoll) {
 		// The next run serves the stream a moment after this node has suspended it.
 		rooms := s.Leftovers.Rooms()

@@ -200,6 +200,33 @@ func TestDeleteStreamWithoutSpanningIsLocal(t *testing.T) {
 	}
 }
 
+func TestLatestStreamIsNeverAnEarlierLife(t *testing.T) {
+	archive, a, b, c, _ := threeNodes(t)
+	archive.Routed = true
+	a.stream("r")
+	b.stream("r")
+	archive.Own.Life = func(string) (int64, bool) { return 5, false }
+	b.Life = func(string) (int64, bool) { return 7, b.live }
+	b.Earlier = func(string) bool { return b.live }
+
+	if address, life, err := archive.LatestStream(t.Context(), "r"); address != "b:1" || life != 7 {
+		t.Errorf("life %d at %q: %v", life, address, err)
+	}
+
+	b.live = true
+	_, _, err := archive.LatestStream(t.Context(), "r")
+	expect(t, "while the latest is live", err, fs.ErrNotExist)
+
+	b.live, c.err = false, nodes.ErrSilent
+	_, _, err = archive.LatestStream(t.Context(), "r")
+	expect(t, "while a node is silent", err, ErrNodeFailed)
+
+	archive.Routed = false
+	if address, life, err := archive.LatestStream(t.Context(), "r"); address != "a:1" || life != 5 {
+		t.Errorf("without routing: life %d at %q: %v", life, address, err)
+	}
+}
+
 func TestDeleteStreamNamesNodesThatItMissed(t *testing.T) {
 	archive, a, b, c, _ := threeNodes(t)
 	a.stream("r")

@@ -36,6 +36,9 @@ type Node struct {
 	Live    func(room string) bool   // whether a stream is being added to a room's
 	Earlier func(room string) bool   // whether that had a recording before; nil: none had
 	Pending func(folder string) bool // whether a folder waits for its upload; nil: none does
+	// Life is that of the room which has last added to a stream. unfinished says that only the live stream is of that
+	// life. nil: unknown.
+	Life func(room string) (life int64, unfinished bool)
 	// OpenAny opens any file of a part or, without one, of a stream, for a copy. nil: none is copied.
 	OpenAny func(room, part, name string) (*os.File, error)
 	// Digest is equal for a room's stream and its copies; nil or "": unknown.
@@ -112,10 +115,16 @@ type status struct {
 	Address string `json:"address"`
 	Earlier bool   `json:"earlier,omitempty"` // it serves a stream's recording as it was before
 	Digest  string `json:"digest,omitempty"`  // see Node
+	// Life and Unfinished are the results of Node.Life.
+	Life       int64 `json:"life,omitempty"`
+	Unfinished bool  `json:"unfinished,omitempty"`
 }
 
 // stored reports whether the node has it, and no longer writes it.
 func (s status) stored() bool { return s.State != "" && s.State != Running }
+
+// plays reports whether the node serves a stream to viewers.
+func (s status) plays() bool { return s.stored() || s.Earlier }
 
 // refusal is why the node must not delete it, or nil.
 func (s status) refusal(force bool) error {
@@ -131,6 +140,9 @@ func (s status) refusal(force bool) error {
 func (n *Node) status(r request) (status, error) {
 	if r.Part == "" {
 		s := status{State: n.streamState(r.Room), Address: n.Address, Earlier: n.Earlier != nil && n.Earlier(r.Room)}
+		if s.State != "" && n.Life != nil {
+			s.Life, s.Unfinished = n.Life(r.Room)
+		}
 		if r.Digest && n.Digest != nil {
 			s.Digest = n.Digest(r.Room)
 		}

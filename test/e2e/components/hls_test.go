@@ -137,7 +137,7 @@ func TestStreamsAreKept(t *testing.T) {
 		if status, text, _ := n.get("/recording/board/" + mediaPlaylist); earlier == "" && status != http.StatusNotFound || earlier != "" && text != earlier {
 			t.Errorf("the recording of a live stream: %d\n%s\nwant\n%s", status, text, earlier)
 		} else if earlier != "" {
-			n.decodes(signedPath(t, n.do(http.MethodPost, "/recording/board/url", "", http.StatusCreated)))
+			n.decodes(signedPath(t, n.do(http.MethodPost, "/recording/board/url", `{"all":true}`, http.StatusCreated)))
 		}
 		n.do(http.MethodDelete, "/recording/"+room, "", http.StatusNotFound)
 		n.do(http.MethodDelete, "/room/"+room, "", http.StatusNoContent)

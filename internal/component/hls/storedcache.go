@@ -1,0 +1,102 @@
+package hls
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// Limits of a storedCache, in bytes of playlists. They list about 160 hours, and take four times as much memory.
+const (
+	maxStoredText = 16 << 20
+	minStoredText = 4 << 10 // what an entry counts at least
+)
+
+// storedCache has the stored streams that viewers have requested, so that a request costs one stat call
+// however long the playlist is. The zero value is ready.
+type storedCache struct {
+	mu       sync.Mutex
+	byFolder map[string]*cachedStream
+	size     int64
+}
+
+// cachedStream is one version of a media playlist. Its viewers share one reading.
+type cachedStream struct {
+	info fs.FileInfo
+	read func() (*storedStream, error)
+}
+
+func (c *cachedStream) size() int64 { return max(c.info.Size(), minStoredText) }
+
+func (c *cachedStream) isVersion(info fs.FileInfo) bool {
+	return os.SameFile(c.info, info) && c.info.Size() == info.Size() && c.info.ModTime().Equal(info.ModTime())
+}
+
+// get returns the stream in a directory, or nil if there is none or it cannot be read.
+func (c *storedCache) get(folder string) *storedStream {
+	info, err := os.Stat(filepath.Join(folder, mediaName))
+	if errors.Is(err, fs.ErrNotExist) && isFolder(folder) { // other servers name their playlists differently
+		return newStoredStream(nil, time.Time{}, opener(folder))
+	}
+	if err != nil {
+		return nil
+	}
+
+	s, err := c.entry(folder, info).read()
+	if err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.remove(folder) // the next request tries again
+	}
+	return s
+}
+
+func (c *storedCache) entry(folder string, info fs.FileInfo) *cachedStream {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known := c.byFolder[folder]; known != nil && known.isVersion(info) {
+		return known
+	}
+
+	fresh := &cachedStream{info: info, read: sync.OnceValues(func() (*storedStream, error) {
+		playlist, err := os.ReadFile(filepath.Join(folder, mediaName))
+		if err != nil {
+			return nil, err
+		}
+		return newStoredStream(playlist, info.ModTime(), opener(folder)), nil
+	})}
+
+	c.remove(folder)
+	for other := range c.byFolder { // in random order
+		if c.size+fresh.size() <= maxStoredText {
+			break
+		}
+		c.remove(other)
+	}
+
+	if c.byFolder == nil {
+		c.byFolder = map[string]*cachedStream{}
+	}
+	c.byFolder[folder], c.size = fresh, c.size+fresh.size()
+	return fresh
+}
+
+// remove is called with c.mu held.
+func (c *storedCache) remove(folder string) {
+	if known := c.byFolder[folder]; known != nil {
+		c.size -= known.size()
+		delete(c.byFolder, folder)
+	}
+}
+
+func opener(folder string) func(name string) *File {
+	return func(name string) *File { return diskFile(folder, name) }
+}
+
+func isFolder(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.IsDir()
+}
