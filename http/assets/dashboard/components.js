@@ -68,9 +68,9 @@ const load = () => (library ??= new Promise((done, failed) => {
 }));
 
 // play shows the live or stored stream in a folder of this page's node. It prefers the address
-// that does not expire, if the node allows it.
-export const play = (title, folder) => guarded(async () => {
-  const [Hls, signed] = await Promise.all([load(), request("POST", `${folder}/url`, { validSeconds: 24 * 60 * 60 })]);
+// that does not expire, if the node allows it. The options are those of a signed URL.
+export const play = (title, folder, options) => guarded(async () => {
+  const [Hls, signed] = await Promise.all([load(), request("POST", `${folder}/url`, { validSeconds: 24 * 60 * 60, ...options })]);
   const path = signed.required ? signed.path : `${folder}/index.m3u8`;
   const video = $("player-video");
   $("player-title").textContent = title;

@@ -30,7 +30,7 @@ export async function refreshRecordings() {
     const path = `/recording/${encodeURIComponent(id)}`;
     return el("li", { className: "row" },
       el("span", { className: "id" }, id),
-      action(`play ${id}`, "Play", () => play(id, path), "small"),
+      action(`play ${id}`, "Play", () => play(id, path, { all: true }), "small"),
       action(`delete ${id}`, "Delete", () => deleteRecording(`the recording ${id}`, path, refreshRecordings), "bad small"));
   }));
 }
