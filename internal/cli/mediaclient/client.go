@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -369,15 +370,15 @@ func NewAPI(o Options) (*webrtc.API, error) {
 	if o.TLS != nil {
 		setting.SetICEProxyDialer(tlsDialer{config: o.TLS})
 	}
-	if o.Relay {
-		network, err := newDualStack()
-		if err != nil {
-			return nil, err
-		}
-		setting.SetNet(network)
-	}
 	if o.Setting != nil {
 		o.Setting(&setting)
 	}
 	return webrtc.NewAPI(webrtc.WithMediaEngine(media), webrtc.WithSettingEngine(setting), webrtc.WithInterceptorRegistry(registry)), nil
+}
+
+// tlsDialer reaches TURN over TLS with a configuration of its own.
+type tlsDialer struct{ config *tls.Config }
+
+func (d tlsDialer) Dial(network, address string) (net.Conn, error) {
+	return (&tls.Dialer{Config: d.config}).Dial(network, address)
 }

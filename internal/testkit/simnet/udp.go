@@ -127,8 +127,13 @@ func (c *UDPConn) closeLocked() {
 // LocalAddr implements net.Conn.
 func (c *UDPConn) LocalAddr() net.Addr { return net.UDPAddrFromAddrPort(c.port.at) }
 
-// RemoteAddr implements net.Conn.
-func (c *UDPConn) RemoteAddr() net.Addr { return net.UDPAddrFromAddrPort(c.remote) }
+// RemoteAddr implements net.Conn. As for a real socket, it is nil unless the socket is connected.
+func (c *UDPConn) RemoteAddr() net.Addr {
+	if !c.remote.IsValid() {
+		return nil
+	}
+	return net.UDPAddrFromAddrPort(c.remote)
+}
 
 // SetDeadline implements net.Conn.
 func (c *UDPConn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
