@@ -221,6 +221,10 @@ func TestLatestStreamIsNeverAnEarlierLife(t *testing.T) {
 	_, _, err = archive.LatestStream(t.Context(), "r")
 	expect(t, "while a node is silent", err, ErrNodeFailed)
 
+	c.err, archive.Down = nil, func() []string { return []string{"d@h"} }
+	_, _, err = archive.LatestStream(t.Context(), "r")
+	expect(t, "while a node is down", err, ErrNodeFailed)
+
 	archive.Routed = false
 	if address, life, err := archive.LatestStream(t.Context(), "r"); address != "a:1" || life != 5 {
 		t.Errorf("without routing: life %d at %q: %v", life, address, err)
