@@ -20,7 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/services/archive"
 )
 
-// The names of the attributes, which the id of a component follows. They are the format host-recordings-1.
+// The names of the attributes, which the id of a component follows. They are the format host-recordings-2.
 const (
 	startKey   = "fjord.recording.start."
 	stopKey    = "fjord.recording.stop."

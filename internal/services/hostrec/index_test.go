@@ -112,6 +112,22 @@ func TestStoredListOpensWhole(t *testing.T) {
 	}
 }
 
+func TestStoredRecordingsBelongToTheirMeetings(t *testing.T) {
+	const firstEnd = 1798714900000000 // after both starts by the wall clock
+	for sample, want := range map[string]int{"host-recordings-1": 0, "host-recordings-2": 1} {
+		var r room.Room
+		text, err := os.ReadFile("../../../testdata/formats/" + sample + "/attributes.json")
+		if err = errors.Join(err, json.Unmarshal(text, &r.Attributes)); err != nil {
+			t.Fatal(err)
+		}
+
+		all, later := Index{}.List(t.Context(), Within(r, 0, 0)), Index{}.List(t.Context(), Within(r, firstEnd, 0))
+		if len(all) != 2 || len(later) != want || (want == 1 && later[0].ID != all[0].ID) {
+			t.Errorf("%s: an early link lists %+v, and a later one %+v", sample, all, later)
+		}
+	}
+}
+
 func TestHostLearnsWhatARecordingLacks(t *testing.T) {
 	l := &lab{room: room.Room{ID: "r", Components: []room.Component{{ID: "a", Properties: map[string]any{"problem": "slow"}}}}}
 	x := Index{Rooms: l, Events: l}
