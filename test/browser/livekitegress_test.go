@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,23 @@ func TestLiveKitStartEgressRecords(t *testing.T) {
 	var key string
 	backend.call("withStartEgress", nil, &key)
 	checkRecorded(t, filepath.Join(bucket.Folder, key), 0)
+}
+
+func TestDocsEgress(t *testing.T) {
+	overlap(t, light)
+	const guide = "docs/guides/egress.md"
+	backend, bucket := startApplications(t)
+
+	var key string
+	backend.call("followGuide", map[string]any{
+		"start": testkit.Block(t, guide, "Record a room", "js"),
+		"stop":  testkit.Block(t, guide, "Stop the egress", "js"),
+	}, &key)
+	if !regexp.MustCompile(`^talks/talk-\d{4}-\d\d-\d\dT\d{6}\.mp4$`).MatchString(key) {
+		t.Fatalf("the result names %q", key)
+	}
+
+	checkRecorded(t, filepath.Join(bucket.Folder, key), 1280)
 }
 
 // Four applications record as livekit/applications.mjs says, and the bucket then has exactly their keys.

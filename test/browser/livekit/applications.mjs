@@ -173,7 +173,24 @@ async function withStartEgress() {
   return filepath;
 }
 
+// This runs the two blocks of docs/guides/egress.md during a call, and returns the key.
+async function followGuide({ start, stop }) {
+  const talk = await join("talk");
+  const record = async (egressId) => {
+    await webhook("/all", { egressId }, "egress_updated", Status.EGRESS_ACTIVE);
+    await talk(2);
+  };
+  const code = `${start.replace("https://call.example.com", url)} await record(egressId); ${stop} return egressId;`;
+  const run = new Function("EgressClient", "EncodedFileOutput", "key", "secret", "record", `return (async () => { ${code} })()`);
+  const egressId = await run(sdk.EgressClient, EncodedFileOutput, ...credentials, record);
+
+  const { egressInfo } = await webhook("/all", { egressId }, "egress_ended", Status.EGRESS_COMPLETE);
+  await rooms.deleteRoom("talk");
+  return egressInfo.fileResults[0].filename;
+}
+
 serve({
+  followGuide,
   withStartEgress,
   listen(settings) {
     ({ url, credentials, hookOrigin, bucket } = settings);
