@@ -1,5 +1,5 @@
 # The README's server, or one server of its cluster. The settings are in fjord.env beside this file,
-# and are the same on all servers. docs/start/install.md has the steps.
+# and are the same on all servers. docs/start/docker.md has the steps.
 services:
   fjord:
     image: ${FJORD_IMAGE:-fjord}

@@ -201,7 +201,7 @@ func TestDocsJoinElixir(t *testing.T) {
 func TestDocsOperating(t *testing.T) {
 	terminal := newTerminal(t)
 	join := testkit.Doc(t, "docs/start/migrate-from-fishjam.md", "Add a Fjord node", 2)
-	look := testkit.Doc(t, "docs/reference/cluster.md", "Cluster status", 2)
+	look := testkit.Doc(t, "docs/reference/commands.md", "Check a server", 2)
 	drain := testkit.Doc(t, "docs/operate/restarts.md", "Draining and graceful shutdown", 4)
 	f := terminal.Serve(t, join[0], "127.0.0.1:5002")
 	awaitEPMD(t, terminal)

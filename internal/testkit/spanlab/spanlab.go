@@ -148,7 +148,7 @@ func (c *Cluster) StartBalancer(preferred *Node, options ...string) {
 		return
 	}
 	testkit.NeedTools(c.t, "haproxy")
-	text := testkit.Block(c.t, "docs/cluster/spanning-rooms.md", "Set it up", "text")
+	text := testkit.Block(c.t, "docs/cluster/one-name.md", "Add a load balancer", "text")
 	text = strings.ReplaceAll(text[:strings.Index(text, "  server ")], ":8080", Balancer)
 	for _, n := range c.Nodes {
 		text += fmt.Sprintf("  server %s %s %s %s\n", n.Host.Addr(), n.Address, strings.Join(options, " "),

@@ -125,7 +125,7 @@ func TestDocsRTMP(t *testing.T) {
 }
 
 func TestDocsPhone(t *testing.T) {
-	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "Other set-ups", 1)[0], "192.0.2.1", "127.0.0.1", 1)
+	server := strings.Replace(testkit.Doc(t, "docs/guides/sip.md", "On your own computer", 1)[0], "192.0.2.1", "127.0.0.1", 1)
 	port := testkit.FreePortText(t)
 	dial := testkit.Doc(t, "docs/guides/sip.md", "Dial", 3)
 	dial[1] = strings.Replace(dial[1], "sip.example.com", provider(t, "provider"), 1)

@@ -11,12 +11,12 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/acmelab"
 )
 
-// dockerCommands are those of the manual's section on Docker.
+// dockerCommands are those of the manual's page on Docker.
 type dockerCommands struct{ load, tag, init, up, check string }
 
 func dockerGuide(t *testing.T) dockerCommands {
 	t.Helper()
-	commands := testkit.Doc(t, "docs/start/install.md", "Docker", 5)
+	commands := testkit.Doc(t, "docs/start/docker.md", "Start the server", 5)
 	return dockerCommands{commands[0], commands[1], commands[2], commands[3], commands[4]}
 }
 

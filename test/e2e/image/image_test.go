@@ -223,7 +223,7 @@ func generateToken(t *testing.T, dir string) string {
 func TestOneServer(t *testing.T) {
 	d := testkit.StartDocker(t)
 	text := strings.NewReplacer("image: fjord", "image: "+build(t, d), "192.0.2.1", "127.0.0.1").
-		Replace(testkit.Block(t, "docs/start/install.md", "Without a domain", "yaml"))
+		Replace(testkit.Block(t, "docs/start/docker.md", "Without a domain", "yaml"))
 	dir := t.TempDir()
 	token := generateToken(t, dir)
 	file := filepath.Join(dir, "compose.yaml")

@@ -14,24 +14,24 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// Two nodes of a release that follows the Phoenix tutorial call the README's cluster, and each other.
+// Two nodes of a release that follows the manual call the README's cluster, and each other.
 func TestMixRelease(t *testing.T) {
 	t.Parallel()
-	const page, limit = "docs/cluster/phoenix.md", 3 * time.Minute
+	const page, limit = "docs/cluster/elixir.md", 3 * time.Minute
 	testkit.NeedTools(t, "mix")
 	lab, secret, project := testkit.NewLab(t), rand.Text()+rand.Text(), t.TempDir()
 	for _, address := range []string{"192.0.2.1/24", "192.0.2.2/24"} {
 		presetServer{lab.AddHost(address), t.TempDir()}.start(t, clusterOf("192.0.2.1,192.0.2.2", secret, "FJ_DIST_HIDDEN_FROM_BEAM", "true")...).WaitUp(t)
 	}
 	local := strings.NewReplacer("/etc/fjord-cluster", filepath.Join(t.TempDir(), "fjord-cluster"))
-	commands := testkit.Doc(t, "docs/cluster/phoenix.md", "Build a release", 7)
+	commands := testkit.Doc(t, "docs/cluster/elixir.md", "Build a release", 7)
 	testkit.Terminal{Env: []string{"FJ_CLUSTER_SECRET=" + secret}}.Run(t, local.Replace(commands[0]))
 	for name, text := range map[string]string{
 		"rel/env.sh.eex":     local.Replace(testkit.Block(t, page, "Build a release", "sh")),
 		"config/config.exs":  "import Config",
 		"config/runtime.exs": "import Config\n" + testkit.Block(t, page, "Build a release", "elixir"),
 		"lib/app.ex": `defmodule MyApp do
-			def start(_, _), do: Supervisor.start_link([` + testkit.Block(t, page, "Start the package", "elixir") + `], strategy: :one_for_one)
+			def start(_, _), do: Supervisor.start_link([` + testkit.Block(t, "docs/cluster/phoenix.md", "Start the package", "elixir") + `], strategy: :one_for_one)
 		end`,
 		"mix.exs": `defmodule MyApp.MixProject do
 			use Mix.Project

@@ -93,7 +93,7 @@ func TestPresetGrowsAndRotates(t *testing.T) {
 	join := func(room string, env ...string) {
 		t.Helper()
 		app.Env = env
-		commands := strings.Join(testkit.Doc(t, "docs/cluster/one-name.md", "Join from Elixir", 2), "\n")
+		commands := strings.Join(testkit.Doc(t, "docs/cluster/elixir.md", "Connect without a release", 2), "\n")
 		if out := app.Run(t, strings.Replace(commands, "demo", room, 1)); !strings.Contains(out, `id: "`+room+`"`) {
 			t.Errorf("Elixir printed: %s", out)
 		}

@@ -197,7 +197,7 @@ func TestDocumentedHAProxyLogsNoSecret(t *testing.T) {
 	testkit.NeedTools(t, "haproxy")
 
 	// With its checks, HAProxy would not send requests to a node that has only just started.
-	balancer, _, _ := strings.Cut(testkit.Block(t, "docs/cluster/spanning-rooms.md", "Set it up", "text"), "  default-server ")
+	balancer, _, _ := strings.Cut(testkit.Block(t, "docs/cluster/one-name.md", "Add a load balancer", "text"), "  default-server ")
 	balancer = strings.Replace(balancer, "bind :8080", "bind :8001", 1) + "  server n1 127.0.0.1:8080\n"
 
 	p := newProxied(t)
