@@ -148,6 +148,12 @@ const noAncestor = "-"
 func readHost(r *reader, v value) {
 	scheme, _, _ := strings.Cut(strings.ToLower(trimPasted(v.text)), "://")
 	r.c.PublicHTTPS = scheme == "https" || scheme == "wss"
+
+	// Such a scheme goes into the links, so it draws no warning.
+	if written, rest, ok := strings.Cut(v.text, "://"); ok && r.c.PublicHTTPS && strings.EqualFold(written, scheme) {
+		v.text = strings.TrimRight(rest, "/")
+	}
+
 	readHostInto(r, v, &r.c.Host)
 }
 

@@ -154,8 +154,28 @@ func TestHostAsPeopleWriteIt(t *testing.T) {
 		if err != nil || c.Host != want {
 			t.Errorf("%q: host %q, %v; want %q", text, c.Host, err, want)
 		}
-		if changed := unquote(text) != want; changed != (len(notes) == 1) {
-			t.Errorf("%q: notes %q", text, notes)
+
+		secure := strings.HasPrefix(unquote(text), "https://") || strings.HasPrefix(text, "wss://")
+		if dropped := unquote(text) != want && !secure; dropped != (len(notes) == 1) || c.PublicHTTPS != secure {
+			t.Errorf("%q: HTTPS %t, notes %q", text, c.PublicHTTPS, notes)
+		}
+	}
+}
+
+func TestOnlyASchemeWithoutEffectDrawsAWarning(t *testing.T) {
+	for _, test := range []struct {
+		text     string
+		warnings int
+	}{
+		{"https://media.example.com", 0},
+		{"HTTPS://media.example.com:8443/", 0},
+		{"http://media.example.com", 1},
+		{" https://media.example.com", 1},
+		{"https://media.example.com ", 1},
+	} {
+		_, notes, err := loadSaved(env{"FJ_HOST": test.text}, nil)
+		if err != nil || len(notes) != test.warnings {
+			t.Errorf("%q: notes %q, %v", test.text, notes, err)
 		}
 	}
 }
