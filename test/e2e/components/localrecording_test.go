@@ -37,7 +37,7 @@ func localRecordings(t *testing.T, response string) []localRecording {
 // URL, and DELETE removes it from the disk once it has ended.
 func TestLocalRecordingsOverREST(t *testing.T) {
 	t.Parallel()
-	n, room := startWithVideo(t, nil)
+	n, room := startWithVideo(t, "standup", nil)
 	recorder := n.add(room, "recording", map[string]any{"format": "mp4"})
 	var path, video string
 	listed := func(response, state string) bool {
@@ -70,7 +70,7 @@ func TestLocalRecordingsOverREST(t *testing.T) {
 	}
 	n.decodes(signedPath(t, n.do(http.MethodPost, video+"/url", "", http.StatusCreated)))
 	n.do(http.MethodGet, path+"/..%2F..%2F..%2Ffile_component_sources%2Fbars.h264", "", http.StatusNotFound)
-	n.do(http.MethodDelete, "/local-recording/yard/..", "", http.StatusNotFound)
+	n.do(http.MethodDelete, "/local-recording/standup/..", "", http.StatusNotFound)
 
 	n.do(http.MethodDelete, path, "", http.StatusNoContent)
 	n.do(http.MethodGet, video, "", http.StatusNotFound)

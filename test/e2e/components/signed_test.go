@@ -11,14 +11,14 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
-// startWithVideo starts a node whose room "yard" plays a video.
-func startWithVideo(t *testing.T, env map[string]string) (n *node, room string) {
+// startWithVideo starts a node whose room of that id plays a video.
+func startWithVideo(t *testing.T, id string, env map[string]string) (n *node, room string) {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg", "ffprobe", "curl")
 	n = &node{t: t, resources: t.TempDir(), env: env}
 	n.restart()
 	n.source("bars.h264", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=15:duration=60", "-c:v", "libx264", "-preset", "ultrafast", "-tune", "zerolatency", "-g", "15", "-pix_fmt", "yuv420p")
-	room = n.room("yard")
+	room = n.room(id)
 	n.add(room, "file", map[string]any{"filePath": "bars.h264", "framerate": 15, "loop": true})
 	return n, room
 }
@@ -53,7 +53,7 @@ func (n *node) decodes(path string) {
 func TestSignedStreams(t *testing.T) {
 	t.Parallel()
 	first, second := strings.Repeat("first key ", 7), strings.Repeat("second key ", 7)
-	n, room := startWithVideo(t, map[string]string{"FJ_REQUIRE_SIGNED_URLS": "true", "FJ_SECRET_KEY_BASE": first})
+	n, room := startWithVideo(t, "show", map[string]string{"FJ_REQUIRE_SIGNED_URLS": "true", "FJ_SECRET_KEY_BASE": first})
 	live := signedPath(t, n.typed(testkit.Doc(t, "docs/guides/hls.md", "Signed URLs", 1)[0]))
 	n.playable(room, n.add(room, "hls", map[string]any{"lowLatency": true, "persistent": true}))
 	testkit.Within(t, limit, "a segment has video", func() bool {
@@ -68,10 +68,10 @@ func TestSignedStreams(t *testing.T) {
 			t.Errorf("%s: %d %s", path, status, text)
 		}
 	}
-	refused("/hls/yard/index.m3u8")
+	refused("/hls/show/index.m3u8")
 	n.do(http.MethodDelete, "/room/"+room, "", http.StatusNoContent)
-	stored := signedPath(t, n.do(http.MethodPost, "/recording/yard/url", "", http.StatusCreated))
-	refused("/recording/yard/index.m3u8")
+	stored := signedPath(t, n.do(http.MethodPost, "/recording/show/url", "", http.StatusCreated))
+	refused("/recording/show/index.m3u8")
 
 	n.Kill(t)
 	n.env["FJ_SECRET_KEY_BASE"], n.env["FJ_SECRET_KEY_BASE_OLD"] = second, first
