@@ -87,7 +87,7 @@ func generalVariables() []Variable {
 			show: showProxyProtocolFrom,
 		},
 		{
-			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "a [fixed folder](../operate/state.md#the-data-folder); in a trial `./fishjam_resources`",
+			Name: "FJ_RESOURCES_BASE_PATH", Type: "path", Default: "the [data folder](../operate/state.md#the-data-folder) of the user; in a trial `./fishjam_resources`",
 			Doc:  "Folder for the state file, which holds persistent rooms and a generated signing key, and for certificates, recordings, HLS and file sources. Keep it across restarts. If you set it, the server starts only if it can write there.",
 			read: func(r *reader, v value) { r.c.ResourcesBasePath = r.expandPath(v.text) },
 			show: func(c Config) string { return c.ResourcesBasePath },

@@ -60,7 +60,7 @@ func limitVariables() []Variable {
 		},
 		{
 			Name: "FJ_RESTART_IN_PLACE", Ancestor: noAncestor, Type: "`true`, `false` or `all`", Default: "true", Boolean: true,
-			Doc: "Says that this server returns with its resources folder after SIGTERM, so that a single server, or servers that stop together, [store their rooms](../operate/restarts.md#restart-without-waiting). " +
+			Doc: "Says that this server returns with its data folder after SIGTERM, so that a single server, or servers that stop together, [store their rooms](../operate/restarts.md#restart-without-waiting). " +
 				"Set `false` if its disk does not return. With `all`, it stops at once even if you have set `FJ_DRAIN_TIMEOUT`.",
 			read: readRestartInPlace,
 			show: showRestartInPlace,
