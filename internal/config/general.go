@@ -123,7 +123,14 @@ func generalVariables() []Variable {
 			show: func(c Config) string { return c.GitCommit },
 		},
 	}
-	return inGroup(GroupGeneral, slices.Concat(table, domainVariables(), limitVariables(), eventVariables(), joinKeyVariables(), liveKitVariables(), webhookVariables(), webhookTopicVariables()))
+
+	return slices.Concat(
+		inGroup(GroupGeneral, table),
+		inGroup(GroupHTTPS, domainVariables()),
+		inGroup(GroupOperation, limitVariables()),
+		inGroup(GroupEvents, slices.Concat(eventVariables(), webhookAllowVariables(), webhookVariables(), webhookTopicVariables())),
+		inGroup(GroupTokens, slices.Concat(joinKeyVariables(), liveKitVariables())),
+	)
 }
 
 // inGroup fills what the variables of a group have in common.

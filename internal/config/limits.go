@@ -65,6 +65,11 @@ func limitVariables() []Variable {
 			read: readRestartInPlace,
 			show: showRestartInPlace,
 		},
+	}
+}
+
+func webhookAllowVariables() []Variable {
+	return []Variable{
 		{
 			Name: "FJ_WEBHOOK_ALLOW", Ancestor: noAncestor, Type: "addresses, networks, host names, `public`; separated by spaces or commas", Default: "unset: any", clusterWide: true,
 			Doc: "Where webhooks may go: to networks (`10.1.0.0/16`), to the Internet (`public`: no loopback, private, link-local or other special addresses), or to " +

@@ -11,6 +11,10 @@ type Group string
 // The groups, in the order of the documentation.
 const (
 	GroupGeneral      Group = "General"
+	GroupHTTPS        Group = "Automatic HTTPS"
+	GroupOperation    Group = "Operation"
+	GroupEvents       Group = "Events and webhooks"
+	GroupTokens       Group = "Join tokens and LiveKit"
 	GroupComponents   Group = "Components"
 	GroupWebRTC       Group = "WebRTC"
 	GroupDistribution Group = "Distribution"
