@@ -72,7 +72,7 @@ func (c *Cluster) RetainRooms(ctx context.Context, until time.Time) error {
 	return all.Wait()
 }
 
-// NoteRetained takes the news that a node which stops has called RetainRooms. This node then reports no
+// NoteRetained records that a node which stops has called RetainRooms. This node then reports no
 // end of those rooms.
 func (c *Cluster) NoteRetained(name string) {
 	if c.members.Replicates(name) {

@@ -11,7 +11,7 @@ import (
 // each in base64 and after a dot. It has no expiry: deleting the peer revokes it.
 const streamKeyPrefix = "fjsk"
 
-// publishOnly stands before the signature of a key that cannot play. That signature has a key of its own, so
+// publishOnly precedes the signature of a key that cannot play. That signature has a key of its own, so
 // that no node takes it for one that can.
 const publishOnly = ".p"
 

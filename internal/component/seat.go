@@ -27,7 +27,7 @@ type SeatOptions struct {
 	Logger *slog.Logger
 	// Webhook is what Seat.Webhook returns.
 	Webhook string
-	// Lives is Seat.Lives; nil: the seat is in no room with a record.
+	// Lives is Seat.Lives; nil: the endpoint is in no room with a record.
 	Lives func() []int64
 
 	Selection *Selection // replaces Manual; nil: there is none

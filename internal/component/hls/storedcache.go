@@ -49,7 +49,7 @@ func (c *storedCache) get(folder string) *storedStream {
 	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.remove(folder) // the next request tries again
+		c.remove(folder) // the next request retries
 	}
 	return s
 }

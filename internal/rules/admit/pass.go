@@ -14,7 +14,7 @@ type Standing string
 const (
 	NoPass Standing = ""
 	Valid  Standing = "valid"
-	// Lapsed enters while no host is connected, because nobody could admit it. Otherwise it waits, even under a lock.
+	// Lapsed enters while no host is connected, because only a host could admit it. Otherwise it waits, even under a lock.
 	Lapsed Standing = "lapsed"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
-// suspensions decides whether the backend is told that a persistent room which does not span stops and
+// suspensions decides whether the backend is notified that a persistent room which does not span stops and
 // returns. A room's return is reported exactly if its stop was.
 type suspensions struct {
 	mu            sync.Mutex

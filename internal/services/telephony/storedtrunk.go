@@ -15,7 +15,7 @@ type storedTrunk struct{ Trunk }
 // inbound, and allowedCallers if it is outbound.
 type format struct {
 	key string // marks them
-	// needsUpgrade stands in the other one of the two fields, if the Features are exclusive.
+	// needsUpgrade is in the other one of the two fields, if the Features are exclusive.
 	needsUpgrade string
 }
 
