@@ -83,7 +83,8 @@ func TestCallersWithoutANumberShareNoDecision(t *testing.T) {
 		l.dial("anonymous", "100", 200)
 		l.dial("anonymous", "100", 200)
 		l.inRooms(0)
-		if meeting := l.do(http.MethodGet, "/room/office/meeting", "", http.StatusOK); strings.Count(meeting, "Phone anonymous") != 2 {
+		meeting := l.do(http.MethodGet, "/room/office/meeting", "", http.StatusOK)
+		if _, waiting, _ := strings.Cut(meeting, `"waiting":`); strings.Count(waiting, "Phone anonymous") != 2 {
 			t.Errorf("want two waiting callers in %s", meeting)
 		}
 	})
