@@ -128,7 +128,7 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 	case restoreMembers:
 		a.err = r.restore(self, m)
 	case listAway:
-		a.value = r.record.Away(m.name, time.Now())
+		a.value = r.record.Passes().Away(m.name, time.Now())
 	case findPeer:
 		a.value, a.err = r.findPeer(self, m)
 	default:

@@ -42,7 +42,7 @@ func (r *Replica) Away(id room.ID, name string) []admit.Absentee {
 	if err != nil {
 		return nil
 	}
-	return s.Away(name, r.world.Now())
+	return s.Passes().Away(name, r.world.Now())
 }
 
 // Owned lists the rooms that this node owns.

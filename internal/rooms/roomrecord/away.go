@@ -29,7 +29,7 @@ func (p *PeerState) name() string {
 }
 
 // hostedEarlier reports whether a peer is a host whose meeting has ended.
-func (s *Record) hostedEarlier(p *PeerState) bool {
+func (s Passes) hostedEarlier(p *PeerState) bool {
 	if !p.isHost() || p.Visible() || p.Pass.Value.Void {
 		return false
 	}
@@ -40,17 +40,17 @@ func (s *Record) hostedEarlier(p *PeerState) bool {
 }
 
 // hasMovedOut reports whether the backend can move a participant back past the lock.
-func (s *Record) hasMovedOut(p *PeerState) bool {
+func (s Passes) hasMovedOut(p *PeerState) bool {
 	return p.Pass.Value.Moved && p.canReturn() && s.inMeeting(p)
 }
 
 // remembersRestriction reports whether a guest must get its mutes and permissions back if it returns.
-func (s *Record) remembersRestriction(p *PeerState) bool {
+func (s Passes) remembersRestriction(p *PeerState) bool {
 	return p.isGuest() && p.canReturn() && s.inMeeting(p) && (len(p.mutes()) > 0 || p.Permissions.At != Stamp{})
 }
 
 // awayUntil is the time for which a tombstone stays for the sake of its holder, or zero.
-func (s *Record) awayUntil(p *PeerState) time.Time {
+func (s Passes) awayUntil(p *PeerState) time.Time {
 	since := time.UnixMilli(p.awaySince())
 	switch {
 	case p.forgotten:
@@ -66,7 +66,7 @@ func (s *Record) awayUntil(p *PeerState) time.Time {
 }
 
 // absentee reports false for a peer that is connected, or has no more rights than a newcomer.
-func (s *Record) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
+func (s Passes) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
 	if p == nil || p.Connected() || p.Marked(admit.MarkWaiting) {
 		return admit.Absentee{}, false
 	}
@@ -89,7 +89,7 @@ func (s *Record) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
 
 // Away lists those who may return, the latest first. With an id or an identity, it has only that one,
 // who may also be a host of an earlier meeting.
-func (s *Record) Away(name string, now time.Time) (list []admit.Absentee) {
+func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 	if name != "" {
 		if a, isAway := s.absentee(s.holderOf(name, name), now); isAway {
 			list = append(list, a)
@@ -109,9 +109,9 @@ func (s *Record) Away(name string, now time.Time) (list []admit.Absentee) {
 }
 
 // removeAway is RemovePeer for an entry of Away that has no peer. It reports whether there is one.
-func (e *Edit) removeAway(id string, why Removal) bool {
+func (e gate) removeAway(id string, why Removal) bool {
 	p := e.peers[id]
-	if a, isAway := e.absentee(p, e.Now); isAway && !a.Ended {
+	if a, isAway := e.Passes().absentee(p, e.Now); isAway && !a.Ended {
 		e.remove(p.Peer, why)
 		return true
 	}

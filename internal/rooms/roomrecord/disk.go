@@ -141,20 +141,20 @@ func (s *Record) records(self Node, peers []string) map[string][]byte {
 		records[peerRecord+id] = nil
 		p := s.peers[id]
 		if p != nil && (s.saved.extent == everything || !p.Visible()) {
-			records[peerRecord+id] = encode(s.stored(p))
+			records[peerRecord+id] = encode(stored(s, p))
 		}
 	}
 	return records
 }
 
-func (s *Record) stored(p *PeerState) storedPeer {
+func stored(s *Record, p *PeerState) storedPeer {
 	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
 	}
 	if record.Presence = (Presence{}); !p.Visible() {
 		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && (p.Expired.Value || p.holdsDecision()))}
-		if !s.awayUntil(p).IsZero() {
+		if !s.Passes().awayUntil(p).IsZero() {
 			record.Peer = p.withPass(record.Peer)
 		}
 		record.Identity.Value.Subject = admit.Conceal(string(s.ID), record.Identity.Value.Subject)

@@ -36,7 +36,7 @@ func TestFirstEntryLastsUntilThePeerIsGone(t *testing.T) {
 		d.now = d.now.Add(10 * time.Second)
 		expect("while it is away", first)
 	}
-	stored := d.stored(d.Entry("ana"))
+	stored := stored(&d.Record, d.Entry("ana"))
 	if got := stored.EnteredAt(); !got.Equal(first) {
 		t.Errorf("the disk has %v, want %v", got, first)
 	}

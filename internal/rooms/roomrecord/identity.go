@@ -130,7 +130,7 @@ func (e *Edit) reenter(found *PeerState, cfg room.PeerConfig, a admit.Arrival) e
 		p.Exempt = write(e, cfg.Entry.Exempt)
 		e.commit(e.Header, p)
 	}
-	return e.enter(found, a)
+	return gate{e}.enter(found, a)
 }
 
 // setIdentity changes the identity and merges the attributes of a peer.

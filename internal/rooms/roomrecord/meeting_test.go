@@ -29,7 +29,7 @@ func (d *desk) pass(duration time.Duration) {
 }
 
 func (d *desk) mayReturn(id string) bool {
-	return slices.ContainsFunc(d.Away("", d.now), func(a admit.Absentee) bool { return a.ID == id })
+	return slices.ContainsFunc(d.Passes().Away("", d.now), func(a admit.Absentee) bool { return a.ID == id })
 }
 
 func TestHostsSessionOutlastsItsPeer(t *testing.T) {
@@ -91,8 +91,8 @@ func TestEndRevokesNoLink(t *testing.T) {
 		left = append(left, p.ID)
 	}
 	slices.Sort(left)
-	hostStays := d.Away("host", d.now)[0].Ended
-	if !slices.Equal(left, []string{"encoder", "next week"}) || !hostStays || !d.Entry("encoder").Connected() || len(d.Away("", d.now)) > 0 {
+	hostStays := d.Passes().Away("host", d.now)[0].Ended
+	if !slices.Equal(left, []string{"encoder", "next week"}) || !hostStays || !d.Entry("encoder").Connected() || len(d.Passes().Away("", d.now)) > 0 {
 		t.Errorf("peers %q and visitors %+v are left", left, d.meeting.State.Visitors)
 	}
 	if _, err := d.edit().AddPeer("waiting", invited("waiting", false)); !errors.Is(err, admit.ErrWaiting) {

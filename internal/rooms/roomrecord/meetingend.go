@@ -8,8 +8,11 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
+// ending has the edits that end a meeting or its invitations.
+type ending struct{ *Edit }
+
 // endMeeting ends what was given for the present meeting: connections that can listen, passes, and mutes.
-func (e *Edit) endMeeting(change admit.Meeting) {
+func (e ending) endMeeting(change admit.Meeting) {
 	var changed []Peer
 	for _, found := range e.sorted() {
 		if p, differs := e.afterMeeting(found); differs {
@@ -22,10 +25,10 @@ func (e *Edit) endMeeting(change admit.Meeting) {
 }
 
 // afterMeeting is a peer at the end of its meeting. The passes of those who are away need no write; see inMeeting.
-func (e *Edit) afterMeeting(found *PeerState) (p Peer, differs bool) {
+func (e ending) afterMeeting(found *PeerState) (p Peer, differs bool) {
 	p = found.Peer
 	if p.Keyed && p.Connected() && p.Presence.onlyPublishes() {
-		return e.voided(p), true
+		return voided(e.Edit, p), true
 	}
 
 	muted := slices.DeleteFunc(p.mutes(), func(name string) bool { return strings.HasPrefix(name, aliasMark) })
@@ -37,13 +40,13 @@ func (e *Edit) afterMeeting(found *PeerState) (p Peer, differs bool) {
 	stays := p.Keyed || p.Marked(admit.MarkWaiting) || (!p.Connected() && !p.Invited && !p.Signed)
 	switch {
 	case p.Visible() && !stays:
-		p.Removed = write(e, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
+		p.Removed = write(e.Edit, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
 	case p.Connected():
 		p.Presence = Presence{Generation: e.Stamp(), Seat: p.Presence.Seat, Metadata: p.Presence.Metadata, Reason: room.Removed}
 		p.DisconnectedAt = e.Now.UnixMilli()
-		p = e.voided(p)
+		p = voided(e.Edit, p)
 	case p.Pass.Value.Moved:
-		p = e.voided(p)
+		p = voided(e.Edit, p)
 	default:
 		return p, len(muted) > 0
 	}
@@ -56,14 +59,14 @@ func (p Presence) onlyPublishes() bool {
 }
 
 // endMissedMeeting removes those who were connected to a node that the end of their meeting did not know of.
-func (e *Edit) endMissedMeeting() {
+func (e ending) endMissedMeeting() {
 	if e.meeting.State.LastEnd() == 0 {
 		return
 	}
 
 	var changed []Peer
 	for _, found := range e.index.connected {
-		if !found.Keyed && !e.inMeeting(found) {
+		if !found.Keyed && !e.Passes().inMeeting(found) {
 			p, _ := e.afterMeeting(found)
 			changed = append(changed, p)
 		}
@@ -74,7 +77,7 @@ func (e *Edit) endMissedMeeting() {
 }
 
 // revokeInvitations spares only the guests and hosts who are connected, because their tokens would replace the link.
-func (e *Edit) revokeInvitations(change admit.Meeting) {
+func (e ending) revokeInvitations(change admit.Meeting) {
 	if change.Edition() == e.meeting.State.Edition() { // the command is repeated
 		return
 	}
@@ -88,11 +91,11 @@ func (e *Edit) revokeInvitations(change admit.Meeting) {
 		case p.Connected(), p.Visible() && found.awaitsReconnect():
 			e.mark(&p, admit.MarkRevoked, true)
 		case p.Visible():
-			p.Removed = write(e, &Removal{At: e.Now.UnixMilli()})
-		case e.awayUntil(found).IsZero():
+			p.Removed = write(e.Edit, &Removal{At: e.Now.UnixMilli()})
+		case e.Passes().awayUntil(found).IsZero():
 			continue
 		default:
-			p = e.voided(p)
+			p = voided(e.Edit, p)
 		}
 		guests = append(guests, p)
 	}

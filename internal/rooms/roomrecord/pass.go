@@ -17,6 +17,15 @@ type Pass struct {
 	Moved bool  `json:",omitzero"` // see admit.MoveOut
 }
 
+// Passes reads from a room who may return.
+type Passes struct{ *Record }
+
+// Passes returns that view.
+func (s *Record) Passes() Passes { return Passes{s} }
+
+// gate has the edits that check, give and void passes.
+type gate struct{ *Edit }
+
 // isGuest reports whether only an invitation's token names the peer. LiveKit's clients are invited too.
 func (p *Peer) isGuest() bool { return p.Invited && p.Identity.Value.Subject == "" }
 
@@ -40,7 +49,7 @@ func (p *PeerState) awaySince() int64 { return max(p.leftAt(), p.Pass.Value.Sinc
 
 // inMeeting reports whether a peer has done anything since the previous meeting ended. So the end also
 // reaches the records that its node did not have.
-func (s *Record) inMeeting(p *PeerState) bool {
+func (s Passes) inMeeting(p *PeerState) bool {
 	latest := max(p.Added.Time, p.Pass.At.Time, p.Entered.At.Time, p.Presence.Generation.Time, p.DisconnectedAt*1000)
 	return latest > s.meeting.State.LastEnd()
 }
@@ -52,7 +61,7 @@ func (p *Peer) canReturn() bool {
 }
 
 // standing is admit.NoPass for nil.
-func (s *Record) standing(p *PeerState, now time.Time) admit.Standing {
+func (s Passes) standing(p *PeerState, now time.Time) admit.Standing {
 	if p == nil {
 		return admit.NoPass
 	}
@@ -69,14 +78,14 @@ func (s *Record) standing(p *PeerState, now time.Time) admit.Standing {
 }
 
 // holderOf is the peer or the tombstone whose pass counts for a guest's id or an identity, or nil.
-func (s *Record) holderOf(guest, subject string) *PeerState {
+func (s Passes) holderOf(guest, subject string) *PeerState {
 	present, _ := s.withSubject(subject)
 	return cmp.Or(s.peers[guest], present, s.lastOf(subject))
 }
 
 // arrival adds what the room knows to a request.
-func (e *Edit) arrival(a admit.Arrival, holder *PeerState) admit.Arrival {
-	a.Standing, a.HostPresent = e.standing(holder, e.Now), e.index.hosts > 0
+func (e gate) arrival(a admit.Arrival, holder *PeerState) admit.Arrival {
+	a.Standing, a.HostPresent = e.Passes().standing(holder, e.Now), e.index.hosts > 0
 	if holder != nil && holder.removedByRequest() {
 		a.MovedOut = 0
 	}
@@ -84,16 +93,16 @@ func (e *Edit) arrival(a admit.Arrival, holder *PeerState) admit.Arrival {
 }
 
 // givePass takes a copy of a peer that the meeting has let in.
-func (e *Edit) givePass(p *Peer, open bool) {
+func (e gate) givePass(p *Peer, open bool) {
 	// Otherwise it has only been away for long, and learns that it has missed messages.
 	isNewEntry := p.Pass.Value.Void || e.meeting.State.Restricted() || p.Entered.At.Time < e.meeting.State.LastEnd()
 	if isNewEntry && p.hasEntered() {
-		p.Entered = write(e, int64(0))
+		p.Entered = write(e.Edit, int64(0))
 	}
-	p.Pass = write(e, Pass{Since: max(e.Now.UnixMilli(), p.DisconnectedAt+1), Open: open})
+	p.Pass = write(e.Edit, Pass{Since: max(e.Now.UnixMilli(), p.DisconnectedAt+1), Open: open})
 }
 
-func (e *Edit) voided(p Peer) Peer {
+func voided(e *Edit, p Peer) Peer {
 	p.Pass = write(e, Pass{Void: true})
 	return p
 }
@@ -109,17 +118,17 @@ func (e *Edit) Enter(peer string, t admit.Ticket) error {
 	if !isEncoder {
 		identity := p.identity()
 		a := admit.Arrival{Step: admit.Connect, Peer: p.ID, Identity: identity.Subject, Hidden: identity.Hidden}
-		return e.enter(p, e.arrival(a, p))
+		return gate{e}.enter(p, gate{e}.arrival(a, p))
 	}
 
-	if e.standing(p, e.Now) != admit.Valid && !p.Pass.Value.Void { // or this connection would give it a pass
-		e.commit(e.Header, e.voided(p.Peer))
+	if e.Passes().standing(p, e.Now) != admit.Valid && !p.Pass.Value.Void { // or this connection would give it a pass
+		e.commit(e.Header, voided(e, p.Peer))
 	}
 	return nil
 }
 
 // enter has a peer that exists meet the lock and the waiting room.
-func (e *Edit) enter(found *PeerState, a admit.Arrival) error {
+func (e gate) enter(found *PeerState, a admit.Arrival) error {
 	p := found.Peer
 	if p.isGuest() && !p.Keyed && p.Marked(admit.MarkRevoked) && a.Standing != admit.Valid {
 		return room.ErrTokenRevoked
@@ -149,29 +158,29 @@ func (e *Edit) enter(found *PeerState, a admit.Arrival) error {
 }
 
 // leave carries out admit.Leave. A host keeps its session, to download the recording.
-func (e *Edit) leave(name string) {
-	p := e.holderOf(name, name)
+func (e gate) leave(name string) {
+	p := e.Passes().holderOf(name, name)
 	keepsSession := p != nil && p.isHost() && !p.Marked(admit.MarkRevoked)
-	if !keepsSession && e.standing(p, e.Now) != admit.NoPass {
-		e.commit(e.Header, e.voided(p.Peer))
+	if !keepsSession && e.Passes().standing(p, e.Now) != admit.NoPass {
+		e.commit(e.Header, voided(e.Edit, p.Peer))
 	}
 }
 
 // moveOut carries out admit.MoveOut. room.ErrPeerNotFound.
-func (e *Edit) moveOut(identity string) error {
+func (e gate) moveOut(identity string) error {
 	found, _ := e.withSubject(identity)
 	if found == nil {
 		return room.ErrPeerNotFound
 	}
 
 	p := found.Peer
-	p.Pass = write(e, Pass{Since: e.Now.UnixMilli(), Moved: true})
+	p.Pass = write(e.Edit, Pass{Since: e.Now.UnixMilli(), Moved: true})
 	e.commit(e.Header, p)
 	return nil
 }
 
 // setExempt says whether a peer needs a pass. room.ErrPeerNotFound.
-func (e *Edit) setExempt(a room.SetExempt) error {
+func setExempt(e *Edit, a room.SetExempt) error {
 	return e.ChangePeer(a.Peer, func(p *Peer) error {
 		p.Exempt = write(e, a.Exempt)
 		return nil

@@ -182,11 +182,11 @@ func TestHostDecidesAboutALapsedPass(t *testing.T) {
 			_, _ = way.again(d)
 			waiting := d.meeting.State.Waiting(d.now.UnixMicro())
 			if len(waiting) != 1 || d.mayReturn("first") {
-				t.Fatalf("%s: %q wait, and %+v are away", name, waiting, d.Away("", d.now))
+				t.Fatalf("%s: %q wait, and %+v are away", name, waiting, d.Passes().Away("", d.now))
 			}
 
 			d.command(t, tool, waiting[0])
-			if away := d.Away("", d.now); (len(away) == 1) != (tool == admit.Admit) {
+			if away := d.Passes().Away("", d.now); (len(away) == 1) != (tool == admit.Admit) {
 				t.Errorf("%s, %s: %+v are away", name, tool, away)
 			}
 			peer, err := way.again(d)
@@ -209,11 +209,11 @@ func TestHostRemovesThoseWhoAreAway(t *testing.T) {
 		d.wait(10 * time.Minute)
 		d = restoredDesk(t, d.disk(), d.now)
 
-		away := d.Away("", d.now)
+		away := d.Passes().Away("", d.now)
 		if len(away) != 1 || away[0].Standing != admit.Lapsed || (away[0].Name != "Ana" && name != "REST") || admit.IsConcealed(away[0].Identity) {
 			t.Fatalf("%s: %+v", name, away)
 		}
-		if err := d.edit().RemovePeer(away[0].ID, ""); err != nil || len(d.Away("", d.now)) > 0 {
+		if err := d.edit().RemovePeer(away[0].ID, ""); err != nil || len(d.Passes().Away("", d.now)) > 0 {
 			t.Fatalf("%s: %v", name, err)
 		}
 
@@ -383,8 +383,8 @@ func TestTimersReadOnlyWhatIsDue(t *testing.T) {
 	}
 
 	ticks := d.wait(5 * time.Minute)
-	if len(d.index.unchecked) > 0 || len(d.Away("", d.now)) != visitors || len(d.Peers()) > 0 {
-		t.Errorf("%d tombstones are read at each tick, and %d are away", len(d.index.unchecked), len(d.Away("", d.now)))
+	if len(d.index.unchecked) > 0 || len(d.Passes().Away("", d.now)) != visitors || len(d.Peers()) > 0 {
+		t.Errorf("%d tombstones are read at each tick, and %d are away", len(d.index.unchecked), len(d.Passes().Away("", d.now)))
 	}
 	if ticks += d.wait(time.Hour); ticks > visitors/5 || d.Size() > 0 {
 		t.Errorf("%d ticks have left %d records", ticks, d.Size())
@@ -420,7 +420,7 @@ func TestSampleOfPasses(t *testing.T) {
 
 	d := restoredDesk(t, disk, time.Unix(1e9+600, 0))
 	var away []string
-	for _, a := range d.Away("", d.now) {
+	for _, a := range d.Passes().Away("", d.now) {
 		away = append(away, fmt.Sprint(a.ID, " ", a.Name, " ", a.Standing, " ", a.Exempt, " ", a.Moved))
 	}
 	if want := []string{"guest Ana lapsed false false", "moved Ben lapsed false true", "member  valid true false"}; !slices.Equal(away, want) {

@@ -25,7 +25,7 @@ func (e *Edit) Tick() (roomIsDue bool) {
 			e.noteOccupation(&p.Peer)
 		}
 	}
-	e.endMissedMeeting()
+	ending{e}.endMissedMeeting()
 
 	for p := range e.index.timeouts.takeDue(e.Now) {
 		e.timeOut(p)
@@ -68,7 +68,7 @@ func (e *Edit) timeOut(p *PeerState) {
 		return
 	}
 
-	e.log(slog.LevelInfo, p.ID, "Removing peer because it was disconnected for %d seconds", *e.awayLimit(p))
+	e.log(slog.LevelInfo, p.ID, "Removing peer because it was disconnected for %d seconds", *p.awayLimit(e.Record))
 	if room.AwayLimit(e.Config(), p.Invited, p.wasInCall()) == nil { // the backend has not asked for that, so its restrictions stay
 		e.evict(p.Peer)
 	} else {
@@ -77,7 +77,7 @@ func (e *Edit) timeOut(p *PeerState) {
 }
 
 // awayLimit is the timeout that runs for a peer, in seconds, or nil.
-func (s *Record) awayLimit(p *PeerState) *int {
+func (p *PeerState) awayLimit(s *Record) *int {
 	if !p.class.away {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (s *Record) awayLimit(p *PeerState) *int {
 }
 
 func (e *Edit) awayDeadline(p *PeerState) (at time.Time, runs bool) {
-	seconds := e.awayLimit(p)
+	seconds := p.awayLimit(e.Record)
 	if seconds == nil {
 		return at, false
 	}
@@ -202,7 +202,7 @@ type Timers struct {
 func (s *Record) Copy(now time.Time) Update {
 	u, timers := s.Whole(), Timers{Peerless: now.Sub(s.touched).Milliseconds(), Away: map[string]int64{}}
 	for _, p := range s.index.away {
-		if s.awayLimit(p) != nil {
+		if p.awayLimit(s) != nil {
 			timers.Away[p.ID] = now.Sub(p.Since).Milliseconds()
 		}
 	}

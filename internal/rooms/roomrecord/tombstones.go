@@ -59,7 +59,7 @@ func (e *Edit) keepForLater(p *PeerState, staysWhole func() bool) bool {
 		return true
 	}
 
-	until := e.awayUntil(p)
+	until := e.Passes().awayUntil(p)
 	hasPlace := p.stripped || len(e.index.kept) < maxAway
 	if !e.Now.Before(until) || !hasPlace {
 		e.index.kept.remove(p)
