@@ -110,6 +110,21 @@ func (s Server) dialLiveKit(ctx context.Context, p Participant) (*websocket.Conn
 	return s.dial(ctx, "/rtc/v1?join_request="+base64.URLEncoding.EncodeToString(request)+"&access_token="+s.Token(p))
 }
 
+// Visit waits for the join response, and leaves without any media.
+func (s Server) Visit(ctx context.Context, p Participant) error {
+	ws, err := s.dialLiveKit(ctx, p)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = ws.CloseNow() }()
+
+	if _, _, err := ws.Read(ctx); err != nil {
+		return err
+	}
+	leave := &lkpb.SignalRequest{Message: &lkpb.SignalRequest_Leave{Leave: &lkpb.LeaveRequest{}}}
+	return ws.Write(ctx, websocket.MessageBinary, encode(leave))
+}
+
 func (s Server) newConnection() (*webrtc.PeerConnection, error) {
 	s.Settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	s.Settings.SetNetworkTypes([]webrtc.NetworkType{webrtc.NetworkTypeUDP4})
