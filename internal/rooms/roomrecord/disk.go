@@ -157,6 +157,9 @@ func stored(s *Record, p *PeerState) storedPeer {
 		if !s.Passes().awayUntil(p).IsZero() {
 			record.Peer = p.withPass(record.Peer)
 		}
+		if !s.meeting.State.Restricted() { // anyone may enter, so no host needs to know who this was
+			record.Name = ""
+		}
 		record.Identity.Value.Subject = admit.Conceal(string(s.ID), record.Identity.Value.Subject)
 	}
 	if !p.Visible() {

@@ -391,17 +391,21 @@ func TestTimersReadOnlyWhatIsDue(t *testing.T) {
 	}
 }
 
-func TestNameGoesWithThePass(t *testing.T) {
-	d := newDesk(room.Config{Persistent: true})
-	cfg := waysIn(d.now)["LiveKit"].first
-	d.connect(t, "first", cfg)
-	d.command(t, admit.Mute, "first") // so that the tombstone stays
-	d.report("first", room.PeerDisconnected{Reason: room.Left})
+func TestNameIsStoredOnlyForAPassThatCounts(t *testing.T) {
+	for _, locked := range []int{0, 1} {
+		d := newDesk(room.Config{Persistent: true})
+		d.connect(t, "first", waysIn(d.now)["LiveKit"].first)
+		if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: admit.Configure, Settings: map[string]int{admit.Locked: locked}}}); err != nil {
+			t.Fatal(err)
+		}
+		d.command(t, admit.Mute, "first") // so that the tombstone stays
+		d.report("first", room.PeerDisconnected{Reason: room.Left})
 
-	for _, want := range []bool{true, false} {
-		d.wait(40 * time.Minute)
-		if stored := string(d.disk()[peerRecord+"first"]); strings.Contains(stored, "Ana") != want || strings.Contains(stored, `"ana"`) {
-			t.Errorf("the disk has %s", stored)
+		for _, want := range []bool{locked == 1, false} {
+			d.wait(40 * time.Minute)
+			if stored := string(d.disk()[peerRecord+"first"]); strings.Contains(stored, "Ana") != want || strings.Contains(stored, `"ana"`) {
+				t.Errorf("the disk has %s", stored)
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
@@ -109,6 +110,8 @@ func TestClientIsMovedBackIntoItsLockedRoom(t *testing.T) {
 		time.Sleep(peerGone)
 
 		l.host(http.MethodPatch, "/r/meeting", `{"locked":true}`)
+		l.expectJoin(old, http.StatusOK) // her pass has not lapsed
+		time.Sleep(admit.ReturnTime)
 		l.expectJoin(old, http.StatusForbidden)
 		l.move(1, ana, "r")
 		l.move(1, ben, "r")

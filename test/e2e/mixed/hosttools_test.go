@@ -10,6 +10,7 @@ import (
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
@@ -72,12 +73,12 @@ func TestHostTools(t *testing.T) {
 	}
 }
 
-func TestLeavingEndsTheAdmissionOfAJoinToken(t *testing.T) {
+func TestPassOfAJoinTokenLapsesThroughACrash(t *testing.T) {
 	for _, mode := range []string{"transparent", "spanning"} {
 		simlab.Subtest(t, mode, func(t *testing.T) {
 			c := startSigningWith(t, 2, mode, func(n *spanlab.Node) { n.Env["FJ_RESOURCES_BASE_PATH"] = t.TempDir() })
 			l := newAdmissionLab(t, c, `{}`)
-			ana, ben, cem := l.sign("ana", claims{}), l.sign("ben", claims{}), l.sign("cem", claims{})
+			ana, ben, cem := l.sign("ana", validForADay(time.Now())), l.sign("ben", validForADay(time.Now())), l.sign("cem", validForADay(time.Now()))
 			visit := func(token string) {
 				_ = l.enters(l.entry, token, "").Close(websocket.StatusNormalClosure, "")
 				time.Sleep(time.Second)
@@ -87,9 +88,10 @@ func TestLeavingEndsTheAdmissionOfAJoinToken(t *testing.T) {
 			visit(ana)
 			visit(ben)
 			l.hosts(http.MethodPatch, "meeting", `{"locked":true}`)
-			visit(ana) // a reload
-			time.Sleep(31 * time.Second)
-			l.refuses(ana, "", "room is locked")
+			time.Sleep(100 * time.Second)
+			visit(ana) // a slow reload
+			time.Sleep(admit.ReturnTime - time.Minute)
+			l.refuses(ben, "", "room is locked")
 
 			for _, n := range l.Nodes {
 				n.Kill(t)
@@ -98,8 +100,8 @@ func TestLeavingEndsTheAdmissionOfAJoinToken(t *testing.T) {
 				n.Start()
 			}
 			awaitSigning(t, c, mode)
-			time.Sleep(31 * time.Second)
-			l.refuses(ben, "", "room is locked")
+			time.Sleep(time.Minute)
+			l.refuses(ana, "", "room is locked")
 			l.enters(l.entry, cem, "") // a client that has not left
 		})
 	}

@@ -195,7 +195,7 @@ func (s *layoutScript) observeRoom(room *scriptRoom) {
 	s.transcript.addState("room "+room.id, fmt.Sprint(r.status, " ", canonicalJSON(r.body)))
 	if room.exists = r.into(&shown); room.exists {
 		r = s.ask(n, http.MethodGet, "/room/"+room.id+"/meeting", "")
-		s.transcript.addState("meeting "+room.id, fmt.Sprint(r.status, " ", canonicalJSON(r.body)))
+		s.transcript.addState("meeting "+room.id, fmt.Sprint(r.status, " ", s.transcript.sortAway(r.body)))
 		r.into(&meeting)
 	}
 	room.peers, room.locked, room.waitingRoom, room.waiting = shown.Peers, meeting.Locked, meeting.WaitingRoom, nil

@@ -74,6 +74,20 @@ func (t *transcript) normalize(text string) string {
 
 func (t *transcript) compare(a, b string) int { return strings.Compare(t.normalize(a), t.normalize(b)) }
 
+// sortAway is canonicalJSON for a meeting. A restart ends connections in any order, and so lists them in any.
+func (t *transcript) sortAway(text string) string {
+	var response struct {
+		Data map[string]any `json:"data"`
+	}
+	if json.Unmarshal([]byte(text), &response) != nil || response.Data == nil {
+		return canonicalJSON(text)
+	}
+
+	away, _ := response.Data["away"].([]any)
+	slices.SortFunc(away, func(a, b any) int { return t.compare(jsonText(a), jsonText(b)) })
+	return jsonText(response)
+}
+
 func (t *transcript) String() string {
 	var text strings.Builder
 	for i, step := range t.steps {

@@ -145,7 +145,7 @@ func TestLiveKitLeaveHasItsReasonAtAnyDelay(t *testing.T) {
 						from.Host.Simulated.SetLink(to.Host.Simulated, shape)
 					}
 				}
-				time.Sleep(3 * time.Second)
+				time.Sleep(5 * time.Second) // until no message of the joins is in a tunnel
 
 				began := time.Now()
 				ana.say("leave {reason: USER_REJECTED}")

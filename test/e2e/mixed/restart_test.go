@@ -49,7 +49,8 @@ func TestClusterReturnsFromItsDisks(t *testing.T) {
 			t.Helper()
 			for _, n := range c.Nodes {
 				expect(n, http.StatusNotFound, http.MethodGet, "/room/deleted", "")
-				expect(n, http.StatusNotFound, http.MethodGet, "/room/plain", "")
+				expect(n, http.StatusNotFound, http.MethodGet, "/room/unstored", "")
+				expect(n, http.StatusOK, http.MethodGet, "/room/plain", "") // the last node has stored it
 				expect(n, http.StatusOK, http.MethodGet, "/room/weekly", "")
 			}
 			expect(first, http.StatusCreated, http.MethodPost, "/call/join", fmt.Sprintf(`{"invitation":%q}`, invitation))
@@ -62,6 +63,7 @@ func TestClusterReturnsFromItsDisks(t *testing.T) {
 		second.Stop(t)
 		start(third, first, second) // the old disk comes first
 		check()
+		second.MustPostRoom(t, `{"roomId":"unstored"}`)
 		for _, n := range c.Nodes {
 			n.Kill(t)
 		}

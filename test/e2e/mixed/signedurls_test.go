@@ -271,6 +271,13 @@ func TestSignedURLSurvivesARestartAndAMove(t *testing.T) {
 				s.watch(last, storedOne, one)
 			}
 
+			if first != last {
+				if status := last.Status(http.MethodPost, "/recording/a/url", ""); status != http.StatusServiceUnavailable {
+					t.Errorf("while the node that may have a later stream is down: %d", status)
+				}
+				releaseFolder(t, folder)
+				first.Start()
+			}
 			s.end(last)
 			stored := s.watch(last, s.sign(last, "recording", ""), two)
 			if slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(stored, name) }) {

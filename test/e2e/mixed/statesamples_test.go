@@ -140,7 +140,13 @@ func (s stateSample) check(l *modeLab, n *spanlab.Node, metadata string) {
 		t.Errorf("the room:\n got %s\nwant %s", got, want)
 	}
 	var meeting map[string]any
-	if n.Request(http.MethodGet, "/room/full/meeting", "", &meeting); jsonText(meeting) != jsonText(s.Meeting) {
+	n.Request(http.MethodGet, "/room/full/meeting", "", &meeting)
+	if away := jsonText(meeting["away"]); !containsAll(away, `"identity":"ann"`, `"identity":"ben"`) {
+		t.Errorf("those who were in the call must have passes: %s", away)
+	}
+	delete(meeting, "away") // it depends on the time
+	delete(s.Meeting, "away")
+	if jsonText(meeting) != jsonText(s.Meeting) {
 		t.Errorf("the meeting: %v, want %v", meeting, s.Meeting)
 	}
 	if rooms := roomService(t, n, "ListRooms", "{}"); !containsAll(rooms, "Café", "agenda") {

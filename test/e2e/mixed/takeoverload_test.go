@@ -55,21 +55,32 @@ func TestTakeoverOfWebhooks(t *testing.T) {
 	}
 }
 
-// Nodes that stop together leave nothing to each other.
+// Nodes that stop together leave nothing to each other. If their disks return, they leave the rest to their next start.
 func TestWebhooksOfAClusterThatStops(t *testing.T) {
-	simlab.Run(t, func(t *testing.T) {
-		c := spanlab.Start(t, nil)
-		ears := newAudience(t, c)
-		ears.hook.delay.Store(int64(100 * time.Millisecond))
-		room, home, second, third := c.Room(ears.config())
-		for range 15 {
-			home.AddPeer(room)
-		}
-		for _, n := range []*spanlab.Node{second, third, home} {
-			n.Signal(t, syscall.SIGTERM)
-		}
-		ears.heard(t, room, "peer_added", strings.Repeat("peer_added ", 15))
-	})
+	for _, inPlace := range []string{"false", "true"} {
+		simlab.Subtest(t, inPlace, func(t *testing.T) {
+			c := spanlab.New(t)
+			for range 3 {
+				c.AddNode(map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_RESTART_IN_PLACE": inPlace}).Start()
+			}
+			c.WaitTrunks(spanlab.Limit)
+
+			ears := newAudience(t, c)
+			ears.hook.delay.Store(int64(100 * time.Millisecond))
+			room, home, _, _ := c.Room(ears.config())
+			for range 15 {
+				home.AddPeer(room)
+			}
+
+			stopAll(t, c)
+			if inPlace == "true" {
+				for _, n := range c.Nodes {
+					n.Start()
+				}
+			}
+			ears.heard(t, room, "peer_added", strings.Repeat("peer_added ", 15))
+		})
+	}
 }
 
 // A call outlives its home among 600 rooms (long form: 9,000), whose lists keep the links busy.
