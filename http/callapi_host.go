@@ -29,11 +29,15 @@ var (
 
 // invitation verifies the one of a request.
 func (a *callAPI) invitation(c *gin.Context) (token.Invitation, error) {
+	return a.invitationAt(c, time.Now())
+}
+
+func (a *callAPI) invitationAt(c *gin.Context, now time.Time) (token.Invitation, error) {
 	text, given := paramsOf(c.Request).body["invitation"].(string)
 	if !given { // the other fields of a request without a token are not kept
 		a.errors.warn(c, "send the field 'invitation' in a JSON object, with Content-Type: application/json")
 	}
-	return a.Tokens.ReadInvitation(text, time.Now())
+	return a.Tokens.ReadInvitation(text, now)
 }
 
 // joinToken returns the field invitation, and reports whether that is a join token.
@@ -63,8 +67,7 @@ func (a *callAPI) readJoinToken(c *gin.Context, text string) (joinRequest, bool)
 
 // linkAtAnyTime is the invitation of a request, even if it has expired.
 func (a *callAPI) linkAtAnyTime(c *gin.Context) (token.Invitation, error) {
-	text, _ := paramsOf(c.Request).body["invitation"].(string)
-	return a.Tokens.ReadInvitation(text, time.Unix(0, 0))
+	return a.invitationAt(c, time.Unix(0, 0))
 }
 
 // guestToken reads the field token, and reports whether that is a valid one from /call/join.

@@ -85,9 +85,8 @@ func (a *callAPI) stopWaiting(c *gin.Context) {
 		return
 	}
 
-	peer, isGuest := a.guestToken(c)
-	if !isGuest || peer.Room != invited.Room {
-		writeError(c.Writer, http.StatusBadRequest, "Send the field 'token' from the response to /call/join.")
+	peer, isGuest := a.guestOf(c, invited.Room)
+	if !isGuest {
 		return
 	}
 
@@ -108,19 +107,36 @@ func (a *callAPI) leave(c *gin.Context) {
 		return
 	}
 
-	peer, isGuest := a.guestToken(c)
-	err := checkCallFields(c)
-	if !isGuest {
-		err = token.ErrInvalid
-	}
+	invited, err := a.linkAtAnyTime(c)
 	if err == nil {
-		err = a.Rooms.Moderate(c.Request.Context(), room.ID(peer.Room), room.HostAction{Command: admit.Command{Tool: admit.Leave, Target: peer.Peer}})
+		err = checkCallFields(c)
 	}
 	if err != nil {
 		a.refuseLink(c, err)
 		return
 	}
+
+	peer, isGuest := a.guestOf(c, invited.Room)
+	if !isGuest {
+		return
+	}
+
+	command := admit.Command{Tool: admit.Leave, Target: peer.Peer}
+	if err := a.Rooms.Moderate(c.Request.Context(), room.ID(peer.Room), room.HostAction{Command: command}); err != nil {
+		a.joinFailed(c, err)
+		return
+	}
 	noContent(c)
+}
+
+// guestOf responds unless the request has the token of a room's guest.
+func (a *callAPI) guestOf(c *gin.Context, roomID string) (token.Peer, bool) {
+	peer, isGuest := a.guestToken(c)
+	if !isGuest || peer.Room != roomID {
+		writeError(c.Writer, http.StatusBadRequest, "Send the field 'token' from the response to /call/join.")
+		return peer, false
+	}
+	return peer, true
 }
 
 // actAsIdentity carries out a participant's own tool for a join token, which stays usable.

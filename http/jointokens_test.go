@@ -76,7 +76,11 @@ func TestExpiredJoinTokenAddsNothing(t *testing.T) {
 	for _, c := range []struct {
 		more claims
 		want admit.Ticket
-	}{{claims{}, admit.Ticket{}}, {claims{"replace": true}, admit.Ticket{Replace: true}}, {claims{"exp": 2}, admit.Ticket{Expired: true}}} {
+	}{
+		{claims{}, admit.Ticket{Admitted: true}},
+		{claims{"replace": true}, admit.Ticket{Replace: true, Admitted: true}},
+		{claims{"exp": 2}, admit.Ticket{Expired: true}},
+	} {
 		c.more["iat"], c.want.Issued = 1, 1000
 		if got := a.enters(c.more, nil); got != c.want {
 			t.Errorf("%v: %+v", c.more, got)

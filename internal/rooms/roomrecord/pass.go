@@ -41,7 +41,12 @@ func (p *PeerState) leftAt() int64 {
 	if !p.Visible() && p.Presence.Connected { // it has gone before its connection
 		return p.Since.UnixMilli()
 	}
-	return p.afterRestart().DisconnectedAt
+
+	at := p.afterRestart().DisconnectedAt
+	if why := p.Removed.Value; at == 0 && why != nil && why.Ended { // a host can end a meeting without connecting
+		return why.At
+	}
+	return at
 }
 
 // awaySince is when the peer's pass began to lapse, in Unix milliseconds, or 0.

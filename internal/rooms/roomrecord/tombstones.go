@@ -24,6 +24,7 @@ func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.go
 // Forget drops the tombstones of peers, except the revocations, those of Away and those that another copy needs.
 // It strips the ones that stay, unless their peer may still be connected elsewhere and so return.
 func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
+	movedOut := e.index.movedOut
 	e.forgetVisitors()
 	for p := range e.index.kept.takeDue(e.Now) {
 		e.index.check(p)
@@ -49,7 +50,11 @@ func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	}
 
 	e.wakeFor(e.index.kept)
-	e.planTimers(nil) // a participant that was moved out may have extended the room's timeout
+
+	// Only then, because every copy forgets, and a timeout that is due stays so until the owner acts.
+	if e.index.movedOut < movedOut {
+		e.planTimers(nil)
+	}
 }
 
 // keepForLater reports whether a tombstone stays for a time of its own, and plans the next look at it.

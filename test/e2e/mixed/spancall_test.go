@@ -32,9 +32,17 @@ type lastingClient struct {
 }
 
 func startCall(t *testing.T, c *spanlab.Cluster, room string, clients int) *lastingCall {
-	call := &lastingCall{t: t, cluster: c, avoided: map[*spanlab.Node]bool{}}
+	var accounts []spanlab.Account
 	for range clients {
-		call.clients = append(call.clients, &lastingClient{Account: c.Nodes[0].AddPeer(room)})
+		accounts = append(accounts, c.Nodes[0].AddPeer(room))
+	}
+	return startCallOf(t, c, accounts)
+}
+
+func startCallOf(t *testing.T, c *spanlab.Cluster, accounts []spanlab.Account) *lastingCall {
+	call := &lastingCall{t: t, cluster: c, avoided: map[*spanlab.Node]bool{}}
+	for _, account := range accounts {
+		call.clients = append(call.clients, &lastingClient{Account: account})
 	}
 	var running sync.WaitGroup
 	for _, client := range call.clients {
