@@ -121,7 +121,9 @@ func (a *callAPI) grantOf(c *gin.Context) (callGrant, room.Room, error) {
 	guest := peer.Guest
 	granted := callGrant{Room: peer.Room, Life: guest.Life, Since: guest.Since, Chat: guest.Chat, Host: guest.Host, Viewer: guest.Viewer}
 	r, err := a.invitedRoom(ctx, granted.Invitation, peer.Peer)
-	if err != nil || indexOfPeer(r, peer.Peer) >= 0 || r.Meeting.Knows(peer.Peer, time.Now().UnixMicro()) {
+	i := indexOfPeer(r, peer.Peer)
+	hasPeer := i >= 0 && (r.Peers[i].Status == room.Connected || !r.Meeting.Revokes(guest.Edition)) // the peer may outlast its pass
+	if err != nil || hasPeer || r.Meeting.Knows(peer.Peer, time.Now().UnixMicro()) {
 		return granted, r, err
 	}
 

@@ -73,7 +73,7 @@ func (s Passes) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
 
 	a := admit.Absentee{
 		ID: p.ID, Standing: s.standing(p, now), LeftAt: p.leftAt(), Host: p.isHost(), Moved: s.hasMovedOut(p),
-		Exempt: p.Visible() && p.needsNoPass(),
+		Exempt: p.Visible() && p.needsNoPass() && !p.Marked(admit.MarkRevoked), // a revoked host needs its pass
 	}
 	a.Ended = s.hostedEarlier(p) && now.Sub(time.UnixMilli(a.LeftAt)) < admit.ReturnTime
 	if a.Standing == admit.NoPass && !a.Moved && !a.Exempt && !a.Ended {
@@ -100,12 +100,18 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 	list = s.meeting.State.Admitted(now.UnixMicro())
 	for _, p := range slices.AppendSeq(slices.Clone(s.index.away), s.Tombstones()) {
 		a, isAway := s.absentee(p, now)
-		if isAway && !a.Ended && !s.meeting.State.Knows(admit.VisitorID(a.ID, a.Identity), now.UnixMicro()) {
+		if isAway && !a.Ended && !s.isAtTheDoor(p, now) {
 			list = append(list, a)
 		}
 	}
 	slices.SortFunc(list, func(a, b admit.Absentee) int { return cmp.Or(cmp.Compare(b.LeftAt, a.LeftAt), cmp.Compare(a.ID, b.ID)) })
 	return list
+}
+
+// isAtTheDoor reports whether a peer is listed as waiting, or has a host's decision in place of its pass.
+func (s *Record) isAtTheDoor(p *PeerState, now time.Time) bool {
+	id, m := admit.VisitorID(p.ID, p.class.subject), s.meeting.State
+	return m.Knows(id, now.UnixMicro()) && !m.HasGivenUp(id, now.UnixMicro())
 }
 
 // removeAway is RemovePeer for an entry of Away that has no peer. It reports whether there is one.
@@ -116,7 +122,16 @@ func (e gate) removeAway(id string, why Removal) bool {
 		return true
 	}
 
-	change := e.meeting.State.Dismiss(id, e.Now.UnixMicro())
-	e.commitMeeting(change)
-	return !change.IsZero()
+	change, identity := e.meeting.State.Dismiss(id, e.Now.UnixMicro()), e.meeting.State.Visitors[id].Identity
+	if change.IsZero() {
+		return false
+	}
+
+	// An admitted visitor may also have a lapsed pass, which Away lists under the same entry.
+	var holders []Peer
+	if holder := e.holderOf("", identity); identity != "" && e.standing(holder, e.Now) == admit.Lapsed {
+		holders = append(holders, e.voided(holder.Peer))
+	}
+	e.commitMeeting(change, holders...)
+	return true
 }

@@ -83,10 +83,12 @@ func (e ending) revokeInvitations(change admit.Meeting) {
 	}
 
 	var guests []Peer
+	change.Visitors = map[string]admit.Visitor{}
 	for _, found := range e.sorted() {
 		p := found.Peer
 		switch {
 		case !p.isGuest() || p.Keyed:
+			e.spareVisitor(&change, p.ID)
 			continue
 		case p.Connected(), p.Visible() && found.awaitsReconnect():
 			e.mark(&p, admit.MarkRevoked, true)
@@ -100,4 +102,14 @@ func (e ending) revokeInvitations(change admit.Meeting) {
 		guests = append(guests, p)
 	}
 	e.commitMeeting(change, guests...)
+}
+
+// spareVisitor keeps the place or the admission of a peer that has no link. The meeting takes each visitor without
+// an identity for a guest, and so voids what is older than the revocation.
+func (e *Edit) spareVisitor(revocation *admit.Meeting, peer string) {
+	if m := e.meeting.State; m.Knows(peer, e.Now.UnixMicro()) {
+		v := m.Visitors[peer]
+		v.At = max(v.At, revocation.Edition())
+		revocation.Visitors[peer] = v
+	}
 }

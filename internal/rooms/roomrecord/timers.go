@@ -94,7 +94,13 @@ func (e *Edit) awayDeadline(p *PeerState) (at time.Time, runs bool) {
 	if seconds == nil {
 		return at, false
 	}
-	return e.deadline(p.Since, *seconds), true
+
+	// A guest's token works while its peer exists, so the grace after a long stop must not outlast the pass.
+	at = e.deadline(p.Since, *seconds)
+	if end := time.UnixMilli(p.awaySince()).Add(admit.ReturnTime); p.isGuest() && p.hasConnected() && end.Before(at) {
+		at = end
+	}
+	return at, true
 }
 
 // planTimeout follows each change of a peer that may have brought its deadline forward.
@@ -188,6 +194,15 @@ func (e *Edit) Suspend() {
 	e.suspended = e.suspended || e.index.occupants > 0
 	for _, p := range e.index.connected {
 		p.suspended = true
+	}
+
+	// If all nodes stop together, one that has held a websocket may exit first. That loss is noticed a moment earlier.
+	for _, p := range e.index.away {
+		isLost := p.Presence.Reason == room.ConnectionLost || p.Presence.Reason == room.NodeLost
+		if isLost && e.Now.Sub(time.UnixMilli(p.DisconnectedAt)) < overdueGrace {
+			p.suspended = true
+			e.changed(p.ID)
+		}
 	}
 }
 
