@@ -23,6 +23,7 @@ import (
 var simulation atomic.Pointer[simulationState]
 
 type simulationState struct {
+	idleUntil atomic.Int64 // in Unix nanoseconds; see Idle
 	program   Program
 	local     *Host // stands for this machine
 	lastPort  atomic.Int32
@@ -62,7 +63,10 @@ func SimulateFrom(t *testing.T, begin time.Time, fjord Program, test func(*testi
 		time.Sleep(time.Until(begin))
 		t.Cleanup(func() { time.Sleep(lingerTime) })
 		var tick func()
-		tick = func() { ticks.Add(1); time.AfterFunc(50*time.Millisecond, tick) }
+		tick = func() {
+			ticks.Add(1)
+			time.AfterFunc(max(50*time.Millisecond, time.Until(time.Unix(0, state.idleUntil.Load()))), tick)
+		}
 		tick()
 		state.local = newSimulatedLab(t).AddHost("10.77.0.100/24")
 		transport := http.DefaultTransport
@@ -70,6 +74,12 @@ func SimulateFrom(t *testing.T, begin time.Time, fjord Program, test func(*testi
 		t.Cleanup(func() { http.DefaultTransport = transport }) //nolint:reassign // as before
 		test(t)
 	})
+}
+
+// Idle is time.Sleep for hours or days of a simulation. It pauses the ticks of watchProgress, which cost seconds of CPU time for each day.
+func Idle(d time.Duration) {
+	simulation.Load().idleUntil.Store(time.Now().Add(d).UnixNano())
+	time.Sleep(d)
 }
 
 // transport dials from the machine of a request's context, so that a node's faults also hit its uploads.
