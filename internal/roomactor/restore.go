@@ -217,7 +217,10 @@ func (r *roomActor) restoreStored(self *actor.Self, components restoreMembers) e
 
 // suspendPeers is the end of a persistent room's peers when the node stops. Their clients reconnect.
 func (r *roomActor) suspendPeers(self *actor.Self, reason error) {
-	r.begin().Suspend()
+	e := r.begin()
+	e.Suspend()
+	r.unsaved.Peers, r.unsaved.Unsaved = append(r.unsaved.Peers, e.Effects.Peers...), r.unsaved.Unsaved || e.Effects.Unsaved
+
 	all := r.members.shown.byAge.freeze()
 	for p := range all.from(0) {
 		m := r.members.byID[p.ID]

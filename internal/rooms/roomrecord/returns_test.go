@@ -1,6 +1,6 @@
 package roomrecord
 
-// Returns in which TestRandomMeetingsInOneRoom has found faults.
+// Returns at the edges of a pass: in the waiting room, at a revocation, and across a stop.
 
 import (
 	"errors"
