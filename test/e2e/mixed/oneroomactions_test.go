@@ -29,7 +29,9 @@ func (l *meetingsLab) act() {
 
 	hasClient := func(p *attendee) bool { return p.client != nil }
 	hasPage := func(p *attendee) bool { return hasClient(p) && (p.isInvited() || p.kind == tokenUser) }
-	isMovable := func(p *attendee) bool { return hasClient(p) && (p.kind == liveKitUser || p.kind == phoneCaller) }
+	isMovable := func(p *attendee) bool {
+		return hasClient(p) && (p.kind == liveKitUser || p.kind == phoneCaller) && time.Now().After(p.sideUntil)
+	}
 	steps := []struct {
 		weight int
 		take   func() bool
@@ -198,6 +200,8 @@ func (l *meetingsLab) endMeeting() {
 	if components := l.showRoom().Components; len(components) > 0 {
 		l.t.Fatalf("the next meeting has the components %v", components)
 	}
+
+	l.checkNextHost()
 
 	after := l.showMeeting().Waiting
 	for _, e := range waiting {

@@ -182,6 +182,16 @@ func (l *meetingsLab) checkHost(p *attendee) {
 	}
 }
 
+// checkNextHost follows the end of a meeting.
+func (l *meetingsLab) checkNextHost() {
+	var listed []rosterEntry
+	n := l.Nodes[0]
+	n.Request(http.MethodPost, "/call/recordings", admissionLab{t: l.t, room: mainRoom, owner: n}.linkWith(`{"host":true}`), &listed)
+	if len(listed) > 0 {
+		l.t.Fatalf("a new host link lists the recordings %v", listed)
+	}
+}
+
 // download has everyone with a link ask for each recording by its id, and tries the paths that anyone has got.
 func (l *meetingsLab) download() bool {
 	if len(l.recordings) == 0 {

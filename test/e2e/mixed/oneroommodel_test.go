@@ -83,9 +83,10 @@ type attendee struct {
 	issued         time.Time
 	link           *meetingLink
 
-	client  *meetingClient // in the room, or in the side room; nil: none
-	letInto map[int]bool   // by meeting
-	lastIn  int            // the last of those meetings
+	client    *meetingClient // in the room, or in the side room; nil: none
+	letInto   map[int]bool   // by meeting
+	sideUntil time.Time      // the side room may take it for connected
+	lastIn    int            // the last of those meetings
 
 	tenure
 }
@@ -306,7 +307,7 @@ func (m *meetingModel) publish(p *attendee) {
 // disconnect takes the latest time at which the server notices.
 func (m *meetingModel) disconnect(p *attendee, from, by time.Time) {
 	if p.moved { // the room does not see the connection in the side room
-		from = p.movedAt
+		from, p.sideUntil = p.movedAt, by
 	}
 
 	if p.present || !p.holds {

@@ -179,6 +179,9 @@ func (l *meetingsLab) addPeer(p *attendee) bool {
 		l.backend(http.MethodPost, "/peer/"+p.id+"/stream_key", map[bool]string{true: `{"play":true}`}[p.kind == keyedPlayer], &made)
 		p.key = made.StreamKey
 	}
+	if p.kind == keyedEncoder {
+		l.judge(p, "by WHEP", isRefused, l.offer(l.Nodes[0], p.key, byWHEP))
+	}
 	return true
 }
 
@@ -207,7 +210,16 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 	case p.kind == keyedEncoder:
 		want = isRefused
 	}
-	return l.judge(p, "by "+string(way), want, l.offer(n, key, way))
+
+	got := l.offer(n, key, way)
+	if p.mayBeConnected() && strings.Contains(got.detail, "Nobody publishes") {
+		// A player whose key has just published can be let in, and then be given no track.
+		l.judge(p, "by "+string(way), want, attempt{outcome: getsIn, detail: got.detail})
+		l.enter(p)
+		l.disconnect(p, time.Now(), time.Now().Add(resumeSlack))
+		return getsIn
+	}
+	return l.judge(p, "by "+string(way), want, got)
 }
 
 func (l *meetingsLab) hangUp(p *attendee) {
