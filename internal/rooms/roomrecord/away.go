@@ -109,7 +109,7 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 }
 
 // isAtTheDoor reports whether a peer is listed as waiting, or has a host's decision in place of its pass.
-func (s *Record) isAtTheDoor(p *PeerState, now time.Time) bool {
+func (s Passes) isAtTheDoor(p *PeerState, now time.Time) bool {
 	id, m := admit.VisitorID(p.ID, p.class.subject), s.meeting.State
 	return m.Knows(id, now.UnixMicro()) && !m.HasGivenUp(id, now.UnixMicro())
 }
@@ -129,8 +129,8 @@ func (e gate) removeAway(id string, why Removal) bool {
 
 	// An admitted visitor may also have a lapsed pass, which Away lists under the same entry.
 	var holders []Peer
-	if holder := e.holderOf("", identity); identity != "" && e.standing(holder, e.Now) == admit.Lapsed {
-		holders = append(holders, e.voided(holder.Peer))
+	if holder := e.Passes().holderOf("", identity); identity != "" && e.Passes().standing(holder, e.Now) == admit.Lapsed {
+		holders = append(holders, voided(e.Edit, holder.Peer))
 	}
 	e.commitMeeting(change, holders...)
 	return true

@@ -106,7 +106,7 @@ func (e ending) revokeInvitations(change admit.Meeting) {
 
 // spareVisitor keeps the place or the admission of a peer that has no link. The meeting takes each visitor without
 // an identity for a guest, and so voids what is older than the revocation.
-func (e *Edit) spareVisitor(revocation *admit.Meeting, peer string) {
+func (e ending) spareVisitor(revocation *admit.Meeting, peer string) {
 	if m := e.meeting.State; m.Knows(peer, e.Now.UnixMicro()) {
 		v := m.Visitors[peer]
 		v.At = max(v.At, revocation.Edition())

@@ -55,7 +55,7 @@ func TestRemovalOfAnAdmittedVisitorEndsItsLapsedPass(t *testing.T) {
 			t.Fatal(name, err)
 		}
 
-		if away := d.Away("", d.now); len(away) > 0 {
+		if away := d.Passes().Away("", d.now); len(away) > 0 {
 			t.Errorf("%s may return: %+v", name, away)
 		}
 	}
@@ -81,7 +81,7 @@ func TestLongStopGivesNoGraceToAHostWhoHasLeft(t *testing.T) {
 	d = restoredDesk(t, d.disk(), d.now.Add(admit.ReturnTime))
 	d.wait(time.Second)
 	if len(d.Peers()) > 0 || d.mayReturn("host") {
-		t.Errorf("the host may return: %+v", d.Away("", d.now))
+		t.Errorf("the host may return: %+v", d.Passes().Away("", d.now))
 	}
 }
 
@@ -92,7 +92,7 @@ func TestRevokedHostHasNoSessionAfterLeave(t *testing.T) {
 	d.command(t, admit.Leave, "host")
 	d.report("host", room.PeerDisconnected{Reason: room.Left})
 
-	if away := d.Away("host", d.now); len(away) > 0 {
+	if away := d.Passes().Away("host", d.now); len(away) > 0 {
 		t.Errorf("the host may return: %+v", away)
 	}
 }
@@ -115,7 +115,7 @@ func TestLossJustBeforeAStopCountsFromTheStart(t *testing.T) {
 
 		d = restoredDesk(t, d.disk(), d.now.Add(2*time.Hour))
 		if d.mayReturn("guest") != c.want {
-			t.Errorf("%+v: the list is %+v", c, d.Away("", d.now))
+			t.Errorf("%+v: the list is %+v", c, d.Passes().Away("", d.now))
 		}
 	}
 }
