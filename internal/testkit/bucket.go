@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Bucket is a bucket of a store that speaks S3 and checks signatures. It is a folder.
@@ -33,9 +35,13 @@ func StartBucket(t testing.TB) *Bucket {
 	}
 	address := fmt.Sprintf("127.0.0.1:%d", FreePorts(t, 1)[0])
 	b.URL = "http://" + address
-	b.Process = Start(t, Command{
-		Name: "bucket", Path: program, Args: []string{"--port", address, "--access", BucketKey, "--secret", BucketSecret, "posix", "--sidecar", t.TempDir(), root},
-	})
+
+	// Only in extended attributes does an object's metadata change at once with its content, as in S3.
+	args := []string{"--port", address, "--access", BucketKey, "--secret", BucketSecret, "posix"}
+	if unix.Setxattr(root, "user.fjord", []byte("test"), 0) != nil {
+		args = append(args, "--sidecar", t.TempDir())
+	}
+	b.Process = Start(t, Command{Name: "bucket", Path: program, Args: append(args, root)})
 	Within(t, 15*time.Second, "the store is up", func() bool { return PortOpen(nil, address) })
 	return b
 }

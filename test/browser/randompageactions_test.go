@@ -123,7 +123,7 @@ func (m *pageMeeting) knock(p *pageUser, button string) string {
 	p.run(fmt.Sprintf(`document.querySelector("#name").value = %q`, p.name))
 	p.press(button, "")
 
-	isKnown := p == m.host || p.peer != ""
+	isKnown := p == m.host || (p.peer != "" && !p.hasNoPass)
 	switch {
 	case !isKnown && m.settings["locked"]:
 		p.says("#trouble", "has locked this call")
@@ -143,9 +143,19 @@ func (p *pageUser) leave() {
 	p.screen = inLobby
 }
 
-func leavePage(_ *pageMeeting, p *pageUser) string {
+func leavePage(m *pageMeeting, p *pageUser) string {
 	p.press("Leave", "")
 	p.leave()
+
+	for text, state := range p.chat {
+		if p.chat[text] = possible; state == shown {
+			delete(p.chat, text)
+		}
+	}
+
+	if p != m.host {
+		p.hasNoPass, p.mayHaveGap, p.received = true, true, nil
+	}
 	return "leaves"
 }
 
@@ -236,7 +246,7 @@ func writeMessage(m *pageMeeting, p *pageUser) string {
 
 	p.chat[text], p.hasWritten = shown, true
 	for _, other := range m.people {
-		if other != p && other.peer != "" {
+		if other != p && other.peer != "" && !other.hasNoPass {
 			other.chat[text] = owed
 			other.received = append(other.received, text)
 		}
@@ -381,14 +391,20 @@ func removeGuest(m *pageMeeting, p *pageUser) string {
 	}
 	m.host.press("Remove "+p.name, panel)
 	p.losePeer()
+
+	m.settings["waitingRoom"] = true // the dialog's default
 	return "is removed"
 }
 
 func endCall(m *pageMeeting, _ *pageUser) string {
 	m.host.press("End for everyone", "host")
 	for _, p := range m.people {
+		waits := p.screen == inWaitingRoom
 		p.losePeer()
 		clear(p.chat)
+		if waits {
+			p.screen = inWaitingRoom
+		}
 	}
 	return "has the call ended"
 }

@@ -46,12 +46,13 @@ type pageUser struct {
 	hasViewerLink bool
 	peers         int
 
-	screen   string
-	peer     string // "" while the room has none
-	leftAt   time.Time
-	isViewer bool
-	hand     bool
-	devices  []*pageDevice // the microphone comes first
+	screen    string
+	peer      string // "" while the room has none
+	leftAt    time.Time
+	hasNoPass bool // since "Leave"
+	isViewer  bool
+	hand      bool
+	devices   []*pageDevice // the microphone comes first
 
 	chat       map[string]delivery // by text
 	received   []string            // by its peer, from others
@@ -61,11 +62,12 @@ type pageUser struct {
 
 // enter is the model of a join that succeeds.
 func (m *pageMeeting) enter(p *pageUser) {
-	if p.peer == "" && p != m.host && !p.isViewer {
-		p.devices[0].mutedByHost = m.settings["joinMuted"]
+	isNewcomer := p.peer == "" || p.hasNoPass
+	if isNewcomer && p != m.host && !p.isViewer && m.settings["joinMuted"] {
+		p.devices[0].mutedByHost = true
 	}
 
-	p.screen, p.hand = inCall, false
+	p.screen, p.hand, p.hasNoPass = inCall, false, false
 	for _, d := range p.devices {
 		d.on = d.on && !d.mutedByHost && !p.isViewer
 	}
