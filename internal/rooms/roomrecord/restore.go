@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // Restore fills an empty record from a disk.
@@ -16,7 +18,7 @@ func (e *Edit) Restore(stored *Stored) {
 			state.Since = e.past(p.since)
 		}
 		if state != nil && p.connected {
-			state.restoredAt = e.Now
+			state.restoredAt, e.cutUntil = e.Now, e.Now.Add(admit.Grace)
 		}
 	}
 	e.absorbed, e.transient = stored.header.Absorbed, stored.header.Transient

@@ -119,3 +119,20 @@ func TestLossJustBeforeAStopCountsFromTheStart(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondStartDoesNotRenewAPass(t *testing.T) {
+	d := newDesk(room.Config{Persistent: true})
+	d.connect(t, "member", room.PeerConfig{})
+	disk := d.disk()
+
+	d = restoredDesk(t, disk, d.now)
+	d.now = d.now.Add(admit.Grace)
+	e := d.edit()
+	e.Tick()
+	e.Save(disk)
+
+	d = restoredDesk(t, disk, d.now.Add(admit.ReturnTime))
+	if d.mayReturn("member") {
+		t.Errorf("the member may return: %+v", d.Passes().Away("", d.now))
+	}
+}

@@ -26,6 +26,7 @@ func (e *Edit) Tick() (roomIsDue bool) {
 		}
 	}
 	ending{e}.endMissedMeeting()
+	gate{e}.storeCutPeers()
 
 	for p := range e.index.timeouts.takeDue(e.Now) {
 		e.timeOut(p)
@@ -38,6 +39,21 @@ func (e *Edit) Tick() (roomIsDue bool) {
 		e.log(slog.LevelInfo, "", "Removing room because it was peerless for %d seconds", *seconds)
 	}
 	return roomIsDue || e.outlivedInvitations()
+}
+
+// storeCutPeers rewrites the peers that a stop has cut, once their time to reconnect is over. The disk still has
+// them as connected, so each further start would renew their passes.
+func (e gate) storeCutPeers() {
+	if e.cutUntil.IsZero() || e.Now.Before(e.cutUntil) {
+		return
+	}
+
+	e.cutUntil = time.Time{}
+	for _, p := range e.index.away {
+		if p.awaitsReconnect() {
+			e.changed(p.ID)
+		}
+	}
 }
 
 // Purge ends a room as its timer does. A peer that is connected on another node takes that back.
@@ -171,6 +187,9 @@ func (e *Edit) planTimers(peers []string) {
 		e.wake(time.UnixMilli(until))
 	} else if until != forever && e.ExpiryTime().UnixMilli() < until {
 		e.wake(e.Now.Add(lagCheck))
+	}
+	if e.Now.Before(e.cutUntil) {
+		e.wake(e.cutUntil)
 	}
 	if len(e.meeting.State.Visitors) > 0 {
 		e.wake(e.Now.Add(admit.VisitorMemory))
