@@ -68,8 +68,9 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 	}
 
 	pinned := []uint64{
-		32, // A host whose link is revoked presses "Leave", and keeps its session.
-		37, // Two nodes stop together, and the one with a websocket exits before that with the room.
+		32,  // A host whose link is revoked presses "Leave", and keeps its session.
+		37,  // Two nodes stop together, and the one with a websocket exits before that with the room.
+		290, // A peer that a stop has cut stays away, and a second start renews its pass.
 	}
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]

@@ -275,7 +275,7 @@ func (l *meetingsLab) quieten() {
 	l.expelled = nil
 }
 
-// hangUpPhones precedes a stop, which would wait for their responses.
+// hangUpPhones precedes a stop, which would wait for their responses, and a time in which a call without audio ends.
 func (l *meetingsLab) hangUpPhones() {
 	for _, p := range l.people {
 		if p.client != nil && p.client.way == byPhone {
@@ -301,6 +301,9 @@ func (l *meetingsLab) wait() bool {
 	}
 
 	l.quieten()
+	if long > 10*time.Second {
+		l.hangUpPhones()
+	}
 	if !runsLong {
 		l.idled += long
 	} else {

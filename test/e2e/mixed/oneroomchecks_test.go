@@ -20,6 +20,9 @@ func (l *meetingsLab) check() {
 		if p.client != nil && p.client.way == byLiveKit && time.Since(p.client.since) > 14*time.Second {
 			l.rejoinLiveKit(p)
 		}
+		if p.client != nil && p.client.way == byPhone && time.Since(p.client.since) > 40*time.Second { // the server ends a call without audio
+			l.hangUp(p)
+		}
 	}
 
 	l.probe()

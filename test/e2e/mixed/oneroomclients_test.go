@@ -45,7 +45,7 @@ var probeTag = regexp.MustCompile(`probe-(\d+)-`)
 type meetingClient struct {
 	way   entryWay
 	who   *attendee
-	since time.Time // set for LiveKit
+	since time.Time // set for LiveKit and phones
 	// lastProbe is the last one that it may get, or 0 while it may get all.
 	lastProbe int
 	// oldProbe is the last one before it has entered. LiveKit's clients may get that in the room's metadata, which outlast a meeting.
@@ -259,7 +259,7 @@ func (l *meetingsLab) dialPhone(n *spanlab.Node, p *attendee) attempt {
 		return attempt{detail: fmt.Sprint("SIP status ", status)}
 	}
 
-	c := &meetingClient{way: byPhone, caller: caller, hangUp: func() { caller.Send("BYE", "") }}
+	c := &meetingClient{way: byPhone, since: time.Now(), caller: caller, hangUp: func() { caller.Send("BYE", "") }}
 	c.drop = c.hangUp // the provider ends the call
 	time.Sleep(settleTime)
 	if l.connectedPeer(p) == "" {

@@ -203,7 +203,7 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 
 	want := l.forReturn(p)
 	switch {
-	case way == byWHIP, p == l.studio:
+	case way == byWHIP, p == l.studio, way == byWebsocket && p.isKeyed() && p.mayBeConnected(): // a websocket replaces no lost encoder
 		way, want = byWHIP, l.forPublisher(p)
 	case way == byWebsocket:
 		return l.connect(p, "with its peer token")
