@@ -274,7 +274,8 @@ func (m *meetingModel) withoutPass(p *attendee) outcomes {
 
 	// The call page opens its link again if its token is refused. An expiry is no decision against someone who is at the door.
 	hasJustLeft := p.lastIn == m.meeting && perhapsWithin(p.leftBy, passTime)
-	if m.isValid(p.link) || (m.isCurrent(p.link) && (hasAsked || hasJustLeft)) {
+	isArriving := perhapsWithin(p.issued, 30*time.Second) // for so long a new token stands for its link
+	if m.isValid(p.link) || (m.isCurrent(p.link) && (hasAsked || hasJustLeft || isArriving)) {
 		return set | isRefused
 	}
 	return isRefused
