@@ -275,7 +275,6 @@ func TestSignedURLSurvivesARestartAndAMove(t *testing.T) {
 				if status := last.Status(http.MethodPost, "/recording/a/url", ""); status != http.StatusServiceUnavailable {
 					t.Errorf("while the node that may have a later stream is down: %d", status)
 				}
-				releaseFolder(t, folder)
 				first.Start()
 			}
 			s.end(last)
