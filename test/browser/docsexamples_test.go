@@ -147,7 +147,7 @@ func (r *reader) prepare(e example) {
 			_, location := r.run("whip_publish", "")
 			r.values["{session_id}"] = filepath.Base(location)
 		}
-	case e.id == "stop_waiting":
+	case e.id == "stop_waiting" || e.id == "leave":
 		r.run("update_meeting", "")
 		visitor, _ := r.run("join_call", "")
 		r.values["<the token from /call/join>"] = visitor.Token
