@@ -100,7 +100,7 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 	list = s.meeting.State.Admitted(now.UnixMicro())
 	for _, p := range slices.AppendSeq(slices.Clone(s.index.away), s.Tombstones()) {
 		a, isAway := s.absentee(p, now)
-		if isAway && !a.Ended && !s.isAtTheDoor(p, now) {
+		if isAway && !a.Ended && !s.isVisitor(p, now) {
 			list = append(list, a)
 		}
 	}
@@ -108,8 +108,8 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 	return list
 }
 
-// isAtTheDoor reports whether a peer is listed as waiting, or has a host's decision in place of its pass.
-func (s Passes) isAtTheDoor(p *PeerState, now time.Time) bool {
+// isVisitor reports whether a peer is listed as waiting, or has a host's decision in place of its pass.
+func (s Passes) isVisitor(p *PeerState, now time.Time) bool {
 	id, m := admit.VisitorID(p.ID, p.class.subject), s.meeting.State
 	return m.Knows(id, now.UnixMicro()) && !m.HasGivenUp(id, now.UnixMicro())
 }

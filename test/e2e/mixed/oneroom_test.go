@@ -53,7 +53,7 @@ type meetingsLab struct {
 	hasIdled    bool      // the node has run for most of an hour
 }
 
-// Nobody gets media, chat or a file of a meeting that they were not let into, nobody with a pass is refused,
+// No client gets media, chat or a file of a meeting that it was not let into, none with a pass is refused,
 // and the backend sees everyone who may return.
 func TestRandomMeetingsInOneRoom(t *testing.T) {
 	layouts := []struct {
@@ -138,7 +138,7 @@ func pickFrom[T any](random *rand.Rand, choices ...T) T { return choices[random.
 
 func (l *meetingsLab) anyNode() *spanlab.Node { return pickFrom(l.random, l.Nodes...) }
 
-// someone returns nil if nobody matches.
+// someone returns nil if no attendee matches.
 func (l *meetingsLab) someone(matches func(*attendee) bool) *attendee {
 	for _, i := range l.random.Perm(len(l.people)) {
 		if matches(l.people[i]) {

@@ -390,7 +390,7 @@ func (l *meetingsLab) restartOne(n *spanlab.Node, signal syscall.Signal) {
 	l.afterRestart(stopped, stopped)
 }
 
-// afterRestart drops the clients that a node has told to move, because they cannot follow.
+// afterRestart drops the clients that a node has asked to move, because they cannot follow.
 func (l *meetingsLab) afterRestart(stopped, cutAt time.Time) {
 	if l.mode == "spanning" {
 		l.WaitTrunks(spanlab.Limit)

@@ -71,7 +71,7 @@ type meetingLink struct {
 	life, edition, meeting int
 }
 
-// attendee is one person or device, through all meetings and lives of the room.
+// attendee is one user or device, through all meetings and lives of the room.
 type attendee struct {
 	name   string
 	kind   attendeeKind
@@ -107,7 +107,7 @@ type tenure struct {
 	gone, mayBeGone         bool // the backend's peer is removed
 	asked, admitted, denied time.Time
 	mayDownload             bool // it is a host that had a pass at the end of its meeting
-	lost                    bool // its last connection has ended without a word, which a stop soon after may have caused
+	lost                    bool // its last connection has ended silently, which a stop soon after may have caused
 	cut                     bool // a stop of the room's node has ended its last connection
 }
 
@@ -272,7 +272,7 @@ func (m *meetingModel) withoutPass(p *attendee) outcomes {
 		return set
 	}
 
-	// The call page opens its link again if its token is refused. An expiry is no decision against someone who is at the door.
+	// The call page opens its link again if its token is refused. An expiry is no decision against someone who is waiting.
 	hasJustLeft := p.lastIn == m.meeting && perhapsWithin(p.leftBy, passTime)
 	isArriving := perhapsWithin(p.issued, 30*time.Second) // for so long a new token stands for its link
 	if m.isValid(p.link) || (m.isCurrent(p.link) && (hasAsked || hasJustLeft || isArriving)) {

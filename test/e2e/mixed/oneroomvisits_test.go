@@ -197,7 +197,7 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 		key = p.token
 	}
 
-	if way == byWHEP && p != l.studio { // a player is refused while nobody publishes
+	if way == byWHEP && p != l.studio { // a player is refused while no peer publishes
 		l.startStudio()
 	}
 
@@ -292,7 +292,7 @@ func (l *meetingsLab) move(p *attendee) {
 	case p.kind == phoneCaller:
 		p.client.lastProbe = 0
 	default:
-		p.client.oldProbe = len(l.probes) - 1 // it is told the metadata of its destination
+		p.client.oldProbe = len(l.probes) - 1 // it gets the metadata of its destination
 		l.keepListening(p.client)
 	}
 
