@@ -12,7 +12,7 @@ import (
 
 // noteRequests lists the requests that change something. While the promise held is pending, so are they.
 const noteRequests = `void (globalThis.sent = [], globalThis.fetch = ((send) => async (url, options) => {
-	const reads = (options?.method ?? "GET") === "GET" || /call.(info|meeting|recordings)$/.test(url);
+	const reads = (options?.method ?? "GET") === "GET" || /call.(info|meeting|away|recordings)$/.test(url);
 	if (!reads) {
 		sent.push(options.method + " " + url);
 		await globalThis.held;

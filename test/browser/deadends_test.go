@@ -112,8 +112,11 @@ func waitingHasItsAdvice(ana, ben *visitor) {
 	ana.says("#waiting-list", "Ben")
 	ana.pressKey("End for everyone")
 	ana.pressKey("End the call")
-	ben.says("#trouble", "The host has ended the call")
-	ben.looks("ended-waiting")
+	ana.says("#trouble", "begin the next one")
+	ana.listens()
+	ana.script(`document.querySelector("#host").hidden && document.querySelector("#show-host").click()`)
+	ana.says("#waiting-list", "Ben") // he is early for the next meeting
+	ben.says("#lobby-title", "waiting room")
 }
 
 // studio gives a page a loud microphone and a busy one. It counts the chimes, and lists the tracks of devices.
