@@ -200,6 +200,11 @@ func (a *callAPI) removeGuest(c *gin.Context, r room.Room) error {
 	return a.Rooms.RemovePeer(c.Request.Context(), r.ID, c.Param("id"), "")
 }
 
+// voidPass is gentler than a removal, which would also revoke a join token.
+func (a *callAPI) voidPass(c *gin.Context, r room.Room) error {
+	return a.Rooms.Moderate(c.Request.Context(), r.ID, room.HostAction{Command: admit.Command{Tool: admit.Leave, Target: c.Param("id")}})
+}
+
 func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	return func(c *gin.Context, r room.Room) error {
 		return a.Rooms.Moderate(c.Request.Context(), r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted})

@@ -66,7 +66,7 @@ func TestHostActsInItsRoomOnly(t *testing.T) {
 		t.Errorf("permissions: %+v with chat, %+v without options", guest.Permissions.Effective(), stranger.Permissions.Effective())
 	}
 
-	actions := []string{"peer/" + guest.ID + "/remove", "peer/" + guest.ID + "/track/t/mute", "peer/" + guest.ID + "/track/t/unmute", "recording/start", "recording/stop"}
+	actions := []string{"peer/" + guest.ID + "/remove", "peer/" + guest.ID + "/void_pass", "peer/" + guest.ID + "/track/t/mute", "peer/" + guest.ID + "/track/t/unmute", "recording/start", "recording/stop"}
 	for _, action := range actions {
 		for _, invitation := range []string{info.Data.GuestInvitation, invitationTo(t, api, own, ""), invitationTo(t, api, own, `{"chat":true,"host":false}`)} {
 			wantAsVisitor(t, api, action, invitation, http.StatusForbidden, "Only a host")

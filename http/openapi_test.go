@@ -116,6 +116,7 @@ var described = []struct {
 	{"unmute_source_as_host", "POST", "/call/peer/x/unmute?source=camera", `{"invitation":"{invitation}"}`, 403},
 	{"unmute_microphones_as_host", "POST", "/call/unmute_microphones", `{"invitation":"{invitation}"}`, 403},
 	{"promote_viewer", "POST", "/room/r/peer/x/promote", "", 404},
+	{"void_pass", "POST", "/call/peer/x/void_pass", `{"invitation":"{invitation}"}`, 403},
 	{"remove_guest", "POST", "/call/peer/x/remove", `{"invitation":"{invitation}"}`, 403},
 	{"mute_guest", "POST", "/call/peer/x/track/x/mute", `{"invitation":"{invitation}"}`, 403},
 	{"unmute_guest", "POST", "/call/peer/x/track/x/unmute", `{}`, 400},

@@ -89,3 +89,36 @@ func twoMeetings(t *testing.T, browser string) {
 		v.hasChat("hello from Lena", "hello from Otto", "hello from Dan")
 	}
 }
+
+// The host does not end the first appointment, and its guest only closes the tab.
+func TestLastGuestWaitsOnceTheNextIsAdmitted(t *testing.T) {
+	overlap(t, light)
+	node := callNode(t)
+	hostLink, guestLink, _ := linksOf(t, node, "clinic")
+	ana := (&visitor{openOn(t, "chromium", nil, hostLink), "Ana"}).listens()
+	clara := ana.visit("Clara", guestLink, 800, 600).listens()
+	ana.click("Host tools")
+	ana.script(`document.querySelector("#host-waitingRoom").click()`)
+	ana.says("#restricted", "Waiting room")
+
+	dmitri := ana.visit("Dmitri", guestLink, 800, 600).knock()
+	ana.says("#waiting-list", "Dmitri")
+	clara.reload()
+	ana.says("#away-list", "Clara")
+	ana.click("Admit Dmitri")
+	ana.says("#confirm-question", "Clara may still return")
+	ana.script(`document.querySelector("#confirm-action").click()`)
+	dmitri.until("the call is shown", `!document.querySelector("#call").hidden`)
+
+	ana.click("Chat")
+	ana.write("for Dmitri")
+	clara.knock().says("#trouble", "Waiting for the host")
+	ana.click("Host tools")
+	ana.click("Admit Clara")
+	clara.until("the call is shown", `!document.querySelector("#call").hidden`)
+
+	ana.click("Chat")
+	ana.write("for both")
+	clara.click("Chat")
+	clara.hasChat("for both")
+}

@@ -17,7 +17,7 @@ import { openPanel, startPanels } from "./panels.js";
 import { confirmRemoval, drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
-import { drawRecordings, hasNewRecording, refreshRecordings, startRecordings } from "./recordings.js";
+import { drawRecordings, hasNewRecording, noteJoin, refreshRecordings, startRecordings } from "./recordings.js";
 import { call, endReason, watchMeeting } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
@@ -68,6 +68,7 @@ async function refreshInfo() {
 
 function joined() {
   over = false;
+  noteJoin();
   show("call");
   showHint("");
   draw();

@@ -6,11 +6,12 @@ import { copy, matcher, onPress } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText, setUnavailable } from "./elements.js";
 import { explain } from "./errors.js";
 import { deadLinkText, info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
+import { confirmNextGuest } from "./nextguest.js";
 import { attempt, setViewers, showHint } from "./notices.js";
 import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
 
-/** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number}} Entry */
+/** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number, host?: boolean, pass?: string, leftAt?: string | null}} Entry */
 /** @typedef {{text: string, label: string, path?: string}} Action In `label` and `path`, % stands for the name and the id. Removal has no path. */
 
 const POLL_MS = 2000;
@@ -27,6 +28,7 @@ let raised = [];
 let away = [];
 // A response is outdated if a later request has begun, or while a change is in flight.
 let [requests, changing] = [0, 0];
+let guests = 0;
 let changed = () => {};
 /** @type {(peer: {id: string, name: string, verified: boolean}) => Promise<void>} */
 let confirmRemoval;
@@ -74,20 +76,28 @@ export async function change(path, done = "") {
   await refresh();
 }
 
+/** @param {string} path of "Admit" or "Admit all" */
+async function admit(path) {
+  if (guests > 0 || (await confirmNextGuest(away))) await change(path);
+}
+
 /**
  * @param {Entry} entry
  * @param {Action[]} actions
  */
-function makeRow({ id, name, identity, verified }, actions) {
+function makeRow({ id, name, identity, verified, host }, actions) {
   const who = name || identity || "Guest";
   const buttons = actions.map(({ text, label, path }) => {
     const press = () => {
       byId("host-title").focus({ preventScroll: true }); // the row is about to go
-      return path ? change(path.replace("%", encodeURIComponent(id))) : confirmRemoval({ id, name: who, verified: Boolean(identity || verified) }).then(refresh);
+      if (!path) return confirmRemoval({ id, name: who, verified: Boolean(identity || verified) }).then(refresh);
+
+      const own = path.replace("%", encodeURIComponent(id));
+      return path.endsWith("/admit") ? attempt(() => admit(own)) : change(own);
     };
     return onPress(make("button", { type: "button", ariaLabel: label.replace("%", () => who) }, text), press);
   });
-  return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, who), ...buttons);
+  return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, host ? `${who} (host)` : who), ...buttons);
 }
 
 /**
@@ -142,7 +152,10 @@ function drawLists() {
 
 /** @param {import("./attendees.js").Attendee[]} attendees */
 export function drawHost(attendees) {
+  const before = guests;
+  guests = attendees.filter(({ id, own, component }) => !own && !component && !info.hosts?.includes(id)).length;
   if (byId("host").hidden) return;
+  if (guests < before) void refresh(); // the next admission must know who may return
   raised = attendees.filter(({ hand }) => hand).sort((a, b) => a.hand - b.hand);
   drawLists();
 }
@@ -201,7 +214,7 @@ export function startHost(redraw, remove) {
   onPress(byId("unmute-all"), () => change("unmute_microphones", "Participants can unmute now."));
   onPress(byId("admit-all"), () => {
     byId("host-title").focus();
-    return change("admit_all");
+    return attempt(() => admit("admit_all"));
   });
   byId("viewer-link").onclick = () => attempt(copyViewerLink);
   onPress(byId("revoke-links"), () => attempt(confirmRevocation));

@@ -61,7 +61,8 @@ function setLobbyMessage(text, bad) {
  */
 export function showLeft(reason, more) {
   title = reason ? "No longer in the call" : "You have left the call";
-  setLobbyMessage(`${reason || "Press “Join” to return, or close this tab."} ${more}`.trim(), false);
+  const next = info.locked && !info.host ? "You can close this tab." : "Press “Join” to return, or close this tab.";
+  setLobbyMessage(`${reason || next} ${more}`.trim(), false);
 }
 
 /** @param {unknown} error of a join */

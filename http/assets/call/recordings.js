@@ -21,6 +21,7 @@ let rows = new Map();
 let trouble = "";
 let outdated = true;
 let oldId = ""; // of the newest recording that had finished when the page was loaded
+let earlierId = ""; // likewise, at the last join
 let dismissed = "";
 
 const inCall = () => !byId("call").hidden;
@@ -59,7 +60,12 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
 }
 
 /** A recording has run since the page was loaded. */
-export const hasNewRecording = () => Boolean(recordings?.length) && recordings?.[0]?.id !== oldId;
+export const hasNewRecording = () => Boolean(recordings?.length) && ![oldId, earlierId].includes(recordings?.[0]?.id ?? "");
+
+/** A recording that has finished before a join is not that of the call. */
+export function noteJoin() {
+  if (recordings?.[0]?.state === "finished") earlierId = recordings[0].id;
+}
 
 /** The message about a recording that has ended without a host's request. */
 function alertText() {

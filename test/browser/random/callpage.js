@@ -92,6 +92,7 @@
       if (!button) return false;
 
       button.click();
+      byId("admission-void").checked = false; // the model has one conversation
       if (byId("confirm").open) byId("confirm-action").click();
       while (button.ariaDisabled) await new Promise((done) => setTimeout(done, 20));
       return true;
