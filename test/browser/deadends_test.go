@@ -115,7 +115,7 @@ func waitingHasItsAdvice(ana, ben *visitor) {
 	ana.says("#trouble", "begin the next one")
 	ana.listens()
 	ana.script(`document.querySelector("#host").hidden && document.querySelector("#show-host").click()`)
-	ana.says("#waiting-list", "Ben") // he is early for the next meeting
+	ana.says("#waiting-list", "Ben") // early for the next meeting
 	ben.says("#lobby-title", "waiting room")
 }
 
