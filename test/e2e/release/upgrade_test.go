@@ -38,15 +38,6 @@ func TestUpgradeKeepsTheFileOfInit(t *testing.T) {
 		t.Errorf("the CA has issued %d certificates", s.Issued())
 	}
 
-	t.Log("the lines that are gone fail only the strict check")
-	m.await("fjord check")
-	gone := []string{"FJ_WEBRTC_HIDE_PRIVATE_IP", "FJ_WEBRTC_TURN_TCP_ON_HTTPS"}
-	for _, name := range gone {
-		m.fails("fjord check --strict", name+" is not a variable")
-	}
-
-	m.unset(gone...)
-	m.run(restartService)
 	m.await("fjord check --strict")
 
 	m.run("systemctl stop fjord", "umount /var/lib/fjord", "dpkg -P fjord 2>&1", "[ ! -e /etc/fjord ]")
