@@ -39,7 +39,7 @@ func DialSocket(api string) (*websocket.Conn, error) { return dialSocket(api, ni
 func dialSocket(api string, client *http.Client) (*websocket.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), socketLimit)
 	defer cancel()
-	ws, _, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(api, "http")+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: client})
+	ws, _, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(api, "http")+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: client}) //nolint:bodyclose // Dial closes it
 	if err == nil {
 		ws.SetReadLimit(8 << 20)
 	}

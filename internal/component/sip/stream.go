@@ -97,7 +97,7 @@ func (s *stream) probed() {
 func tlsConfig(domain, fingerprint string) *tls.Config {
 	config := &tls.Config{ServerName: domain, MinVersion: tls.VersionTLS12}
 	if fingerprint != "" {
-		config.InsecureSkipVerify = true // VerifyConnection checks the certificate
+		config.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks the certificate
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			if sum := sha256.Sum256(state.PeerCertificates[0].Raw); hex.EncodeToString(sum[:]) != fingerprint {
 				return fmt.Errorf("the certificate has the fingerprint %x", sum)
