@@ -57,8 +57,13 @@ func (n *node) publishWHIP(room, token, colour, options string) (stop func()) {
 
 func (n *node) streamKey(room, peer string) string {
 	n.t.Helper()
+	return n.streamKeyWith(room, peer, "")
+}
+
+func (n *node) streamKeyWith(room, peer, options string) string {
+	n.t.Helper()
 	var created struct{ Data struct{ StreamKey string } }
-	if err := json.Unmarshal([]byte(n.do(http.MethodPost, "/room/"+room+"/peer/"+peer+"/stream_key", "", http.StatusCreated)), &created); err != nil {
+	if err := json.Unmarshal([]byte(n.do(http.MethodPost, "/room/"+room+"/peer/"+peer+"/stream_key", options, http.StatusCreated)), &created); err != nil {
 		n.t.Fatal(err)
 	}
 	return created.Data.StreamKey

@@ -91,7 +91,8 @@ func TestDocsMediaMTX(t *testing.T) {
 		" -handshake_timeout 30000 -f whip -authorization " + n.person(room).token + " " + n.API + "/whip/stage")})
 	n.awaitVideo(room)
 
-	config := strings.NewReplacer("localhost:5002", strings.TrimPrefix(n.API, "http://"), "KEY", n.streamKey(room, n.person(room).id)).
+	key := n.streamKeyWith(room, n.person(room).id, `{"play":true}`)
+	config := strings.NewReplacer("localhost:5002", strings.TrimPrefix(n.API, "http://"), "KEY", key).
 		Replace(testkit.Block(t, "docs/guides/whip.md", "Play with MediaMTX", "yaml"))
 	if err := os.WriteFile(filepath.Join(folder, "mediamtx.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)

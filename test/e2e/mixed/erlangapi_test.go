@@ -217,7 +217,7 @@ func (a application) endsOfSubscriptions(t *testing.T, node string, f *testkit.F
 	f.MustPostRoom(t, `{"roomId":"last"}`)
 	a.hears(t, "last", "last", "[room_created]")
 	f.Stop(t)
-	a.hears(t, "last", "last", "[room_created,room_crashed,{down,shutdown}]")
+	a.hears(t, "last", "last", "[room_created,{down,shutdown}]") // the room is stored
 	a.hears(t, "cut", "last", "[{down,noconnection}]")
 }
 
