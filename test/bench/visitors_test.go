@@ -42,18 +42,16 @@ func TestBenchVisitors(t *testing.T) {
 	}
 
 	visit(0, 1000)
+	meeting := func() string { return backends[0].text(http.MethodGet, "/room/hall/meeting", "") }
+	testkit.Within(t, time.Minute, "all are away", func() bool { return strings.Count(meeting(), `"pass"`) == 1000 })
+
 	var times []time.Duration
-	var meeting string
 	for range 21 {
 		began := time.Now()
-		meeting = backends[0].text(http.MethodGet, "/room/hall/meeting", "")
+		meeting()
 		times = append(times, time.Since(began))
 	}
-	away := strings.Count(meeting, `"pass"`)
-	if away < 990 { // the last ones may still be leaving
-		t.Errorf("%d are away", away)
-	}
-	row(fmt.Sprintf("GET /meeting with %d away, %d kB", away, len(meeting)/1000), millis(quantile(times, 0.5)), "")
+	row(fmt.Sprintf("GET /meeting with 1,000 away, %d kB", len(meeting())/1000), millis(quantile(times, 0.5)), "")
 
 	visit(1000, 8800)
 	const period = 90 * time.Second // until the last tombstone of the release is gone

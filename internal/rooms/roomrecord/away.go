@@ -36,7 +36,10 @@ func (s Passes) hostedEarlier(p *PeerState) bool {
 	if why := p.Removed.Value; why != nil {
 		return why.Ended
 	}
-	return !s.inMeeting(p)
+
+	absence := time.UnixMicro(s.meeting.State.LastEnd()).Sub(time.UnixMilli(p.awaySince()))
+	hadLostPass := p.Marked(admit.MarkRevoked) && absence >= admit.Grace
+	return !s.inMeeting(p) && !hadLostPass
 }
 
 // hasMovedOut reports whether the backend can move a participant back past the lock.

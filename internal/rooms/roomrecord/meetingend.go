@@ -45,7 +45,7 @@ func (e ending) afterMeeting(found *PeerState) (p Peer, differs bool) {
 		p.Presence = Presence{Generation: e.Stamp(), Seat: p.Presence.Seat, Metadata: p.Presence.Metadata, Reason: room.Removed}
 		p.DisconnectedAt = e.Now.UnixMilli()
 		p = voided(e.Edit, p)
-	case p.Pass.Value.Moved:
+	case p.Pass.Value.Moved, found.awaitsReconnect() && !p.Pass.Value.Void: // a further start would date its absence later
 		p = voided(e.Edit, p)
 	default:
 		return p, len(muted) > 0

@@ -68,9 +68,12 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 	}
 
 	pinned := []uint64{
-		32,  // A host whose link is revoked presses "Leave", and keeps its session.
-		37,  // Two nodes stop together, and the one with a websocket exits before that with the room.
-		290, // A peer that a stop has cut stays away, and a second start renews its pass.
+		32,    // A host whose link is revoked presses "Leave", and keeps its session.
+		37,    // Two nodes stop together, and the one with a websocket exits before that with the room.
+		290,   // A peer that a stop has cut stays away, and a second start renews its pass.
+		70154, // a restart has given back the pass of a meeting that had ended
+		70824, // a player has chosen its own lost tracks
+		70986, // the end of a meeting has given a revoked host its downloads back
 	}
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]

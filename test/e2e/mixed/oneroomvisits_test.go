@@ -211,15 +211,7 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 		want = isRefused
 	}
 
-	got := l.offer(n, key, way)
-	if p.mayBeConnected() && strings.Contains(got.detail, "Nobody publishes") {
-		// A player whose key has just published can be let in, and then be given no track.
-		l.judge(p, "by "+string(way), want, attempt{outcome: getsIn, detail: got.detail})
-		l.enter(p)
-		l.disconnect(p, time.Now(), time.Now().Add(resumeSlack))
-		return getsIn
-	}
-	return l.judge(p, "by "+string(way), want, got)
+	return l.judge(p, "by "+string(way), want, l.offer(n, key, way))
 }
 
 func (l *meetingsLab) hangUp(p *attendee) {
