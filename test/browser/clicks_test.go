@@ -133,5 +133,5 @@ func TestDoubleClicksOfAHost(t *testing.T) {
 	ana.doubleClick("Mute Ben", "/mute")
 	ana.doubleClick("Let Ben unmute", "/unmute")
 	ana.click("Remove Ben")
-	ana.doubleClick("Remove", "/remove")
+	ana.doubleClick("Remove", "waitingRoom=true", "/remove")
 }

@@ -88,7 +88,7 @@ func TestSilentDistributionConnectionIsReplaced(t *testing.T) {
 					return drops
 				})
 				time.Sleep(time.Until(begins))
-				time.Sleep(linkTickTime*5/4 + time.Second)
+				time.Sleep(linkTickTime*5/4 + 1600*time.Millisecond) // a node dials again after up to 1.5 s
 				if n := peerOf(c.near.Fjord, c.far.Name); n.State != "up" || !c.connectedSince().After(begins) {
 					t.Fatalf("the nodes have no new connection: %+v", n)
 				}
