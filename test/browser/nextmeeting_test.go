@@ -120,5 +120,5 @@ func TestLastGuestWaitsOnceTheNextIsAdmitted(t *testing.T) {
 	ana.click("Chat")
 	ana.write("for both")
 	clara.click("Chat")
-	clara.hasChat("for both")
+	clara.hasChat("Some messages may be missing here.", "for both")
 }
