@@ -31,6 +31,15 @@ func pubSubOf(t *testing.T, n *Node) *pubsub.PubSub {
 	return ps
 }
 
+// waitForWorkers waits until n knows the PubSub of so many nodes, its own included. A peer that
+// freezes before it has announced its workers gets broadcasts only for a few seconds.
+func waitForWorkers(t *testing.T, n *Node, nodes int) {
+	t.Helper()
+	wait.For(t, "the workers are announced", func() bool {
+		return len(n.scope.Members(etf.Atom("Elixir.Shop.Adapter"))) == nodes
+	})
+}
+
 // counted subscribes to the topic "x" and registers the process counter. It counts what both receive.
 func counted(t *testing.T, n *Node) *atomic.Int64 {
 	t.Helper()
@@ -109,6 +118,7 @@ func TestStopNamesTheFrozenPeer(t *testing.T) {
 	all := connected(t, "a", "frozen", "healthy")
 	count, ps := counted(t, all[2]), pubSubOf(t, all[0])
 	pubSubOf(t, all[1])
+	waitForWorkers(t, all[0], len(all))
 	freeze(t, all[0], all[1])
 	for range 16 {
 		must(t, ps.Broadcast("x", make([]byte, 1<<20)))
@@ -157,6 +167,7 @@ func TestFullPeerQueueIsAnError(t *testing.T) {
 	all := connected(t, "a", "b")
 	ps := pubSubOf(t, all[0])
 	pubSubOf(t, all[1])
+	waitForWorkers(t, all[0], len(all))
 	freeze(t, all[0], all[1])
 	const size = 1 << 20
 	large := make([]byte, size)

@@ -117,6 +117,7 @@ func TestElixir(t *testing.T) {
 	t.Run("random values", s.randomValues)
 	t.Run("iodata", s.iodata)
 	t.Run("handlers of iodata", s.iodataHandlers)
+	t.Run("whole values", s.wholeValues)
 	t.Run("global names", s.globalNames)
 	t.Run("broadcast of a struct", s.broadcast)
 	t.Run("reconnection", s.reconnection) // last, because it replaces the Elixir node

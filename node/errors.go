@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -57,6 +58,8 @@ var (
 	ErrTickedOut = errors.New("ticked out")
 	// ErrClosedByPeer: the peer closed a link or a connection.
 	ErrClosedByPeer = errors.New("closed by peer")
+	// ErrIdle accompanies ErrClosedByPeer if this node had sent nothing for some seconds.
+	ErrIdle = errors.New("its net_ticktime may be shorter than this node's")
 	// ErrReplaced: the peer made a new connection in place of a link.
 	ErrReplaced = errors.New("replaced by a new connection")
 	// ErrLeaving: the node is being stopped.
@@ -85,6 +88,7 @@ type NameRefusedError struct {
 	Peer   string
 	Status dist.Status // nok, not_allowed, alive
 	ByUs   bool        // we refused the peer
+	Addr   netip.Addr  // valid if Options.Allow has kept us from dialling it
 }
 
 // Error says who refused whom, and how.

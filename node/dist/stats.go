@@ -28,6 +28,14 @@ func (l *Link) Stats() Stats {
 	}
 }
 
+// Unanswered is how long the link has written nothing, if the peer has sent something in that time. Otherwise it is 0.
+func (l *Link) Unanswered() time.Duration {
+	if l.clock.read.Load() <= l.clock.write.Load() {
+		return 0
+	}
+	return l.clock.idle()
+}
+
 // Path is what the kernel has measured on a link's TCP connection. The peer's kernel sends the
 // acknowledgements, so a slow or frozen process does not change it.
 type Path struct {

@@ -3,6 +3,8 @@ package etf
 import (
 	"encoding/binary"
 	"math"
+	"math/big"
+	"reflect"
 	"slices"
 )
 
@@ -121,12 +123,39 @@ func (c *cursor) mayBeAtom() bool {
 	return false
 }
 
+// isContainer is true if the tag shows a tuple, a list or a map, which may be too large to decode in vain.
+func (c *cursor) isContainer() bool {
+	switch c.tag() {
+	case tagSmallTuple, tagLargeTuple, tagList, tagMap:
+		return true
+	}
+	return false
+}
+
+// mayBe is false if the tag shows a container that does not decode to type t.
+func (c *cursor) mayBe(t reflect.Type) bool {
+	switch c.tag() {
+	case tagSmallTuple, tagLargeTuple:
+		return t == reflect.TypeFor[Tuple]()
+	case tagList:
+		return t == reflect.TypeFor[List]() || t == reflect.TypeFor[ImproperList]()
+	case tagMap:
+		return t == reflect.TypeFor[Map]()
+	}
+	return true
+}
+
 // peekAtom is atom that leaves it to be read.
 func (c *cursor) peekAtom() (Atom, bool) {
 	at := c.mark()
 	a, ok := c.atom()
 	c.reset(at)
 	return a, ok
+}
+
+func (c *cursor) isAtom() bool {
+	_, ok := c.peekAtom()
+	return ok
 }
 
 // isNil reports whether the next term is nil or undefined.
@@ -159,18 +188,25 @@ func (c *cursor) int() (int64, bool) {
 	return 0, false
 }
 
-// float also takes an integer of 64 bits.
+func (c *cursor) bigInt() (*big.Int, bool) {
+	if c.isContainer() {
+		return nil, false
+	}
+	return take(c, bigInt)
+}
+
 func (c *cursor) float() (float64, bool) {
 	switch c.tag() {
 	case tagNewFloat:
 		c.off += 9
 		return math.Float64frombits(binary.BigEndian.Uint64(c.b[c.off-8:])), true
 	case tagHeld, tagFloat:
-		return take(c, AsFloat)
+		return take(c, func(t Term) (float64, bool) {
+			f, ok := t.(float64)
+			return f, ok
+		})
 	}
-
-	n, ok := c.int()
-	return float64(n), ok
+	return 0, false
 }
 
 // view consumes the binary that tag has announced. The result is a part of the bytes.
@@ -293,12 +329,8 @@ func (c *cursor) entries() (entries, bool) {
 func (c *cursor) nextEntry(e entries) bool { return !e.keyword || c.keywordPair() }
 
 func (c *cursor) keywordPair() bool {
-	if n, _ := c.tuple(); n != 2 {
-		return false
-	}
-
-	_, ok := c.peekAtom()
-	return ok
+	n, _ := c.tuple()
+	return n == 2 && c.isAtom()
 }
 
 func (c *cursor) endEntries(e entries) bool { return !e.keyword || c.endList() }

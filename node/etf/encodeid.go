@@ -65,6 +65,9 @@ func (w *writer) export(b []byte, v Export) ([]byte, error) {
 
 // fun appends NEW_FUN_EXT. Its size is known only afterwards.
 func (w *writer) fun(b []byte, v Fun) ([]byte, error) {
+	if len(v.Free) > maxFreeVariables || v.OldIndex != int64(int32(v.OldIndex)) || v.OldUniq != int64(int32(v.OldUniq)) {
+		return nil, fmt.Errorf("%w: Fun with %d free variables, index %d and uniq %d", errForged, len(v.Free), v.OldIndex, v.OldUniq)
+	}
 	if err := w.enter(len(v.Free)); err != nil {
 		return nil, err
 	}
@@ -98,6 +101,9 @@ func (w *writer) fun(b []byte, v Fun) ([]byte, error) {
 func (w *writer) record(b []byte, v Record) ([]byte, error) {
 	if len(v.Fields) != len(v.Values) {
 		return nil, fmt.Errorf("%w: Record of %d fields and %d values", ErrType, len(v.Fields), len(v.Values))
+	}
+	if v.Flags > maxRecordFlags {
+		return nil, fmt.Errorf("%w: Record with the flags %d", errForged, v.Flags)
 	}
 	if err := w.enter(len(v.Fields)); err != nil {
 		return nil, err

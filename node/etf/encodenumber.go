@@ -39,8 +39,8 @@ func appendBig(b []byte, n *big.Int) ([]byte, error) {
 		return appendInt(b, n.Int64()), nil
 	}
 	size := (n.BitLen() + 7) / 8
-	if uint64(size) > math.MaxUint32 {
-		return nil, fmt.Errorf("%w: an integer of %d bytes", ErrTooLarge, size)
+	if size > maxSentBigBytes {
+		return nil, bigTooLarge(size)
 	}
 	if size <= math.MaxUint8 {
 		b = append(b, tagSmallBig, byte(size))
@@ -57,6 +57,10 @@ func appendBig(b []byte, n *big.Int) ([]byte, error) {
 	n.FillBytes(b[start:])
 	slices.Reverse(b[start:])
 	return b, nil
+}
+
+func bigTooLarge(size int) error {
+	return fmt.Errorf("%w: an integer of %d bytes, and the BEAM holds %d", ErrTooLarge, size, maxSentBigBytes)
 }
 
 // appendFloat appends NEW_FLOAT_EXT.

@@ -32,6 +32,9 @@ var (
 	ErrDuplicateKey = errors.New("map has the same key twice")
 )
 
+// errForged is ErrType for a value of a term's type that a BEAM node would take for corrupt.
+var errForged = fmt.Errorf("%w that a BEAM can make", ErrType)
+
 // DecodeError tells where decoding failed.
 type DecodeError struct {
 	Offset int  // byte of the input (after inflating, of the inflated bytes)

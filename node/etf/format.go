@@ -96,6 +96,10 @@ func upTo[T any](p *printer, v []T) []T { return v[:min(len(v), p.max)] }
 
 // term appends a term: the table from types to printers.
 func (p *printer) term(b []byte, t Term) []byte {
+	if p.max < maxAbridged {
+		t = abridged(t)
+	}
+
 	switch v := plain(t).(type) {
 	case Atom:
 		return appendAtom(b, v)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzDecode: no input panics; what decodes can be encoded, unless a map has a
-// key twice, and then is the same term. Copying or not makes no difference.
+// FuzzDecode: no input panics; what decodes can be encoded, unless no BEAM
+// would take it, and then is the same term. Copying or not makes no difference.
 func FuzzDecode(f *testing.F) {
 	for _, g := range readGolden(f) {
 		if len(g.bytes) < 500 {
@@ -77,7 +77,7 @@ func elementsOf(t Term) int {
 
 func checkEncode(t *testing.T, in Term) {
 	out, err := Encode(in)
-	if errors.Is(err, ErrDuplicateKey) {
+	if errors.Is(err, ErrDuplicateKey) || errors.Is(err, errForged) || errors.Is(err, ErrTooLarge) {
 		return
 	}
 	if err != nil {

@@ -99,12 +99,13 @@ func TestMarshalRefusesEqualKeys(t *testing.T) {
 
 func TestFieldsThatShareAKey(t *testing.T) {
 	type both struct {
-		Number int  `etf:"x,omitempty"`
-		Any    Term `etf:"x,omitempty"`
+		_      struct{} `etf:"Shop.Both"`
+		Number int      `etf:"x,omitempty"`
+		Any    Term     `etf:"x,omitempty"`
 	}
 
 	var got both
-	if err := ToGo(received(t, marshaled(t, both{Any: 1})), &got); err != nil || got != (both{1, int64(1)}) {
+	if err := ToGo(received(t, marshaled(t, both{Any: 1})), &got); err != nil || got != (both{Number: 1, Any: int64(1)}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

@@ -41,7 +41,7 @@ func marshal(v any, copies bool) (*Raw, error) {
 	clear(m.atoms)
 	*m = marshaler{buffer: m.buffer, atoms: m.atoms[:0]}
 	marshalers.Put(m)
-	return raw, err
+	return raw, located(err)
 }
 
 func (m *marshaler) finish(b []byte) *Raw {
@@ -193,5 +193,5 @@ func newWrittenKeys(n int) *writtenKeys {
 func (k *writtenKeys) repeats(key *Raw) bool {
 	start := len(k.b)
 	k.b, _ = (&writer{depth: encodeDepth}).splice(k.b, key) // hold has checked its terms
-	return k.set.seen(k.b, start, len(k.b))
+	return k.set.repeats(k.b, start, key.Term)
 }

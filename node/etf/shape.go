@@ -3,6 +3,7 @@ package etf
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -55,6 +56,13 @@ func (k shapeKey) asText() shapeKey {
 }
 
 func (s *shape) read(t reflect.Type) error {
+	if isSealed(t) {
+		return &ValueError{Err: fmt.Errorf("%w: %s has no exported field", ErrType, t)}
+	}
+	if hidesMessage(t) {
+		return &ValueError{Err: fmt.Errorf("%w: %s is an error whose fields may lack its message", ErrType, t)}
+	}
+
 	for _, f := range reflect.VisibleFields(t) {
 		tag, tagged := f.Tag.Lookup("etf")
 		name, options, _ := strings.Cut(tag, ",")
@@ -80,6 +88,37 @@ func (s *shape) read(t reflect.Type) error {
 	s.nameKey, s.nameValue = planAtom(structKey), planAtom(s.name)
 	s.indexKeys()
 	return nil
+}
+
+// isSealed reports whether a struct has fields, and exports none of them.
+func isSealed(t reflect.Type) bool {
+	sealed := false
+	for _, f := range reflect.VisibleFields(t) {
+		_, tagged := f.Tag.Lookup("etf")
+		switch {
+		case f.Name == "_", f.Anonymous && !tagged && structBelow(f.Type) != nil:
+		case f.IsExported():
+			return false
+		default:
+			sealed = true
+		}
+	}
+	return sealed
+}
+
+// hidesMessage reports whether a struct is an error that has no field or an unexported one, as
+// context.DeadlineExceeded. A tag says that its author has decided what it sends.
+func hidesMessage(t reflect.Type) bool {
+	if !implements[error](t) {
+		return false
+	}
+
+	fields := reflect.VisibleFields(t)
+	isTagged := func(f reflect.StructField) bool { return f.Tag.Get("etf") != "" }
+	isUnexported := func(f reflect.StructField) bool {
+		return !f.IsExported() && (!f.Anonymous || structBelow(f.Type) == nil)
+	}
+	return !slices.ContainsFunc(fields, isTagged) && (len(fields) == 0 || slices.ContainsFunc(fields, isUnexported))
 }
 
 func (s *shape) indexKeys() {

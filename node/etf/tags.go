@@ -47,5 +47,13 @@ const (
 	maxRefWords   = 5     // 32-bit words of a reference
 	maxStringLen  = 65535 // elements of STRING_EXT
 	maxPortNumber = 1<<28 - 1
-	maxBigBytes   = 4 << 20 // of an integer, the most that a BEAM can hold: calculating with more takes hours
+	maxBigBytes   = 4 << 20 // of an integer, the most that any BEAM can hold: calculating with more takes hours
+)
+
+// What OTP 29 holds. It takes more for corrupt, and closes the connection.
+const (
+	maxSentBigBytes  = 65535 * 8 // of an integer
+	maxArity         = 1<<24 - 1 // elements of a tuple
+	maxFreeVariables = 255       // of a fun
+	maxRecordFlags   = 1
 )

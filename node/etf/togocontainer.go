@@ -11,6 +11,7 @@ func (u *unmarshaler) readSequence(v reflect.Value, g *goType, depth int) error 
 		return tooDeep()
 	}
 	if g.kind == reflect.Slice && u.mayBeAtom() && u.takeNil() {
+		u.fit |= FitConverted
 		v.SetZero()
 		return nil
 	}
@@ -22,36 +23,30 @@ func (u *unmarshaler) readSequence(v reflect.Value, g *goType, depth int) error 
 		v.SetBytes(b)
 		return nil
 	}
-	if u.iodata {
-		if b, ok := take(&u.cursor, flattenIodata); ok {
-			v.SetBytes(b)
-			return nil
-		}
+	if b, ok := u.flatten(false); ok {
+		v.SetBytes(b)
+		return nil
 	}
+
+	u.fit |= FitConverted
 	return u.elements(v, g, depth)
 }
 
 // elements reads a list, a tuple or a MapSet.
 func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 	at := u.mark()
-	n, isList := u.list()
-	if !isList {
-		var isTuple bool
-		if n, isTuple = u.tuple(); !isTuple {
-			if n, isList = u.members(); !isList {
-				return u.misfit(v, g, depth)
-			}
-		}
+	n, isList, ok := u.sequence()
+	if !ok {
+		return u.misfit(v, g, depth)
 	}
 
 	switch {
 	case g.kind == reflect.Slice && n == 0:
 		v.Set(g.empty)
-	case g.kind == reflect.Slice: // one allocation less than MakeSlice
-		v.SetZero()
-		v.Grow(n)
-		v.SetLen(n)
-		v.SetCap(n)
+	case g.kind == reflect.Slice:
+		if err := u.budget.beginSlice(v, g, n); err != nil {
+			return err
+		}
 	case v.Len() != n:
 		u.reset(at)
 		if _, isImproper := u.peek().(ImproperList); isImproper {
@@ -60,8 +55,15 @@ func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 		return wrongCount(n, v.Len())
 	}
 
-	elem := g.elem()
+	elem, room := g.elem(), v.Len()
 	for i := range n {
+		if i == room {
+			if err := u.budget.growSlice(v, g, n); err != nil {
+				return err
+			}
+			room = v.Len()
+		}
+
 		if err := u.element(v.Index(i), elem, depth-1); err != nil {
 			return withinIndex(i, err)
 		}
@@ -72,17 +74,38 @@ func (u *unmarshaler) elements(v reflect.Value, g *goType, depth int) error {
 	return nil
 }
 
+// sequence opens a list, a tuple or a MapSet. All but a tuple end with endList.
+func (u *unmarshaler) sequence() (n int, isList, ok bool) {
+	if n, ok = u.list(); ok {
+		u.convertedIf(u.form.mapSet)
+		return n, true, true
+	}
+	if n, ok = u.tuple(); ok {
+		u.fit |= FitConverted
+		if n > 0 && u.isAtom() {
+			u.fit |= FitUnnamed
+		}
+		return n, false, true
+	}
+
+	n, ok = u.members()
+	u.convertedIf(ok && !u.form.mapSet)
+	return n, true, ok
+}
+
 // readMap reads a map, a keyword list or a MapSet.
 func (u *unmarshaler) readMap(v reflect.Value, g *goType, depth int) error {
 	if depth <= 0 {
 		return tooDeep()
 	}
 	if u.takeNil() {
+		u.fit |= FitConverted
 		v.SetZero()
 		return nil
 	}
 	if isSetMap(g.typ) {
 		if n, ok := u.members(); ok {
+			u.convertedIf(!u.form.mapSet)
 			return u.setMap(n, v, g, depth)
 		}
 	}
@@ -93,16 +116,26 @@ func (u *unmarshaler) readMap(v reflect.Value, g *goType, depth int) error {
 		return u.misfit(v, g, depth)
 	}
 
-	out := reflect.MakeMapWithSize(g.typ, e.n)
+	out, first, err := u.budget.makeMap(g, e.n)
+	if err != nil {
+		return err
+	}
+
+	u.convertedIf(e.keyword)
 	key, value := reflect.New(g.typ.Key()).Elem(), reflect.New(g.typ.Elem()).Elem()
-	for range e.n {
+	for i := range e.n {
+		if i == first {
+			if err := u.budget.chargeEntries(g, e.n-first); err != nil {
+				return err
+			}
+		}
+
 		if !u.nextEntry(e) {
 			return mismatch(u.at(at), v)
 		}
-		if err := u.entry(key, value, g, depth-1); err != nil {
+		if err := u.entry(out, key, value, g, e.keyword, depth-1); err != nil {
 			return err
 		}
-		out.SetMapIndex(key, value)
 	}
 	if !u.endEntries(e) {
 		return mismatch(u.at(at), v)
@@ -112,24 +145,43 @@ func (u *unmarshaler) readMap(v reflect.Value, g *goType, depth int) error {
 	return nil
 }
 
-// entry reads a key and its value for a map of type g.
-func (u *unmarshaler) entry(key, value reflect.Value, g *goType, depth int) error {
+// entry reads a key and its value into out, a map of type g.
+func (u *unmarshaler) entry(out, key, value reflect.Value, g *goType, keyword bool, depth int) error {
 	key.SetZero()
 	value.SetZero()
 
 	at := u.mark()
-	err := g.key().read(u, key, g.key(), depth)
+	err := u.withoutOptions(key, g.key(), depth)
 	if err == nil && !hashable(key) {
 		err = ErrType
 	}
 	if err != nil {
-		return &ValueError{Err: fmt.Errorf("key %s: %w", keyText(u.at(at)), err)}
+		return &ValueError{Err: fmt.Errorf("key %s: %w", keyText(u.at(at)), located(err))}
 	}
 
+	if keyword && out.MapIndex(key).IsValid() { // the first counts, as for Keyword.get
+		u.skip()
+		return nil
+	}
 	if err := u.element(value, g.elem(), depth); err != nil {
 		return within(keyText(u.at(at)), err)
 	}
+
+	if !addsKey(out, key, value) {
+		return sameKey(u.at(at), g)
+	}
 	return nil
+}
+
+// addsKey stores an entry, and reports whether its key was new.
+func addsKey(m, key, value reflect.Value) bool {
+	before := m.Len()
+	m.SetMapIndex(key, value)
+	return m.Len() > before
+}
+
+func sameKey(key Term, in *goType) error {
+	return &ValueError{Err: fmt.Errorf("%w: %s and another key are one in %s", ErrDuplicateKey, Abbreviate(key, maxDescribed), in.typ)}
 }
 
 // hashable reports whether a map takes the key. Only an interface can hold a value that it does not.

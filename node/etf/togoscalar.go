@@ -49,7 +49,12 @@ func (u *unmarshaler) readAtom(v reflect.Value, g *goType, depth int) error {
 }
 
 func (u *unmarshaler) readString(v reflect.Value, g *goType, depth int) error {
-	if u.mayBeAtom() && u.isNil() {
+	if u.tag() == tagBinary { // the usual case, in fewer calls
+		u.convertedIf(u.form.atom)
+		v.SetString(string(u.view()))
+		return nil
+	}
+	if u.isNil() {
 		return mismatch(u.peek(), v)
 	}
 
@@ -75,21 +80,17 @@ func (u *unmarshaler) readText(v reflect.Value, g *goType, depth int) error {
 
 // text reads a binary, an atom, a charlist or chardata.
 func (u *unmarshaler) text() (string, bool) {
-	switch u.tag() {
-	case tagBinary:
-		return string(u.view()), true
-	case tagAtomCacheRef:
-		a, _ := u.atom()
+	if text, ok := u.string(); ok {
+		u.convertedIf(u.form.atom)
+		return text, true
+	}
+	if a, ok := u.atom(); ok {
+		u.convertedIf(!u.form.atom)
 		return string(a), true
-	case tagSmallTuple, tagLargeTuple, tagMap:
-		return "", false
 	}
 
-	text, ok := take(&u.cursor, AsText)
-	if !ok && u.iodata {
-		return take(&u.cursor, flattenChardata)
-	}
-	return text, ok
+	text, ok := u.flatten(true)
+	return string(text), ok
 }
 
 func (u *unmarshaler) readInt(v reflect.Value, g *goType, depth int) error {
@@ -114,7 +115,7 @@ func (u *unmarshaler) readUint(v reflect.Value, g *goType, depth int) error {
 		return nil
 	}
 
-	n, ok := take(&u.cursor, bigInt)
+	n, ok := u.bigInt()
 	switch {
 	case !ok:
 		return u.misfit(v, g, depth)
@@ -125,14 +126,31 @@ func (u *unmarshaler) readUint(v reflect.Value, g *goType, depth int) error {
 	return nil
 }
 
-func outOfRange(n any, v reflect.Value) error {
-	return &ValueError{Err: fmt.Errorf("%d does not fit into %s", n, v.Type())}
+func outOfRange(n Term, v reflect.Value) error {
+	return &ValueError{Err: fmt.Errorf("%s does not fit into %s", Abbreviate(n, maxDescribed), v.Type())}
 }
 
 func (u *unmarshaler) readFloat(v reflect.Value, g *goType, depth int) error {
-	f, ok := u.float()
+	if f, ok := u.float(); ok {
+		if g.kind == reflect.Float32 && math.IsInf(float64(float32(f)), 0) {
+			return outOfRange(f, v)
+		}
+		v.SetFloat(f)
+		return nil
+	}
+
+	n, ok := u.int()
 	if !ok {
 		return u.misfit(v, g, depth)
+	}
+
+	u.fit |= FitConverted
+	f := float64(n)
+	if g.kind == reflect.Float32 {
+		f = float64(float32(n))
+	}
+	if f >= 1<<63 || int64(f) != n { // beyond int64, the conversion depends on the processor
+		return outOfRange(n, v)
 	}
 
 	v.SetFloat(f)
@@ -140,7 +158,7 @@ func (u *unmarshaler) readFloat(v reflect.Value, g *goType, depth int) error {
 }
 
 func (u *unmarshaler) readBig(v reflect.Value, g *goType, depth int) error {
-	n, ok := take(&u.cursor, bigInt)
+	n, ok := u.bigInt()
 	if !ok {
 		return u.misfit(v, g, depth)
 	}

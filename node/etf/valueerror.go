@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/big"
 	"reflect"
+	"slices"
+	"strings"
 )
 
 // ValueError says where in a value something does not fit, and why.
@@ -24,16 +26,56 @@ func (e *ValueError) Error() string {
 // Unwrap gives the reason.
 func (e *ValueError) Unwrap() error { return e.Err }
 
+// pathError collects the steps to an error. located makes its path once, at the end.
+type pathError struct {
+	steps []string // the innermost is the first
+	err   error
+}
+
+func (e *pathError) Error() string { return located(e).Error() }
+
 // within puts a step in front of the path of err: a field's name or [index].
 func within(step string, err error) error {
-	var at *ValueError
-	switch {
-	case !errors.As(err, &at):
-		return &ValueError{Path: step, Err: err}
-	case at.Path != "" && at.Path[0] != '[':
-		step += "."
+	path, ok := err.(*pathError) //nolint:errorlint // it is never wrapped
+	if !ok {
+		path = &pathError{err: err}
 	}
-	return &ValueError{Path: step + at.Path, Err: at.Err}
+
+	path.steps = append(path.steps, step)
+	return path
+}
+
+func stepsOf(err error) int {
+	if path, ok := errors.AsType[*pathError](err); ok {
+		return len(path.steps)
+	}
+	return 0
+}
+
+// located turns a pathError into a *ValueError, and returns any other error as it is.
+func located(err error) error {
+	path, ok := err.(*pathError) //nolint:errorlint // it is never wrapped
+	if !ok {
+		return err
+	}
+
+	inner, ok := errors.AsType[*ValueError](path.err)
+	if !ok {
+		inner = &ValueError{Err: path.err}
+	}
+
+	var b strings.Builder
+	add := func(step string) {
+		if b.Len() > 0 && step != "" && step[0] != '[' {
+			b.WriteByte('.')
+		}
+		b.WriteString(step)
+	}
+	for _, step := range slices.Backward(path.steps) {
+		add(step)
+	}
+	add(inner.Path)
+	return &ValueError{Path: b.String(), Err: inner.Err}
 }
 
 // withinIndex is within for an element of a list or tuple.
@@ -41,7 +83,7 @@ func withinIndex(i int, err error) error { return within(fmt.Sprintf("[%d]", i),
 
 // keyText is a key in the path of an error.
 func keyText(key Term) string {
-	key = Decoded(key)
+	key = abridged(key)
 	text, ok := AsString(key)
 	if a, is := AsAtom(key); is {
 		text, ok = string(a), true
@@ -75,6 +117,7 @@ type mismatchError struct {
 	got   Term
 	want  reflect.Type
 	shape *shape // in place of want, if the name of a struct or the tag of a tuple differs
+	noKey bool   // no key names a field of want
 }
 
 // asValueError allocates both errors at once.
@@ -89,6 +132,8 @@ func (e mismatchError) asValueError() error {
 
 func (e *mismatchError) Error() string {
 	switch {
+	case e.noKey:
+		return describe(e.got) + " has no field of " + e.want.String()
 	case e.shape == nil:
 		return describe(e.got) + ", want " + e.want.String()
 	case e.shape.tuple:
@@ -101,7 +146,7 @@ func (e *mismatchError) Is(err error) bool { return err == ErrType }
 
 // describe names the kind of a term, and small ones.
 func describe(t Term) string {
-	t, kind := Decoded(t), "term"
+	t, kind := abridged(t), "term"
 	switch plain(t).(type) {
 	case Atom:
 		return "the atom " + Abbreviate(t, maxDescribed)

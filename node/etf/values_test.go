@@ -211,8 +211,10 @@ func TestErrorsOfToGoNameThePlace(t *testing.T) {
 			t.Errorf("%s: %v, want %s", c.term, err, c.want)
 		}
 	}
-	if err := ToGo(OK, "no pointer"); !errors.Is(err, ErrType) {
-		t.Error(err)
+	for _, to := range []any{"no pointer", (*Atom)(nil)} {
+		if err := ToGo(OK, to); !errors.Is(err, ErrType) {
+			t.Errorf("%#v: %v", to, err)
+		}
 	}
 }
 
