@@ -12,7 +12,7 @@ import (
 
 // serveAPI lets applications call the module Fjord.
 func (c *Cluster) serveAPI(opts Options) {
-	api := erlangapi.Serve(opts.Node, routing.NewAllRooms(c.routes, c.creator, opts.Signer), c.group, c.log)
+	api := erlangapi.Serve(opts.Node, routing.NewAllRooms(c.routes, c.creator, opts.Signer), opts.Webhooks, c.group, c.log)
 	c.api.Store(api)
 	c.bus.Subscribe(func(n Notification) {
 		if n.Event != nil && !n.Quiet {

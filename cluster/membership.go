@@ -76,5 +76,7 @@ func (c *Cluster) event(ev node.NodeEvent) {
 	was := c.members.Get(ev.Node)
 	c.members.Down(ev.Node)
 	c.reports.Forget(ev.Node)
-	_ = c.system.SendName(membershipName, mesh.LinkDown{Node: ev.Node, Reason: ev.Reason, Server: was.IsServer(), Application: was.NotServer(), Left: was.Leaving})
+	_ = c.system.SendName(membershipName, mesh.LinkDown{
+		Node: ev.Node, Reason: ev.Reason, Server: was.IsServer(), Application: was.NotServer(), Left: was.Leaving, ForGood: was.ForGood,
+	})
 }

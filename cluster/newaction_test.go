@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster/internal/span"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
@@ -28,7 +29,7 @@ func init() {
 	roomrecord.Define(func(e *roomrecord.Edit, a vote) error {
 		switch a.Option {
 		case "":
-			return fmt.Errorf("%w: a vote needs an option", room.ErrTooLarge)
+			return reason.Errorf(room.ErrTooLarge, "a vote needs an option")
 		case "panic":
 			panic("a fault in a rule")
 		}

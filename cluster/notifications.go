@@ -26,8 +26,8 @@ func (c incoming) Metrics(from, report string) {
 	c.bus.Relay(func(tell func(Notification)) { tell(Notification{Metrics: report, Origin: from}) })
 }
 
-func (c incoming) Leaves(from string) {
-	c.Members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from) })
+func (c incoming) Leaves(from string, forGood bool) {
+	c.Members.Update(func(t *membership.Table, _ time.Time) { t.Leave(from, forGood) })
 }
 
 func (c incoming) Forget(node string) { c.dismiss(node) }

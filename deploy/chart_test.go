@@ -26,7 +26,7 @@ const clusterSecret = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b
 
 // with are values that make a whole release, and more.
 func with(more values) values {
-	all := values{"apiToken": "secret-token", "cookie": "secret-cookie", "keyBase": "secret-key"}
+	all := values{"apiToken": "secret-token", "cookie": "secret-cookie-of-this-test", "keyBase": "secret-key-of-this-test"}
 	maps.Copy(all, more)
 	return all
 }
@@ -153,7 +153,7 @@ func TestSettings(t *testing.T) {
 				if strings.HasPrefix(value, "/run/secrets/fjord/") || strings.HasPrefix(value, "/etc/fjord/") {
 					content := map[string]string{"ip": "203.0.113.10", "host": "203.0.113.10:8080", "cluster-secret": clusterSecret, "cluster-secret-old": strings.ToUpper(clusterSecret)}[filepath.Base(value)]
 					if content == "" {
-						content = "the " + filepath.Base(value)
+						content = "the content of " + filepath.Base(value)
 					}
 					value = filepath.Join(dir, filepath.Base(value))
 					if err := os.WriteFile(value, []byte(content+"\n"), 0o600); err != nil {

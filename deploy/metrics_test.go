@@ -46,7 +46,7 @@ func scraped(t *testing.T) []string {
 	node := exec.Command(os.Getenv("FJORD_BIN"))
 	node.Dir = t.TempDir()
 	node.Env = []string{
-		"FJ_SERVER_API_TOKEN=t", "FJ_PORT=" + ports[0], "FJ_METRICS_PORT=" + ports[1], "FJ_DIST_ENABLED=true", "FJ_DIST_EPMD=off",
+		"FJ_SERVER_API_TOKEN=a-token-of-this-test", "FJ_PORT=" + ports[0], "FJ_METRICS_PORT=" + ports[1], "FJ_DIST_ENABLED=true", "FJ_DIST_EPMD=off",
 		"FJ_DIST_NODE_NAME=f1@localhost", "FJ_DIST_MIN_PORT=" + ports[2], "FJ_DIST_EXPECTED_NODES=2", "FJ_WEBRTC_TURN_PORT_RANGE=" + ports[3] + "-" + ports[3],
 	}
 	if err := node.Start(); err != nil {

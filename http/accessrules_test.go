@@ -15,6 +15,9 @@ import (
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/services/projects"
+	"github.com/fjord-media/fjord/internal/services/usage"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 // everyRoute has the options with which the API serves all its routes.
@@ -22,9 +25,27 @@ func everyRoute(t *testing.T, s *surface) httpapi.Options {
 	t.Helper()
 	return httpapi.Options{
 		Rooms: s.rooms, Tokens: s.tokens, Token: "token", Host: "test:1234", Cluster: lonely{}, Nodes: nodes{s}, LogLevel: level{},
-		Overview: pictured{}, RoomPages: pictured{}, Measurements: pictured{}, RetryWebhooks: pictured{}.retryWebhooks,
-		CallReports: testCallReports(), Events: testEvents(t), Telephony: testTelephony(t), Resources: t.TempDir(),
+		Overview: pictured{}, RoomPages: pictured{}, Measurements: pictured{}, RetryWebhooks: pictured{}.retryWebhooks, GiveUpWebhooks: pictured{}.giveUpWebhooks,
+		CallReports: testCallReports(), Events: testEvents(t), Telephony: testTelephony(t), Resources: t.TempDir(), Projects: testProjects(t), Usage: testUsage(t),
 	}
+}
+
+func testUsage(t *testing.T) *usage.Meter {
+	t.Helper()
+	m, err := usage.Open(sharedrecord.Options{Nodes: noOtherNodes{}}, func() []room.Presence { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func testProjects(t *testing.T) *projects.Registry {
+	t.Helper()
+	r, err := projects.Open(sharedrecord.Options{Nodes: noOtherNodes{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 func sendAs(api http.Handler, bearer, method, path, body string) *httptest.ResponseRecorder {
@@ -40,7 +61,7 @@ func sendAs(api http.Handler, bearer, method, path, body string) *httptest.Respo
 
 // A route needs the API token, unless one of these patterns gives it another rule.
 var (
-	publicRoutes = regexp.MustCompile(`^GET /(livez|readyz|openapi\.json|client\.js|(docs|dashboard|call)(/[\w-]+\.(js|css))?|)$`)
+	publicRoutes = regexp.MustCompile(`^GET /(livez|readyz|openapi\.json|client\.js|call/logo/\{name\}|(docs|dashboard|call)(/[\w-]+\.(js|css))?|)$`)
 	signedRoutes = regexp.MustCompile(`^GET /((hls|recording)/\{\w+\}|.*/signed/\{signature\})/\{filename\}$`)
 	guestRoutes  = regexp.MustCompile(`^POST /call/(join|info|stop_waiting|leave)$`)
 	hostRoutes   = regexp.MustCompile(`^POST /call/`)
@@ -73,6 +94,9 @@ func TestEveryRouteHasAnAccessRule(t *testing.T) {
 		case hostRoutes.MatchString(route):
 			refuses("a guest", "", guest, http.StatusForbidden)
 		default:
+			if !httpapi.HasRuleForKeys(route) {
+				t.Errorf("%s has no rule for projects and read-only keys; add it to routeRules", route)
+			}
 			for _, bearer := range []string{"", peerToken, host} {
 				refuses("a request without the API token", bearer, host, http.StatusUnauthorized)
 			}
@@ -88,7 +112,7 @@ func TestEveryTwirpMethodNeedsAGrant(t *testing.T) {
 	options.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	// The services are not started, because no request may reach them.
 	options.LiveKit = &httpapi.LiveKit{
-		Keys:   []httpapi.LiveKitKey{{Name: "key", Secret: secret}},
+		Keys:   httpapi.LiveKitKeys{Configured: []httpapi.LiveKitKey{{Name: "key", Secret: secret}}},
 		Egress: &httpapi.LiveKitEgress{}, Ingress: &httpapi.LiveKitIngress{}, Agents: &httpapi.LiveKitAgents{},
 	}
 	api, encode := httpapi.New(options), base64.RawURLEncoding.EncodeToString
@@ -97,7 +121,7 @@ func TestEveryTwirpMethodNeedsAGrant(t *testing.T) {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(signed))
 	services := map[string]bool{}
-	for _, method := range httpapi.TwirpMethodsForTest(options) {
+	for _, method := range httpapi.LiveKitMethods() {
 		service, _, _ := strings.Cut(method, "/")
 		services[service] = true
 

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
@@ -18,7 +17,9 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
+	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 )
 
@@ -33,6 +34,8 @@ const (
 // Admission turns join tokens into peers.
 type Admission struct {
 	Keys      token.JoinKeys
+	Projects  *projects.Registry
+	Limits    room.ProjectLimits
 	Policy    JoinPolicy
 	Rooms     func() room.Service
 	ServerIDs bool // the cluster chooses the ids of rooms, so a token cannot create one
@@ -44,13 +47,26 @@ type Admission struct {
 	// Deletions also has the removed and restricted identities. A room refuses their tokens itself, but
 	// these outlast it, for tokens that create it again.
 	Deletions admit.Deletions
-	// Removals has the time at which the backend or a host removed each peer, by its id. It only
-	// selects a close reason, so it is a separate list that cannot displace a revocation.
+	// Removals has the time at which the backend or a host removed each peer, by admit.RemovalKey. It
+	// matters only until the client reconnects, so it is a separate list that cannot displace a revocation.
 	Removals admit.Revocations[string]
 }
 
+// Revocable reports whether backends may have signed tokens for a room, which would outlast it.
+func (a *Admission) Revocable(id room.ID) bool {
+	return len(a.Keys) > 0 || a.OtherTokens || project.Of(id) != ""
+}
+
 // Removed reports whether the backend or a host has removed a peer.
-func (a *Admission) Removed(peer string) bool { return a.Removals.Until(peer) != 0 }
+func (a *Admission) Removed(id room.ID, peer string) bool {
+	return peer != "" && a.Removals.Until(admit.RemovalKey(id, peer)) != 0
+}
+
+// RoomOf is the room of a join token with a valid signature, even if that is refused.
+func (a *Admission) RoomOf(ctx context.Context, text string) room.ID {
+	request, _ := a.read(ctx, text)
+	return request.room
+}
 
 // joinRequest is a valid join token.
 type joinRequest struct {
@@ -69,9 +85,9 @@ func (r joinRequest) token() admit.Token {
 func (a *Admission) Notify(e room.Event) {
 	deleted, ok := e.(room.PeerDeleted)
 	if deleted.Requested {
-		a.Removals.Add(deleted.Peer, time.Now().UnixMilli())
+		a.Removals.Add(admit.RemovalKey(deleted.ID, deleted.Peer), time.Now().UnixMilli())
 	}
-	if !ok || deleted.Revoked == 0 || len(a.Keys) == 0 && !a.OtherTokens {
+	if !ok || deleted.Revoked == 0 || !a.Revocable(deleted.ID) {
 		return
 	}
 	a.Deletions.PeerEnded(string(deleted.ID), deleted.Identity.Subject, deleted.Revoked, deleted.Requested)
@@ -93,7 +109,7 @@ func (a *Admission) Admit(ctx context.Context, text string) (token.Claims, error
 // Enter is Admit for a client that join connects. The token changes a connected peer only if join
 // succeeds. An expired token adds and changes nothing, and join must have the room check its ticket.
 func (a *Admission) Enter(ctx context.Context, text string, join func(token.Claims, admit.Ticket) error) error {
-	request, err := a.read(text)
+	request, err := a.read(ctx, text)
 	if err == nil || request.expired {
 		err = a.enter(ctx, request, join)
 	}
@@ -167,8 +183,8 @@ var errRoomDeleted = fmt.Errorf("the token was issued before the room was delete
 var errNeedsPeer = errors.New("the token is admitted only while its identity has a peer")
 
 // read verifies a token. token.ErrInvalid, token.ErrExpired, room.ErrTokenRevoked, errRoomDeleted.
-func (a *Admission) read(text string) (r joinRequest, err error) {
-	j, err := a.Policy.verify(a.Keys, text)
+func (a *Admission) read(ctx context.Context, text string) (r joinRequest, err error) {
+	j, err := a.verify(ctx, text)
 	r, invalid := readJoin(j) // also of a refused token, for the log
 	expired := errors.Is(err, token.ErrExpired)
 	if err != nil && !expired || invalid != nil || j.Subject == nil {
@@ -201,8 +217,13 @@ func readJoin(j token.Join) (r joinRequest, err error) {
 	if !r.room.Valid() || len(r.room) > room.MaxID {
 		return r, token.ClaimError(fmt.Sprintf("'room' must have at most %d letters, digits, hyphens and underscores", room.MaxID))
 	}
+
+	_, err = room.ReadSubject("sub", j.Subject)
+	if err != nil {
+		return r, token.ClaimError(err.Error())
+	}
 	if r.peer.Identity, err = room.ReadIdentity(j.Subject, j.Attributes); err != nil {
-		return r, token.ClaimError(strings.Replace(err.Error(), "identity", "sub", 1))
+		return r, token.ClaimError(err.Error())
 	}
 	if r.peer.Permissions, err = room.ReadPermissions(j.Permissions); err != nil {
 		return r, token.ClaimError("permissions: " + err.Error())
@@ -282,10 +303,13 @@ func (a *Admission) creation(r joinRequest) ensure.Creation {
 	c.Check = func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(r.room))
 		err := a.checkRevocations(r)
-		if err == nil && a.Deletions.RefusesNewPeer(r.token()) {
+		switch {
+		case err != nil:
+			return err
+		case a.Deletions.RefusesNewPeer(r.token()):
 			return errNeedsPeer
 		}
-		return err
+		return a.Limits.CheckPeer(ctx, r.room, "")
 	}
 	return c
 }

@@ -45,18 +45,18 @@ func TestJoinTokenRefusals(t *testing.T) {
 		with(claims{"create": claims{"max_peers": 2}}):                                    `create: unexpected field "max_peers"`,
 		with(claims{"create": claims{"videoCodec": "av2"}}):                               "create: Expected videoCodec",
 	} {
-		if _, err := newAdmission().read(text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newAdmission().read(t.Context(), text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
-	if _, err := new(Admission).read(with(nil)); err == nil || !strings.Contains(err.Error(), "FJ_JOIN_KEY") {
+	if _, err := new(Admission).read(t.Context(), with(nil)); err == nil || !strings.Contains(err.Error(), "FJ_JOIN_KEY") {
 		t.Errorf("without a key: %v", err)
 	}
 }
 
 // PHP writes an empty object as a list, and many backends have numbers as user IDs.
 func TestJoinTokenAsBackendsWriteIt(t *testing.T) {
-	r, err := newAdmission().read(testkit.JoinToken(oldJoinKey, "r", "", map[string]any{
+	r, err := newAdmission().read(t.Context(), testkit.JoinToken(oldJoinKey, "r", "", map[string]any{
 		"sub": 42, "iss": "app", "create": []any{}, "attributes": map[string]any{"name": "<b>Zoë</b>", "id": uint64(1 << 60)},
 	}))
 	want := room.Identity{Subject: "42", Attributes: `{"id":1152921504606846976,"name":"<b>Zoë</b>"}`}
@@ -69,7 +69,7 @@ func TestRemovalOutlastsTheRoom(t *testing.T) {
 	a, removed := newAdmission(), time.Now().Add(-time.Minute)
 	a.Notify(room.PeerDeleted{ID: "r", Identity: room.Identity{Subject: "ana"}, Revoked: removed.UnixMilli()})
 	for issued, want := range map[int64]error{removed.Unix(): room.ErrTokenRevoked, removed.Unix() + 1: nil} {
-		if _, err := a.read(testkit.JoinToken(testkit.JoinKey, "r", "ana", map[string]any{"iat": issued})); !errors.Is(err, want) {
+		if _, err := a.read(t.Context(), testkit.JoinToken(testkit.JoinKey, "r", "ana", map[string]any{"iat": issued})); !errors.Is(err, want) {
 			t.Errorf("%v, want %v", err, want)
 		}
 	}
@@ -78,10 +78,10 @@ func TestRemovalOutlastsTheRoom(t *testing.T) {
 func FuzzJoinToken(f *testing.F) {
 	f.Add(`{"alg":"HS256"}`, `{"room":"r","sub":"a","iat":1,"exp":9e9,"attributes":{"a":[1]},"permissions":{"subscribe":false},"create":{"roomId":{}}}`)
 	f.Fuzz(func(t *testing.T, header, payload string) {
-		if _, err := newAdmission().read(testkit.SignJWT("forged", header, payload)); !errors.Is(err, token.ErrInvalid) {
+		if _, err := newAdmission().read(t.Context(), testkit.SignJWT("forged", header, payload)); !errors.Is(err, token.ErrInvalid) {
 			t.Errorf("a forged token: %v", err)
 		}
-		r, err := newAdmission().read(testkit.SignJWT(testkit.JoinKey, header, payload))
+		r, err := newAdmission().read(t.Context(), testkit.SignJWT(testkit.JoinKey, header, payload))
 		if err == nil && (r.peer.Issued <= 0 || r.peer.Identity.Subject == "" || len(r.peer.Identity.Attributes) > room.MaxAttributes) {
 			t.Errorf("%+v", r)
 		}

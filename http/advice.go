@@ -38,6 +38,7 @@ var errorAdvice = errorTexts{
 	{room.ErrExists, "use the existing room, or send another 'roomId' or none"},
 	{room.ErrInvalidID, "with FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED, use the id in the response to POST /room"},
 	{room.ErrDraining, "the node drains, stops or is full: see fjord check, and then run fjord drain --undo or raise FJ_MAX_ROOMS"},
+	{room.ErrProjectLimit, "end a call of the project, or ask the operator to raise the limit with fjord project set"},
 	{room.ErrPeerLimit, "disconnected peers count for the room's 'maxPeers' too: delete one, or create a room with a larger 'maxPeers' or with 'peerDisconnectedTimeout'"},
 	{room.ErrPeerNotFound, "use a peer's 'id' from GET /room/{room_id}, not its identity or its token"},
 	{room.ErrPeerNotConnected, "a client must first connect with the peer's token"},
@@ -119,7 +120,7 @@ func routeAdvice(routes gin.RoutesInfo, path string, hasLiveKit bool) string {
 	case len(methods) > 0:
 		return "this path takes only " + strings.Join(slices.Compact(methods), ", ")
 	case !hasLiveKit && slices.Contains([]string{"twirp", "rtc", "agent"}, first):
-		return "LiveKit's routes need FJ_LIVEKIT_KEYS"
+		return "LiveKit's routes need FJ_LIVEKIT_KEYS or a project"
 	case first == "whip", first == "whep":
 		return fmt.Sprintf("the URL is /%s/{room_id}; fjord stream-key ROOM prints one with its key, with --play for WHEP", first)
 	case first == "hls":

@@ -65,7 +65,8 @@ func TestOtherOriginsCanAskForAdviceAndReadIt(t *testing.T) {
 
 func TestLiveKitsKeysAreAdvisedOnlyIfMissing(t *testing.T) {
 	s := startSurface(t, nil)
-	for liveKit, want := range map[*httpapi.LiveKit]string{nil: "FJ_LIVEKIT_KEYS", {}: "no such route"} {
+	keys := httpapi.LiveKitKeys{Configured: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
+	for liveKit, want := range map[*httpapi.LiveKit]string{{}: "FJ_LIVEKIT_KEYS", {Keys: keys}: "no such route"} {
 		api := surfaceAPI(s, func(o *httpapi.Options) {
 			o.LiveKit, o.Admission = liveKit, &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 		})

@@ -39,12 +39,14 @@ type data struct {
 // failure is the envelope of errors that handlers name.
 type failure struct {
 	Errors string `json:"errors"`
+	Code   string `json:"code,omitempty"` // only below /call
 }
 
 type detail struct {
 	Errors struct {
 		Detail string `json:"detail"`
 	} `json:"errors"`
+	Code string `json:"code,omitempty"` // likewise
 }
 
 // maxErrorText bounds the text of an error, which may quote the request.
@@ -54,8 +56,8 @@ func writeError(w http.ResponseWriter, status int, text string) {
 	if len(text) > maxErrorText { // the end often has the cause
 		text = strings.ToValidUTF8(text[:maxErrorText/2]+"..."+text[len(text)-maxErrorText/2:], "")
 	}
-	if !plain(text) {
-		writeJSON(w, status, failure{text})
+	if code := generalCode(w, status); code != "" || !plain(text) {
+		writeJSON(w, status, failure{text, code})
 		return
 	}
 	const before, after = `{"errors":"`, `"}`
@@ -75,7 +77,7 @@ func plain(text string) bool {
 
 // writeDetail answers with the framework's form of an error: the status text.
 func writeDetail(w http.ResponseWriter, status int) {
-	var d detail
+	d := detail{Code: generalCode(w, status)}
 	d.Errors.Detail = http.StatusText(status)
 	writeJSON(w, status, d)
 }

@@ -48,9 +48,10 @@ func (a *callAPI) joinToken(c *gin.Context) (string, bool) {
 
 // readJoinToken responds if it refuses the token or the request's other fields.
 func (a *callAPI) readJoinToken(c *gin.Context, text string) (joinRequest, bool) {
-	request, err := a.Admission.read(text)
+	request, err := a.Admission.read(c.Request.Context(), text)
 	if err != nil {
 		a.warnings.Log(slog.LevelWarn, "call page token", "the call page's join token was refused", "reason", err)
+		notesOf(c).isRefusal = true
 		wrong := errors.Is(err, token.ErrInvalid) && !errors.Is(err, token.ErrNotYetValid)
 		if !wrong || !a.refuseWrongLink(c) {
 			a.joinFailed(c, err)
@@ -79,6 +80,7 @@ func (a *callAPI) guestToken(c *gin.Context) (token.Peer, bool) {
 
 // refuseLink responds with the reason why a request's link does not allow it.
 func (a *callAPI) refuseLink(c *gin.Context, err error) {
+	notesOf(c).isRefusal = errors.Is(err, token.ErrInvalid) || errors.Is(err, token.ErrExpired) || errors.Is(err, room.ErrTokenRevoked)
 	if !errors.Is(err, token.ErrInvalid) || !a.refuseWrongLink(c) {
 		a.joinFailed(c, err)
 	}
@@ -165,8 +167,15 @@ func (a *callAPI) hostOf(c *gin.Context) (callGrant, room.Room, bool) {
 	}
 	if err != nil {
 		a.refuseLink(c, err)
+		return granted, r, false
 	}
-	return granted, r, err == nil
+
+	notes := notesOf(c)
+	notes.host, notes.room = "link", string(r.ID)
+	if peer, isGuest := a.guestToken(c); isGuest && peer.Room == string(r.ID) {
+		notes.host = peer.Peer
+	}
+	return granted, r, true
 }
 
 // hostedRoom is the room of a request by a host of its present meeting. Otherwise it responds.
@@ -181,7 +190,7 @@ func (a *callAPI) hostedRoom(c *gin.Context) (room.Room, bool) {
 
 // asHost is the handler of an action that needs a host's invitation. The room is always that of
 // the invitation, never one that the request names.
-func (a *callAPI) asHost(action string, do func(*gin.Context, room.Room) error) gin.HandlerFunc {
+func (a *callAPI) asHost(do func(*gin.Context, room.Room) error) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		r, ok := a.hostedRoom(c)
 		if !ok {
@@ -191,7 +200,6 @@ func (a *callAPI) asHost(action string, do func(*gin.Context, room.Room) error) 
 			a.joinFailed(c, err)
 			return
 		}
-		a.Logger.Info("Host link used", "action", action, "room_id", r.ID, "peer_id", c.Param("id"))
 		noContent(c)
 	}
 }
@@ -218,7 +226,7 @@ func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
 	for _, listener := range r.Components {
 		var err error
 		switch {
-		case hostrec.Lists(r, listener.ID):
+		case hostrec.Owns(r, listener):
 			err = a.stopHostRecording(ctx, r, listener.ID)
 		case isLiveListener(listener):
 			err = a.Rooms.DeleteComponent(ctx, r.ID, listener.ID)
@@ -238,8 +246,8 @@ func isLiveListener(c room.Component) bool {
 	return c.Type == room.ComponentHLS || c.Type == room.ComponentRTMP || c.Type == room.ComponentSIP
 }
 
-func recordingsOf(r room.Room) []room.Component {
-	return slices.DeleteFunc(slices.Clone(r.Components), func(c room.Component) bool { return c.Type != room.ComponentRecording })
+func isRecorded(r room.Room) bool {
+	return slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.Type == room.ComponentRecording })
 }
 
 func isStreamed(r room.Room) bool {
@@ -248,11 +256,13 @@ func isStreamed(r room.Room) bool {
 
 // hostTool reads the query, because only the invitation is kept of the body.
 func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
-	return a.asHost(string(tool), func(c *gin.Context, r room.Room) error {
+	return a.asHost(func(c *gin.Context, r room.Room) error {
 		command, err := readCommand(tool, c.Param("id"), params{query: formParams(c.Request.URL.Query())})
 		if err != nil {
 			return errHostQuery
 		}
+
+		command.Lasting = tool == admit.MuteAll // or a guest's second tab would be heard
 		for _, action := range actionsOf(command) {
 			if err := a.Rooms.Moderate(c.Request.Context(), r.ID, action); err != nil {
 				return err
@@ -265,7 +275,8 @@ func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 // hostMeetingJSON is the response to POST /call/meeting.
 type hostMeetingJSON struct {
 	meetingJSON
-	Muted map[string][]string `json:"muted,omitempty"` // sources, by the id of their peer
+	Muted    map[string][]string `json:"muted,omitempty"` // sources, by the id of their peer
+	MutedAll bool                `json:"mutedAll,omitempty"`
 }
 
 func (a *callAPI) showMeetingToHost(c *gin.Context) {
@@ -274,7 +285,7 @@ func (a *callAPI) showMeetingToHost(c *gin.Context) {
 		return
 	}
 
-	meeting := hostMeetingJSON{meetingToJSON(r), map[string][]string{}}
+	meeting := hostMeetingJSON{meetingToJSON(r), map[string][]string{}, r.Meeting.MutedAll()}
 	for _, p := range r.Peers {
 		if len(p.Muted) > 0 && p.Status == room.Connected {
 			meeting.Muted[p.ID] = p.Muted

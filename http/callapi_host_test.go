@@ -111,12 +111,13 @@ func TestRecordingIsOfferedWhereItWorks(t *testing.T) {
 	wantAsVisitor(t, disabled, "info", host, http.StatusOK, "FJ_COMPONENTS_USED")
 	withoutFFmpeg := surfaceAPI(s, func(o *httpapi.Options) { o.ComponentsUsed, o.Recorder.NoFFmpeg = []string{"recording"}, true })
 	wantAsVisitor(t, withoutFFmpeg, "info", host, http.StatusOK, "installs ffmpeg")
+	wantAsVisitor(t, withoutFFmpeg, "info", host, http.StatusOK, `"recordsAudioOnly":true`)
 	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, anyCodec, `{"host":true}`), http.StatusOK, `"recordable":true`)
 	host = invitationTo(t, enabled, h264, `{"host":"true","chat":false}`)
 	wantAsVisitor(t, enabled, "info", host, http.StatusOK, `"chat":false,"host":true,"recordable":true`)
 	wantAsVisitor(t, enabled, "recording/start", host, http.StatusServiceUnavailable, "no space left")
 	wantAsVisitor(t, enabled, "recording/stop", host, http.StatusNoContent, "")
-	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, h264, ""), http.StatusOK, `"host":false,"recordable":false,"recording":false,"streaming":false,"lastEnd":0}`)
+	wantAsVisitor(t, enabled, "info", invitationTo(t, enabled, h264, ""), http.StatusOK, `"host":false,"recordable":false,"recording":false,"streaming":false,"lastEnd":0,"frameOrigins":[]}`)
 }
 
 func TestInvitationOptionsAreRefused(t *testing.T) {

@@ -25,9 +25,14 @@ type callInfoJSON struct {
 	Viewer           bool     `json:"viewer,omitempty"`
 	Expired          bool     `json:"expired,omitempty"` // only its session is valid
 	RecordingAdvice  string   `json:"recordingAdvice,omitempty"`
+	AdviceCode       string   `json:"recordingAdviceCode,omitempty"`
+	RecordsAudioOnly bool     `json:"recordsAudioOnly,omitempty"`
 	Revoked          bool     `json:"revoked,omitempty"` // which is why it has Expired
 	LastEnd          int64    `json:"lastEnd"`           // in Unix milliseconds; it tells one meeting of the room from the next
 	Hosts            []string `json:"hosts,omitempty"`   // the ids of those in the call, for a visitor who has a peer
+	FrameOrigins     []string `json:"frameOrigins"`      // those that the page may exchange messages with
+
+	Appearance appearanceJSON `json:"appearance,omitzero"`
 	entryJSON
 }
 
@@ -43,8 +48,8 @@ func (a *callAPI) callInfo(c *gin.Context) {
 		return
 	}
 
-	info := infoOf(r)
-	info.Room, info.Chat, info.Host, info.Viewer = invited.Room, invited.Chat, invited.Host, invited.Viewer
+	info := a.infoOf(invited.Room, r)
+	info.Chat, info.Host, info.Viewer = invited.Chat, invited.Host, invited.Viewer
 	info.Recordable, info.Expired = invited.Host && a.recordable(r), invited.Until.IsZero()
 	if link, err := a.linkAtAnyTime(c); err == nil {
 		info.Revoked = r.Meeting.Revokes(link.Edition)
@@ -54,7 +59,8 @@ func (a *callAPI) callInfo(c *gin.Context) {
 	}
 
 	if invited.Host {
-		info.RecordingAdvice = a.recordingAdvice()
+		info.RecordingAdvice, info.AdviceCode = a.recordingAdvice()
+		info.RecordsAudioOnly = a.Recorder.NoFFmpeg
 	}
 	if invited.Host && !info.Expired {
 		invited.Host = false
@@ -85,8 +91,8 @@ func (a *callAPI) joinTokenInfo(c *gin.Context, text string) {
 
 	identity := request.peer.Identity
 	name, _ := identity.Attributes.Map()["name"].(string)
-	info := infoOf(r)
-	info.Room, info.Name = string(request.room), cmp.Or(name, identity.Subject)
+	info := a.infoOf(string(request.room), r)
+	info.Name = cmp.Or(name, identity.Subject)
 	info.Chat, info.Viewer = request.peer.Permissions.Effective().SendMessages, identity.Hidden
 	info.addPeer(r, identity.Subject)
 	writeJSON(c.Writer, http.StatusOK, data{info})
@@ -107,10 +113,11 @@ func (info *callInfoJSON) addPeer(r room.Room, name string) {
 	}
 }
 
-// infoOf has the fields that are the same for every link to a room.
-func infoOf(r room.Room) callInfoJSON {
+// infoOf has the fields that are the same for every link to a room. r is zero before a join token creates it.
+func (a *callAPI) infoOf(id string, r room.Room) callInfoJSON {
 	return callInfoJSON{
-		Recording: len(recordingsOf(r)) > 0, Streaming: isStreamed(r), entryJSON: entryOf(r),
-		LastEnd: time.UnixMicro(r.Meeting.LastEnd()).UnixMilli(),
+		Room: id, Appearance: a.brands.appearance(id),
+		Recording: isRecorded(r), Streaming: isStreamed(r), entryJSON: entryOf(r),
+		LastEnd: time.UnixMicro(r.Meeting.LastEnd()).UnixMilli(), FrameOrigins: a.frameOrigins,
 	}
 }

@@ -1,11 +1,8 @@
 package httpapi
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,8 +11,6 @@ import (
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/internal/services/archive"
-	"github.com/fjord-media/fjord/internal/services/hostrec"
 )
 
 const (
@@ -141,7 +136,7 @@ func (a *callAPI) guestOf(c *gin.Context, roomID string) (token.Peer, bool) {
 
 // actAsIdentity carries out a participant's own tool for a join token, which stays usable.
 func (a *callAPI) actAsIdentity(c *gin.Context, text string, tool admit.Tool) {
-	request, err := a.Admission.read(text)
+	request, err := a.Admission.read(c.Request.Context(), text)
 	if err != nil && !request.expired { // it may have expired during the call
 		a.refuseLink(c, err)
 		return
@@ -169,68 +164,4 @@ func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfi
 		cfg.Permissions.SendMessages = new(true)
 	}
 	return cfg
-}
-
-// refuseWrongLink counts an invalid invitation, and responds if its address has sent too many.
-func (a *callAPI) refuseWrongLink(c *gin.Context) bool {
-	wait := a.wrongLinks.add(c.Request, time.Now())
-	if wait > 0 {
-		c.Header("Retry-After", strconv.Itoa(int(wait.Seconds())+1))
-		writeError(c.Writer, http.StatusTooManyRequests,
-			"This link is not complete, or not from this server, like many others that were tried from your address. Ask for a new one.")
-	}
-	return wait > 0
-}
-
-// callErrors are what visitors are told, who know nothing of this server.
-var callErrors = []struct {
-	err    error
-	status int
-	text   string
-}{
-	{token.ErrNotYetValid, http.StatusBadRequest, "This link is not valid yet. Open it again when the call begins."},
-	{errRoomNotOpen, http.StatusNotFound, "This call has not begun yet, or it is over. If you are early, open this link again later."},
-	{token.ErrInvalid, http.StatusBadRequest, "This link is not complete, or not from this server. Ask for a new one."},
-	{token.ErrExpired, http.StatusGone, "This invitation has expired. Ask for a new link."},
-	{room.ErrTokenRevoked, http.StatusGone, "This link is no longer valid. Ask for a new one."},
-	{errNotHost, http.StatusForbidden, "Only a host can do that. Open a host link, or ask a host."},
-	{errHostQuery, http.StatusBadRequest, "Expected a query such as ?locked=true, ?source=microphone or ?except=PEER_ID."},
-	{admit.ErrLocked, http.StatusLocked, "The host has locked this call. Ask them to unlock it, and then join again."},
-	{admit.ErrNoHostTools, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no host tools. Ask the operator to upgrade it."},
-	{room.ErrNoAgents, http.StatusNotImplemented, "The server of this call runs Fishjam, which has no viewers. Ask for a guest's link."},
-	{room.ErrCompositionLimit, http.StatusServiceUnavailable, "The server is recording as many calls as it may. Try again later."},
-	{room.ErrNoDiskSpace, http.StatusServiceUnavailable, "The server has no space left for a recording. Ask the operator to free some."},
-	{room.ErrComponentsDisabled, http.StatusConflict, recordingIsOff},
-	{errNotListed, http.StatusServiceUnavailable, "The call is being recorded, but the server could not store that. Stop the recording and start it again, or ask the operator for its files."},
-	{fs.ErrNotExist, http.StatusNotFound, "This recording has no files, or they were deleted. Ask the operator whether there is a copy."},
-	{archive.ErrNodeFailed, http.StatusServiceUnavailable, "The server that has this recording does not respond. Try again later."},
-	{archive.ErrBusy, http.StatusServiceUnavailable, "The server has too many downloads. Try again in a moment."},
-	{hostrec.ErrBucket, http.StatusServiceUnavailable, "The server cannot read this recording from its bucket. Try again, or ask the operator to allow s3:ListBucket and s3:GetObject."},
-	{errNotRecordable, http.StatusConflict, "This call cannot be recorded. Ask the operator to turn on recording."},
-	{room.ErrPeerNotFound, http.StatusNotFound, "This participant has left."},
-	{room.ErrTrackNotFound, http.StatusNotFound, "This participant no longer sends that."},
-	{room.ErrNoModeration, http.StatusNotImplemented, "The server of this call does not support that. Ask the operator to upgrade it."},
-	{room.ErrUnsupported, http.StatusNotImplemented, "A server of this call does not support that. Ask the operator to upgrade it."},
-	{room.ErrNotFound, http.StatusNotFound, "This call has ended. For the next one, ask for a new link."},
-	{room.ErrInvalidID, http.StatusNotFound, "This call has ended. For the next one, ask for a new link."},
-	{room.ErrPeerLimit, http.StatusConflict, "This call is full. Try again when somebody has left."}, // words:ok: a REST error
-	{room.ErrPeersDisabled, http.StatusNotImplemented, "This server carries no calls: WebRTC is switched off. Tell whoever sent you the link."},
-	{room.ErrNotStored, http.StatusServiceUnavailable, "The server cannot write to its disk, so this change may not outlast a restart. Tell the operator."},
-	{room.ErrUnreachable, http.StatusServiceUnavailable, "The server that holds this call does not answer. Try again in a moment."},
-}
-
-func (a *callAPI) joinFailed(c *gin.Context, err error) {
-	unread, isUnread := errors.AsType[unreadError](err)
-	if isUnread {
-		writeError(c.Writer, http.StatusBadRequest, unread.Error())
-		return
-	}
-
-	for _, e := range callErrors {
-		if errors.Is(err, e.err) {
-			writeError(c.Writer, e.status, e.text)
-			return
-		}
-	}
-	a.errors.internalError(c, err)
 }

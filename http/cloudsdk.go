@@ -6,6 +6,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // isCloudSDK reports whether a request is from a server SDK of Fishjam Cloud. Their models cannot
@@ -18,12 +19,24 @@ func isCloudRoomField(name string) bool {
 	return name == "roomType" || name == "public" || name == "batchWebhookNotifications"
 }
 
-// validateCredentials is GET /validate. The middleware has checked the token.
+// validateCredentials is GET /validate. The middleware has checked the token, and a key learns what it may do.
 func validateCredentials(c *gin.Context) {
-	writeJSON(c.Writer, http.StatusOK, data{map[string]bool{"valid": true}})
+	type validJSON struct {
+		Valid    bool       `json:"valid"`
+		Key      string     `json:"key,omitzero"`
+		Project  project.ID `json:"project,omitzero"`
+		ReadOnly bool       `json:"readOnly,omitzero"`
+	}
+
+	j := validJSON{Valid: true}
+	if caller, _ := callerOf(c.Request); !caller.IsOperator() {
+		j.Key, j.Project, j.ReadOnly = caller.Key, caller.Project, caller.ReadOnly
+	}
+	writeJSON(c.Writer, http.StatusOK, data{j})
 }
 
 func (j roomJSON) forClient(r *http.Request) roomJSON {
+	j = j.shownTo(r)
 	if !isCloudSDK(r) {
 		return j
 	}

@@ -14,7 +14,7 @@ func TestOnlyCloudSDKsGetTheirResponses(t *testing.T) {
 	for client, cloud := range map[string]bool{"": false, "python-server/0.29.0": true} {
 		r := &http.Request{Header: http.Header{"X-Fishjam-Api-Client": {client}}}
 		text, err := json.Marshal([]any{
-			toJSON(room.Room{Peers: []room.Peer{{}}}).forClient(r),
+			toJSON(room.Room{Peers: []room.Peer{{}}}, room.WebhookDefaults{}).forClient(r),
 			addedPeerJSON{Peer: peerJSON{Type: room.PeerAgent}, PeerWebsocketURL: "host"}.forClient(r),
 		})
 		for part, want := range map[string]bool{

@@ -20,6 +20,8 @@ func (a *api) entry(routes http.Handler) http.Handler {
 	clients := a.liveKitClients()
 	a.whip.liveKitClients = clients
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		run.GrowStack()
+
 		if serve := a.Sockets.Handler(r.URL.Path); serve != nil {
 			defer a.Traffic.Socket()()
 			serve(w, r)
@@ -34,7 +36,7 @@ func (a *api) entry(routes http.Handler) http.Handler {
 			return
 		}
 		began := time.Now()
-		x := &exchange{Context: r.Context(), writer: countingWriter{ResponseWriter: w, status: http.StatusOK}}
+		x := &exchange{Context: r.Context(), writer: countingWriter{ResponseWriter: w, status: http.StatusOK, isCall: takesInvitation(r)}}
 		a.Traffic.Request(r)
 		defer func() { a.Traffic.Answer(x.writer.status, x.writer.Header(), x.writer.body, began) }()
 		w = &x.writer
@@ -52,13 +54,17 @@ func (a *api) entry(routes http.Handler) http.Handler {
 			a.whip.serveOffer(w, r, watch, path)
 			return
 		}
-		if liveKit != nil && isTwirp(r) {
+		if isTwirp(r) && a.servesLiveKit(r) {
 			values := commonValues(requestID(r))
 			setCommonHeaders(w.Header(), values[:])
 			liveKit.ServeHTTP(w, r)
 			return
 		}
-		params, err := a.readParams(w, r)
+		x.caller, x.fault = a.credentials.authenticate(r)
+		if !a.withinRate(w, r, x.caller) {
+			return
+		}
+		params, err := a.readParams(w, r, x.fault == "")
 		if err != nil {
 			writeBodyError(w, err)
 			return

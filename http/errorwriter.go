@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 	"github.com/fjord-media/fjord/internal/wire/operations"
@@ -18,7 +19,6 @@ import (
 type errorWriter struct {
 	Logger    *slog.Logger
 	warnings  *logx.Repeats
-	token     apiToken
 	addresses roomAddresses
 }
 
@@ -47,7 +47,7 @@ func refuseTooLarge(c *gin.Context, err error) bool {
 	if !errors.Is(err, room.ErrTooLarge) {
 		return false
 	}
-	writeError(c.Writer, roomerr.Status(room.ErrTooLarge), "Input too large"+reasonIn(err, room.ErrTooLarge))
+	writeError(c.Writer, roomerr.Status(room.ErrTooLarge), reason.After("Input too large", err, room.ErrTooLarge))
 	return true
 }
 
@@ -83,7 +83,7 @@ func (e errorWriter) internalError(c *gin.Context, err error) {
 func (e errorWriter) writeRoomError(c *gin.Context, err error, text string, id room.ID) {
 	var name, address string
 	found, advice := false, noRoomAdvice
-	if e.token.tokenFault(c.Request) == "" { // other clients may not make the node search the cluster
+	if _, fault := callerOf(c.Request); fault == "" { // other clients may not make the node search the cluster
 		name, address, found = e.addresses.nodeOf(c.Request.Context(), id)
 	}
 	if found {
@@ -106,7 +106,7 @@ func refuseNotStored(c *gin.Context, id room.ID, err error) bool {
 	if !errors.Is(err, room.ErrNotStored) {
 		return false
 	}
-	text := fmt.Sprintf("Cannot store the change of room %s%s; retry the request", id, reasonIn(err, room.ErrNotStored))
+	text := reason.After("Cannot store the change of room "+string(id), err, room.ErrNotStored) + "; retry the request"
 	advise(c.Writer, "a node cannot write its state file in FJ_RESOURCES_BASE_PATH; see fjord check")
 	writeError(c.Writer, roomerr.Status(room.ErrNotStored), text)
 	return true

@@ -45,7 +45,7 @@ func newFieldLab(t *testing.T) fieldLab {
 }
 
 // generated matches the ids, tokens and times that differ between equal results, and the nulls that S3 credentials keep.
-var generated = regexp.MustCompile(`(ST|SDR)_\w+|\d{4}-\d\d-\d\dT[\d:.]+Z|[\w.=-]{30,}|,"(endpoint|sessionToken)":null`)
+var generated = regexp.MustCompile(`(ST|SDR|fjk)_\w+|_p[a-z2-7]{10}|"webhookSecret":"[^"]*"|\d{4}-\d\d-\d\dT[\d:.]+Z|[\w.=-]{30,}|,"(endpoint|sessionToken)":null`)
 
 // send returns the status with the body, and all that the response says about a fault.
 func (l fieldLab) send(method, path string, body any) (result, message string) {
@@ -63,6 +63,11 @@ func (l fieldLab) send(method, path string, body any) (result, message string) {
 	if path == "/telephony/trunk" || strings.HasPrefix(path, "/telephony/rule") { // an earlier record would conflict
 		l.options.Telephony = testTelephony(l.t)
 		api = httpapi.New(l.options)
+	}
+	if strings.HasPrefix(path, "/project") || path == "/key" {
+		l.options.Projects = testProjects(l.t)
+		api = httpapi.New(l.options)
+		sendAs(api, "token", http.MethodPost, "/project", `{"name":"r"}`)
 	}
 	if body != nil {
 		if text, err = json.Marshal(body); err != nil {
@@ -82,7 +87,7 @@ func (l fieldLab) send(method, path string, body any) (result, message string) {
 
 // validValues are for the fields whose schemas allow more than the server does.
 var validValues = map[string]any{
-	"invitation": "HOST", "webhookUrl": "http://127.0.0.1:1/", "receiver": "http://127.0.0.1:1", "hidden": false, "level": "debug",
+	"invitation": "HOST", "webhookUrl": "http://127.0.0.1:1/", "livekitWebhookUrl": "http://127.0.0.1:1/", "receiver": "http://127.0.0.1:1", "hidden": false, "level": "debug",
 	"allowedAddresses": []any{"127.0.0.1"}, "certificateFingerprint": strings.Repeat("ab", 32), "to": "tel:123",
 }
 

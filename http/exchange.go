@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // exchange is what we keep of a request while it is answered, in one piece:
@@ -17,6 +19,9 @@ import (
 type exchange struct {
 	context.Context //nolint:containedctx // for the values of the one that the server made
 	params          params
+	caller          project.Caller
+	fault           string // of the bearer token; "": caller has sent it
+	audit           auditNotes
 	writer          countingWriter
 	common          [6]string // values of the common headers
 }
@@ -40,9 +45,15 @@ func (x *exchange) Value(key any) any {
 
 type exchangeKey struct{}
 
+// exchangeOf is nil for a request that has not passed entry.
+func exchangeOf(r *http.Request) *exchange {
+	x, _ := r.Context().Value(exchangeKey{}).(*exchange)
+	return x
+}
+
 // paramsOf are the parameters of a request that has passed entry.
 func paramsOf(r *http.Request) params {
-	if x, ok := r.Context().Value(exchangeKey{}).(*exchange); ok {
+	if x := exchangeOf(r); x != nil {
 		return x.params
 	}
 	return params{}

@@ -2,9 +2,7 @@ package httpapi
 
 import (
 	"regexp"
-
-	"github.com/fjord-media/fjord/http/internal/livekit/auth"
-	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"strings"
 )
 
 // RoutesForTest lists the routes of an API as "METHOD /path/{param}".
@@ -17,7 +15,8 @@ func RoutesForTest(opts Options) []string {
 	return list
 }
 
-// TwirpMethodsForTest lists the methods below /twirp/.
-func TwirpMethodsForTest(opts Options) []string {
-	return newAPI(opts).liveKitAPI().(*twirp.Mux[auth.Claims]).Methods()
+// HasRuleForKeys takes a route of RoutesForTest.
+func HasRuleForKeys(route string) bool {
+	_, found := routeRules()[strings.NewReplacer("{", ":", "}", "").Replace(route)]
+	return found
 }

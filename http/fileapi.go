@@ -36,10 +36,11 @@ func newFileAPI(o Options, errs errorWriter, urls urlSigner) *fileAPI {
 	return a
 }
 
-// routes adds the routes below /hls, /recording and /local-recording. The handlers on r check a signature
+// routes adds the routes below /hls, /recording, /stored-stream and /local-recording. The handlers on r check a signature
 // or the API token themselves.
 func (a *fileAPI) routes(r, auth gin.IRoutes) {
 	auth.GET("/recording", a.listRecordings)
+	auth.GET("/stored-stream", a.listStoredStreams)
 	auth.DELETE("/recording/:recording_id", a.deleteRecording)
 	r.GET("/recording/:recording_id/:filename", a.recordingFile)
 	r.GET("/hls/:room_id/:filename", a.hlsFile)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"mime"
 	"net/http"
 	"path/filepath"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/services/archive"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const localRecordingPath = "/local-recording/:room_id/:part"
@@ -21,7 +24,7 @@ type (
 	localRecordingsJSON struct {
 		Total        int                  `json:"total"`
 		Recordings   []localRecordingJSON `json:"recordings"`
-		MissingNodes []missingNodeJSON    `json:"missingNodes"`
+		MissingNodes []nodes.Missing      `json:"missingNodes"`
 	}
 	localRecordingJSON struct {
 		Node      string          `json:"node"`
@@ -32,6 +35,7 @@ type (
 		State     archive.State   `json:"state"`
 		Size      int64           `json:"size"`
 		Files     []localFileJSON `json:"files"`
+		Problem   string          `json:"problem,omitempty"`
 		// Only a recording that was continued has these.
 		ComponentID string          `json:"componentId,omitempty"`
 		Parts       []localPartJSON `json:"parts,omitempty"`
@@ -48,10 +52,6 @@ type (
 		Name string `json:"name"`
 		Path string `json:"path"`
 		Size int64  `json:"size"`
-	}
-	missingNodeJSON struct {
-		Node   string `json:"node"`
-		Reason string `json:"reason"`
 	}
 )
 
@@ -73,20 +73,29 @@ func (a *fileAPI) listLocalRecordings(c *gin.Context) {
 	}
 
 	page := a.Archive.List(c.Request.Context(), id, c.Query("search"), offset, limit)
-	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, []missingNodeJSON{}}
+	list := localRecordingsJSON{page.Total, []localRecordingJSON{}, describeMissing(page.Missing)}
 	for _, r := range page.Recordings {
 		list.Recordings = append(list.Recordings, describeRecording(r))
 	}
-	for _, f := range page.Missing {
-		list.MissingNodes = append(list.MissingNodes, missingNodeJSON{f.Node, f.Err.Error()})
-	}
 	writeJSON(c.Writer, http.StatusOK, data{list})
+}
+
+func describeMissing(failures []archive.Failure) []nodes.Missing {
+	list := []nodes.Missing{}
+	for _, f := range failures {
+		m := nodes.Missing{Node: f.Node, Code: nodes.CodeUnreachable, Reason: f.Err.Error()}
+		if errors.Is(f.Err, archive.ErrUnsupported) {
+			m.Code = nodes.CodeUnsupported
+		}
+		list = append(list, m)
+	}
+	return list
 }
 
 func describeRecording(r archive.Recording) localRecordingJSON {
 	j := localRecordingJSON{
 		Node: r.Node, RoomID: r.Room, Part: r.Part, Path: localRecording(r.Room, r.Part, "").path(), StartedAt: r.Started.UTC(), State: r.State,
-		Files: []localFileJSON{}, ComponentID: r.Component,
+		Files: []localFileJSON{}, ComponentID: r.Component, Problem: r.Problem,
 	}
 	add := func(part string, files []archive.File) []localFileJSON {
 		for _, f := range files {
@@ -97,6 +106,7 @@ func describeRecording(r archive.Recording) localRecordingJSON {
 	}
 	add(r.Part, r.Files)
 	for _, p := range r.Parts {
+		j.Problem = component.JoinProblems(j.Problem, p.Problem)
 		j.Parts = append(j.Parts, localPartJSON{Node: p.Node, Part: p.Name, StartedAt: p.Started.UTC(), State: p.State, Location: p.Location, Files: add(p.Name, p.Files)})
 	}
 	return j
@@ -164,6 +174,8 @@ func localFileType(name string) string {
 		return "video/mp4"
 	case ".webm":
 		return "video/webm"
+	case ".ogg":
+		return "audio/ogg"
 	case ".json":
 		return jsonType
 	}

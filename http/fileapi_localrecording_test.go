@@ -31,6 +31,12 @@ func (l *library) Names(room string) (names []archive.Recording, _ error) {
 	return names, nil
 }
 
+// Newest omits none, which leaves the limit and the search to the archive.
+func (l *library) Newest(int, map[[2]string]bool, func(string) bool) ([]archive.Recording, int, error) {
+	names, err := l.Names("")
+	return names, 0, err
+}
+
 func (l *library) Describe(room, part string) (archive.Recording, error) {
 	for _, r := range l.list {
 		if r.Room == room && r.Part == part {

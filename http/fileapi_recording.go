@@ -112,7 +112,10 @@ func flagParameter(c *gin.Context, name string) (set, ok bool) {
 
 // archiveFailed responds with an error of the archive.
 func (a *fileAPI) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc) {
+	incomplete, isIncomplete := errors.AsType[*archive.NodeError](err)
 	switch {
+	case isIncomplete && c.Request.Method == http.MethodDelete:
+		refuseIncompleteDeletion(c, incomplete)
 	case errors.Is(err, fs.ErrNotExist):
 		notFound(c)
 	case errors.Is(err, archive.ErrRunning):
@@ -127,6 +130,19 @@ func (a *fileAPI) archiveFailed(c *gin.Context, err error, notFound gin.HandlerF
 	default:
 		a.errors.internalError(c, err)
 	}
+}
+
+// refuseIncompleteDeletion says what has happened, because the nodes that respond may have deleted their files.
+func refuseIncompleteDeletion(c *gin.Context, e *archive.NodeError) {
+	text := "Try again: " + e.Error()
+	if len(e.DeletedOn) > 0 {
+		text = fmt.Sprintf("Deleted on %s, but %v. Those may still have a part or a copy, so repeat the request", strings.Join(e.DeletedOn, ", "), e)
+	}
+
+	c.Header("Retry-After", "1")
+	writeJSON(c.Writer, http.StatusServiceUnavailable, map[string]any{
+		"errors": text, "deletedOn": append([]string{}, e.DeletedOn...), "missingNodes": describeMissing(e.Missing),
+	})
 }
 
 func recordingNotFound(c *gin.Context) {

@@ -30,12 +30,12 @@ func toolPaths() map[admit.Tool]string {
 	}
 }
 
-func actionsOf(command admit.Command) []room.Action {
-	actions := []room.Action{room.HostAction{Command: command}}
+// actionsOf stores the room first, so that a command which cannot be stored has no effect.
+func actionsOf(command admit.Command) (actions []room.Action) {
 	if command.Enables() {
 		actions = append(actions, room.Retain{Until: time.Now().Add(settingRetention)})
 	}
-	return actions
+	return append(actions, room.HostAction{Command: command})
 }
 
 func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err error) {
@@ -170,6 +170,7 @@ type visitorJSON struct {
 	ID       string `json:"id"`
 	Identity string `json:"identity,omitempty"`
 	Name     string `json:"name,omitempty"`
+	Viewer   bool   `json:"viewer,omitempty"` // only of those who wait
 }
 
 func meetingToJSON(r room.Room) meetingJSON {
@@ -179,7 +180,8 @@ func meetingToJSON(r room.Room) meetingJSON {
 		WaitingRoom: m.On(admit.WaitingRoom), Viewers: []visitorJSON{}, Waiting: []visitorJSON{},
 	}
 	for _, id := range m.Waiting(time.Now().UnixMicro()) {
-		j.Waiting = append(j.Waiting, visitorJSON{ID: id, Identity: m.Visitors[id].Identity, Name: m.Visitors[id].Name})
+		v := m.Visitors[id]
+		j.Waiting = append(j.Waiting, visitorJSON{ID: id, Identity: v.Identity, Name: v.Name, Viewer: v.Viewer})
 	}
 	for _, p := range r.Peers {
 		if p.Waiting {
@@ -200,7 +202,7 @@ func visitorOf(p room.Peer) visitorJSON {
 	chosen, _ := metadata["name"].(string)
 	return visitorJSON{
 		ID: p.ID, Identity: p.Identity.Subject, Name: fmt.Sprintf("%.60s", cmp.Or(name, p.Identity.Subject, chosen)),
-		Hand: !slices.Contains([]any{nil, false, 0.0}, metadata["hand"]),
+		Hand: !slices.Contains([]any{nil, false, 0.0}, metadata["hand"]), Viewer: p.Waiting && p.Identity.Hidden,
 	}
 }
 
@@ -214,6 +216,8 @@ func refuseEntry(w http.ResponseWriter, err error) bool {
 		{admit.ErrLocked, "The room is locked"},
 		{admit.ErrDenied, "The host has denied entry"},
 		{admit.ErrWaitingRoomFull, "The waiting room is full"},
+		{room.ErrProjectRooms, "The project has reached its limit of rooms"},
+		{room.ErrProjectPeers, "The project has reached its limit of peers"},
 		{admit.ErrWaiting, "Waiting for the host; retry the request"},
 	}.refuse(w, err)
 }

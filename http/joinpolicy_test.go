@@ -25,7 +25,7 @@ func TestJoinTokenWithUnreadPartsIsRefused(t *testing.T) {
 		joinTokenWith("", `,"exempt":1`):                       "exempt",
 		joinTokenWith("", `,"replace":"yes"`):                  "'replace' must be true or false",
 	} {
-		_, err := newAdmission().read(text)
+		_, err := newAdmission().read(t.Context(), text)
 		if !errors.Is(err, token.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -43,7 +43,7 @@ func TestJoinAudience(t *testing.T) {
 		`,"aud":{}`:                     token.ErrInvalid,
 		``:                              token.ErrInvalid,
 	} {
-		_, err := a.read(joinTokenWith("", claims))
+		_, err := a.read(t.Context(), joinTokenWith("", claims))
 		if !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", claims, err, want)
 		}
@@ -52,7 +52,7 @@ func TestJoinAudience(t *testing.T) {
 
 func TestJoinPolicyAcceptsWhatLibrariesWrite(t *testing.T) {
 	a := newAdmission()
-	r, err := a.read(joinTokenWith(`,"kid":"1"`, `,"room":42,"iss":"app","jti":"1","nbf":1,"permissions":[],"email":null,"create":{"roomId":42,"roomType":null}`))
+	r, err := a.read(t.Context(), joinTokenWith(`,"kid":"1"`, `,"room":42,"iss":"app","jti":"1","nbf":1,"permissions":[],"email":null,"create":{"roomId":42,"roomType":null}`))
 	if err != nil || r.room != "42" || r.create.RoomID != "42" {
 		t.Errorf("%+v %v", r, err)
 	}

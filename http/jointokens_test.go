@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -123,8 +124,26 @@ func TestRemovalsAreKeptForOtherProtocols(t *testing.T) {
 	a := &httpapi.Admission{OtherTokens: true}
 	a.Notify(room.PeerDeleted{ID: "r", Peer: "removed", Identity: room.Identity{Subject: "ana"}, Revoked: 5, Requested: true})
 	a.Notify(room.PeerDeleted{ID: "r", Peer: "timed out"})
-	if until := a.Deletions.Until(admit.SubjectKey("r", "ana")); until != 5 || !a.Removed("removed") || a.Removed("timed out") {
+	if until := a.Deletions.Until(admit.SubjectKey("r", "ana")); until != 5 || !a.Removed("r", "removed") || a.Removed("r", "timed out") {
 		t.Errorf("revoked until %d; removed: %v", until, a.Removals.Latest(2))
+	}
+}
+
+func TestRemovalsOfOneProjectDisplaceOnlyItsOwn(t *testing.T) {
+	const loud, quiet = "loud_paaaaaaaaaa--talk", "quiet_paaaaaaaaaa--talk"
+	a := &httpapi.Admission{}
+	a.Removals.Limit = admit.MaxRemovals
+	a.Notify(room.PeerDeleted{ID: quiet, Peer: "ana", Requested: true})
+	a.Notify(room.PeerDeleted{ID: "talk", Peer: "ben", Requested: true})
+	for i := range 2 * admit.MaxRemovals {
+		a.Notify(room.PeerDeleted{ID: loud, Peer: fmt.Sprint(i), Requested: true})
+	}
+
+	if !a.Removed(quiet, "ana") || !a.Removed("talk", "ben") || !a.Removed(loud, fmt.Sprint(2*admit.MaxRemovals-1)) {
+		t.Error("a removal of another owner, or the latest one, is dropped")
+	}
+	if all, _ := a.Removals.Page(0, 3*admit.MaxRemovals); len(all) != admit.MaxRemovals {
+		t.Errorf("the list has %d entries", len(all))
 	}
 }
 

@@ -15,11 +15,15 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/roomservice"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // LiveKitKey is an API key of LiveKit's SDKs with its secret.
 type LiveKitKey = auth.Key
+
+// LiveKitKeys verify and sign the tokens of those SDKs.
+type LiveKitKeys = auth.Keys
 
 // LiveKitSessions are the websockets of LiveKit's clients on this node.
 type LiveKitSessions = rtc.Sessions
@@ -69,11 +73,12 @@ type LiveKit struct {
 }
 
 // liveKitAPI is the handler of the paths below /twirp/, or nil.
-func (a *api) liveKitAPI() http.Handler {
+func (a *api) liveKitAPI() *twirp.Mux[auth.Claims] {
 	if a.LiveKit == nil {
 		return nil
 	}
 	mux := twirp.New(a.liveKitRights, a.Logger)
+	mux.Audit, mux.Allow = a.Audit, a.allowLiveKitRequest
 	egresses := a.liveKitEgress()
 	all := egresses.Rooms
 	all.Egress = egresses
@@ -86,6 +91,21 @@ func (a *api) liveKitAPI() http.Handler {
 		agents.API{Agents: a.LiveKit.Agents, Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	}
 	return mux
+}
+
+// LiveKitMethods lists the names of all methods below /twirp/.
+func LiveKitMethods() []string {
+	services := &LiveKit{Agents: &LiveKitAgents{}, Egress: &LiveKitEgress{}, Ingress: &LiveKitIngress{}}
+	a := &api{LiveKit: services, Admission: &Admission{Rooms: func() room.Service { return nil }}}
+	return a.liveKitAPI().Methods()
+}
+
+// servesLiveKit is false on a server without any of LiveKit's or a project's keys.
+func (a *api) servesLiveKit(r *http.Request) bool { return a.LiveKit != nil && a.LiveKit.Keys.Serve(r) }
+
+// allowLiveKitRequest does not count the tokens of mere participants, who could otherwise lock their backend out.
+func (a *api) allowLiveKitRequest(c auth.Claims) bool {
+	return !c.HasAPIGrant() || a.Projects.AllowRequest(c.Caller.Project)
 }
 
 // liveKitRights authenticates a request of the server API.

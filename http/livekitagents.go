@@ -17,14 +17,14 @@ type (
 )
 
 // NewLiveKitAgents makes a service that ends with the group.
-func NewLiveKitAgents(keys []LiveKitKey, group *run.Group, log *slog.Logger) *LiveKitAgents {
+func NewLiveKitAgents(keys LiveKitKeys, group *run.Group, log *slog.Logger) *LiveKitAgents {
 	return agents.New(keys, group, log)
 }
 
 // liveKitWorkers is nil for a request of another handler.
 func (a *api) liveKitWorkers(r *http.Request) http.HandlerFunc {
-	if a.LiveKit == nil || a.LiveKit.Agents == nil || strings.Trim(r.URL.Path, "/") != "agent" {
+	if strings.Trim(r.URL.Path, "/") != "agent" || !a.servesLiveKit(r) || a.LiveKit.Agents == nil {
 		return nil
 	}
-	return a.LiveKit.Agents.Handler(a.Sockets)
+	return a.LiveKit.Agents.Handler(a.Sockets, a.Audit)
 }

@@ -17,10 +17,11 @@ func (a *api) liveKitClients() *rtc.Handler {
 	all.Egress = a.liveKitEgress()
 	return &rtc.Handler{
 		Keys: a.LiveKit.Keys, Sockets: a.Sockets, Log: a.Logger, Refusals: a.warnings, Joining: a.LiveKit.Joining, Sessions: a.LiveKit.Sessions,
+		Audit:    a.Audit,
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
 			Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate,
-			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed,
+			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed, Limits: a.Admission.Limits,
 		},
 	}
 }

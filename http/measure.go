@@ -20,6 +20,7 @@ type countingWriter struct {
 	http.ResponseWriter
 	status int
 	body   int
+	isCall bool // the request is below /call, so its errors have codes
 }
 
 // WriteHeader notes the status.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/wire/whipframe"
 )
 
@@ -45,6 +46,8 @@ type offerer struct {
 	// requests counts the requests to the SFU. Only the newest one gets its response.
 	requests uint64
 	response chan whipframe.Response
+	// unwatch stops the watches of endWithKey, by key.
+	unwatch map[string]func()
 }
 
 // offerSession is the resource that one POST creates.
@@ -58,7 +61,7 @@ type offerSession struct {
 }
 
 func newOfferer() *offerer {
-	return &offerer{over: make(chan struct{})}
+	return &offerer{over: make(chan struct{}), unwatch: map[string]func(){}}
 }
 
 func newETag() string { return `"` + rand.Text() + `"` }
@@ -91,7 +94,29 @@ func (o *offerer) stop() {
 	o.once.Do(func() {
 		close(o.over)
 		o.forget()
+		o.stopWatches()
 	})
+}
+
+// endWithKey ends the client when the key is revoked that has signed its token.
+func (o *offerer) endWithKey(keys *projects.Registry, key string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	select {
+	case <-o.over:
+	default:
+		if o.unwatch[key] == nil {
+			o.unwatch[key] = keys.AfterRevocation(key, func() { o.end(room.Removed) })
+		}
+	}
+}
+
+func (o *offerer) stopWatches() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, stop := range o.unwatch {
+		stop()
+	}
 }
 
 // Client implements room.ClientSink.

@@ -18,6 +18,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/brand"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/wire/overview"
@@ -81,6 +82,8 @@ var described = []struct {
 	{"join_call", "POST", "/call/join", `{"invitation":"{invitation}"}`, 201},
 	{"join_call", "POST", "/call/join", `{}`, 400},
 	{"get_call_info", "POST", "/call/info", `{"invitation":"{invitation}"}`, 200},
+	{"get_call_logo", "GET", "/call/logo/a.png", "", 200},
+	{"get_call_logo", "GET", "/call/logo/b.png", "", 404},
 	{"update_meeting", "PATCH", "/room/r/meeting", `{"locked":true,"joinMutedAbove":5}`, 204},
 	{"join_call", "POST", "/call/join", `{"invitation":"{invitation}"}`, 423},
 	{"add_peer", "POST", "/room/r/peer", `{"type":"webrtc"}`, 423},
@@ -151,6 +154,8 @@ var described = []struct {
 	{"whep_update", "PATCH", "/whep/r/x/x", "", 401},
 	{"whep_end", "DELETE", "/whep/r/x/x", "", 401},
 	{"get_recordings", "GET", "/recording", "", 200},
+	{"get_stored_streams", "GET", "/stored-stream?search=one", "", 200},
+	{"get_stored_streams", "GET", "/stored-stream?limit=0", "", 400},
 	{"get_recording_content", "GET", "/recording/one/index.m3u8", "", 200},
 	{"get_recording_content", "GET", "/recording/one/other", "", 404},
 	{"get_recording_content", "GET", "/recording/one/..", "", 400},
@@ -185,6 +190,10 @@ var described = []struct {
 	{"retry_webhooks", "POST", "/webhooks/retry", `{"receiver":"https://backend.test/path"}`, 400},
 	{"retry_webhooks", "POST", "/webhooks/retry", `{"receiver":""}`, 400},
 	{"retry_webhooks", "POST", "/webhooks/retry", `{"receiver":1}`, 400},
+	{"give_up_webhooks", "POST", "/webhooks/give_up", `{"receiver":"https://backend.test","roomId":"r"}`, 200},
+	{"give_up_webhooks", "POST", "/webhooks/give_up", `{"receiver":"https://backend.test","roomId":""}`, 400},
+	{"give_up_webhooks", "POST", "/webhooks/give_up", `{"receiver":"https://backend.test","roomId":null}`, 400},
+	{"give_up_webhooks", "POST", "/webhooks/give_up", `{"roomId":"r"}`, 400},
 	{"get_log_level", "GET", "/log/level", "", 200},
 	{"set_log_level", "PUT", "/log/level", `{"level":"debug"}`, 204},
 	{"set_log_level", "PUT", "/log/level", `{"level":"loud"}`, 400},
@@ -203,6 +212,8 @@ var described = []struct {
 	{"get_call_report", "GET", "/room/r/report", "", 200},
 	{"get_call_reports", "GET", "/report?search=r", "", 200},
 	{"get_call_reports", "GET", "/report?limit=0", "", 400},
+	{"get_live_quality", "GET", "/report/live?roomIds=r,other", "", 200},
+	{"get_live_quality", "GET", "/report/live?roomIds=", "", 400},
 	{"forgetNode", "DELETE", "/cluster/nodes/lost@h", "", 204},
 	{"forgetNode", "DELETE", "/cluster/nodes/linked@h", "", 409},
 	{"forgetNode", "DELETE", "/cluster/nodes/unheard-of@h", "", 404},
@@ -243,6 +254,29 @@ var described = []struct {
 	{"join_call", "POST", "/call/join", `{"invitation":"{invitation}"}`, 410},
 	{"delete_room", "DELETE", "/room/r", "", 204},
 	{"delete_room", "DELETE", "/room/r", "", 404},
+	{"create_project", "POST", "/project", `{"name":"a","maxRooms":2,"webhookUrl":"http://127.0.0.1:1/x"}`, 201},
+	{"create_project", "POST", "/project", `{"name":" A"}`, 409},
+	{"create_project", "POST", "/project", `{"name":"a b"}`, 400},
+	{"create_project", "POST", "/project", `{"name":"b","maxRooms":0}`, 400},
+	{"list_projects", "GET", "/project", "", 200},
+	{"get_project", "GET", "/project/a", "", 200},
+	{"get_project", "GET", "/project/b", "", 404},
+	{"update_project", "PATCH", "/project/a", `{"maxRooms":null,"newWebhookSecret":true}`, 200},
+	{"update_project", "PATCH", "/project/a", `{"webhookUrl":"example.com/hook"}`, 400},
+	{"update_project", "PATCH", "/project/a", `{"livekitWebhookKey":"fjk_aaaaaaaaaaaa"}`, 400},
+	{"create_project_key", "POST", "/project/a/key", `{"readOnly":true,"label":"support"}`, 201},
+	{"revoke_project_key", "DELETE", "/project/a/key/fjk_aaaaaaaaaaaa", "", 404},
+	{"get_usage", "GET", "/usage?project=a&from=2027-01&to=2027-02-28", "", 200},
+	{"get_usage", "GET", "/usage?from=2027-02-30", "", 400},
+	{"get_usage", "GET", "/usage?from=2027-02&to=2027-01", "", 400},
+	{"get_usage", "GET", "/usage?project=", "", 404},
+	{"get_usage_csv", "GET", "/usage.csv", "", 200},
+	{"delete_project", "DELETE", "/project/a", "", 204},
+	{"delete_project", "DELETE", "/project/a", "", 404},
+	{"create_server_key", "POST", "/key", "", 201},
+	{"create_server_key", "POST", "/key", `{"readOnly":false}`, 400},
+	{"list_server_keys", "GET", "/key", "", 200},
+	{"revoke_server_key", "DELETE", "/key/x", "", 404},
 	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound","numbers":["1"],"username":"a","password":"b"}`, 201},
 	{"create_trunk", "POST", "/telephony/trunk", `{"direction":"inbound"}`, 400},
 	{"list_trunks", "GET", "/telephony/trunk", "", 200},
@@ -362,10 +396,12 @@ func TestOpenAPIDescribesTheServer(t *testing.T) {
 		o.Rooms, o.Tokens, o.Host, o.Resources = s.rooms, s.tokens, "test:1234", resources
 		o.Cluster, o.LogLevel, o.Ready = lonely{}, level{}, func() error { return errors.New("starting") }
 		o.Archive, o.Sockets = testArchive(t, resources), s.sockets
-		o.RetryWebhooks = pictured{}.retryWebhooks
+		o.RetryWebhooks, o.GiveUpWebhooks = pictured{}.retryWebhooks, pictured{}.giveUpWebhooks
 		o.ComponentsUsed, o.Nodes = []string{"file"}, nodes{s}
 		o.Overview, o.RoomPages, o.Measurements = pictured{}, pictured{}, pictured{}
 		o.CallReports, o.Events, o.Telephony = testCallReports(), testEvents(t), testTelephony(t)
+		o.Projects, o.Usage = testProjects(t), testUsage(t)
+		o.CallBrand = brand.Brand{Title: "A", Accent: "#00aa77", Logo: brand.Logo{Name: "a.png"}}
 	})
 	invitation := s.tokens.SignInvitation("r", time.Now().Add(time.Hour))
 	driven := map[string]bool{}
@@ -462,7 +498,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	count := 0
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
-		if page := strings.Split(path, "/")[1]; slices.Contains([]string{"", "docs", "dashboard", "openapi.json", "client.js"}, page) || method == http.MethodGet && page == "call" {
+		if page := strings.Split(path, "/")[1]; slices.Contains([]string{"", "docs", "dashboard", "openapi.json", "client.js"}, page) || isCallFile(route) {
 			continue
 		}
 		count++
@@ -479,4 +515,9 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	if described != count {
 		t.Errorf("%d operations described, %d served", described, count)
 	}
+}
+
+// isCallFile is true for the call page and its downloads, but not for its logo.
+func isCallFile(route string) bool {
+	return strings.HasPrefix(route, "GET /call") && !strings.HasPrefix(route, "GET /call/logo/")
 }

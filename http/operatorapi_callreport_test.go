@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // measuredConnection has every field, so that all are checked against the OpenAPI file.
@@ -42,6 +43,7 @@ func testCallReports() *callreport.Service {
 		},
 	})
 	s.Ended(measuredConnection())
+	s.Measured([]overview.Peer{{Room: "r", Peer: "q", Jitter: new(0.2)}}, time.Now())
 	return s
 }
 

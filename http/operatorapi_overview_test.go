@@ -27,12 +27,16 @@ func (pictured) Overview(context.Context) overview.View {
 		Node: overview.Node{Node: "a@h", Kind: "fjord", State: overview.NodeUp},
 		Sees: []overview.Sighting{{Node: "b@h", State: overview.LinkDown, Since: &since, Missing: true, Reason: "not_registered"}},
 
-		Backlogs: []overview.Backlog{{Receiver: "https://backend.test", Waiting: 1, LastError: "status 502", FailedAt: &since}},
+		Backlogs: []overview.Backlog{{Receiver: "https://backend.test", Waiting: 1, LastError: "status 502", FailedAt: &since, Rooms: []overview.BacklogRoom{{RoomID: "r", Waiting: 1}}}},
 	}})
 }
 
 func (pictured) retryWebhooks(context.Context, string) httpapi.WebhookRetry {
 	return httpapi.WebhookRetry{Waiting: 1, MissingNodes: silentNodes}
+}
+
+func (p pictured) giveUpWebhooks(ctx context.Context, origin string, _ room.ID) httpapi.WebhookRetry {
+	return p.retryWebhooks(ctx, origin)
 }
 
 func (pictured) RoomPage(_ context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom, []clusternodes.Missing) {

@@ -15,7 +15,7 @@ import (
 
 // RoomPager finds rooms on all nodes, a page at a time.
 type RoomPager interface {
-	// RoomPage gives limit rooms from offset on, by id, of those whose id or name contains search,
+	// RoomPage gives limit rooms from offset on, exact matches first and then by id, of those whose id or name contains search,
 	// how many there are in all, and the nodes whose rooms are not among them.
 	RoomPage(ctx context.Context, search string, offset, limit int) (total int, rooms []NodeRoom, missing []nodes.Missing)
 }
@@ -59,7 +59,7 @@ func (a *operatorAPI) showRoomPage(c *gin.Context) {
 	total, rooms, missing := a.RoomPages.RoomPage(c.Request.Context(), c.Query("search"), offset, limit)
 	page := roomPageJSON{Total: total, Rooms: make([]nodeRoomJSON, 0, len(rooms)), MissingNodes: missing}
 	for _, r := range rooms {
-		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room), roomattr.Name(string(r.Room.ID), r.Room.Attributes), entryOf(r.Room)})
+		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room, a.Webhooks).shownTo(c.Request), roomattr.Name(string(r.Room.ID), r.Room.Attributes), entryOf(r.Room)})
 	}
 	writeJSON(c.Writer, http.StatusOK, data{page})
 }

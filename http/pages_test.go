@@ -167,7 +167,7 @@ func TestFrontPage(t *testing.T) {
 			t.Errorf("%s: status %d", link[1], w.Code)
 		}
 	}
-	unknown := get("/nothing", browser)
+	unknown := get("/nothing", "application/json")
 	for _, accept := range []string{"", "*/*", "application/json", "application/json, text/html"} {
 		if w := get("/", accept); w.Code != http.StatusNotFound || w.Body.String() != unknown.Body.String() {
 			t.Errorf("Accept %q: %d %s", accept, w.Code, w.Body)
@@ -187,7 +187,7 @@ func TestOnlyTheCallPageCanBeFramed(t *testing.T) {
 	}
 }
 
-func TestDamagedLink(t *testing.T) {
+func TestUnknownPathsHaveANextStep(t *testing.T) {
 	api := newTestAPI(nil)
 	ask := func(method, path, accept string) *httptest.ResponseRecorder {
 		w, request := httptest.NewRecorder(), httptest.NewRequest(method, path, nil)
@@ -195,15 +195,19 @@ func TestDamagedLink(t *testing.T) {
 		api.ServeHTTP(w, request)
 		return w
 	}
-	unknown := ask(http.MethodGet, "/nothing", "text/html").Body.String()
+	unknown := ask(http.MethodGet, "/nothing", "application/json").Body.String()
 
-	for _, path := range []string{"/call%23SECRET", "/callSECRET", "/call/SECRET", "/call%2523SECRET/"} {
+	const damaged, missing = "link is damaged", "no page at this address"
+	for path, title := range map[string]string{
+		"/call%23SECRET": damaged, "/callSECRET": damaged, "/call/SECRET": damaged, "/call%2523SECRET/": damaged,
+		"/cal": missing, "/Call": missing, "/Call/SECRET": missing, "/dashboard/rooms": missing,
+	} {
 		page := ask(http.MethodGet, path, "text/html,*/*;q=0.8")
-		if text := page.Body.String(); page.Code != http.StatusNotFound || !strings.Contains(text, "link is damaged") || strings.Contains(text, "SECRET") {
+		if text := page.Body.String(); page.Code != http.StatusNotFound || !strings.Contains(text, title) || !strings.Contains(text, "ask your host") || strings.Contains(text, "SECRET") {
 			t.Errorf("%s: %d %s", path, page.Code, text)
 		}
 		for _, w := range []*httptest.ResponseRecorder{ask(http.MethodGet, path, "*/*"), ask(http.MethodPost, path, "text/html")} {
-			if w.Code != http.StatusNotFound || w.Body.String() != unknown {
+			if w.Code != http.StatusNotFound || strings.Replace(w.Body.String(), `,"code":"bad-request"`, "", 1) != unknown {
 				t.Errorf("%s, not from a browser: %d %s", path, w.Code, w.Body)
 			}
 		}

@@ -6,12 +6,54 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
+
+// cacheBuster is the parameter with which HTTP libraries avoid caches.
+const cacheBuster = "_"
+
+// ignoresQuerySafely reports whether a request reads one object or a status, so that no parameter can be a misspelled
+// restriction. One that names another room or item than the path has may be a mistake that returns the wrong one.
+func ignoresQuerySafely(c *gin.Context) bool {
+	if c.Request.Method != http.MethodGet || isList(c.FullPath()) {
+		return false
+	}
+
+	for name, values := range c.Request.URL.Query() {
+		for _, inPath := range c.Params {
+			contradicts := slices.ContainsFunc(values, func(v string) bool { return v != inPath.Value })
+			if contradicts && namesParameter(name, inPath.Key) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// namesParameter takes roomId, room and id for the parameter room_id of a path.
+func namesParameter(name, parameter string) bool {
+	stem := func(s string) string {
+		return strings.TrimSuffix(strings.ReplaceAll(strings.ToLower(s), "_", ""), "id")
+	}
+	return stem(name) == stem(parameter) || strings.EqualFold(name, "id")
+}
+
+// isList reports whether a GET returns several items, of which a misspelled filter was meant to select some.
+// A route that is not named here counts as a list.
+func isList(route string) bool {
+	switch route {
+	case "/health", "/validate", "/project/:project", "/log/level", "/drain", "/drain/end", "/cluster", "/cluster/ports", "/cluster/view", "/cluster/nodes/:node/cordon",
+		"/room/:room_id", "/room/:room_id/meeting", "/sip/:room_id/:component_id/call", "/telephony/call/:id", "/local-recording/:room_id/:part":
+		return false
+	}
+	return true
+}
 
 // queryFaults describes the parts of a query that a route would not read.
 func queryFaults(u *url.URL, known fields.Schema) []string {
@@ -21,7 +63,7 @@ func queryFaults(u *url.URL, known fields.Schema) []string {
 	}
 
 	query := formParams(values)
-	faults := known.Faults(query, "_format")
+	faults := known.Faults(query, "_format", cacheBuster)
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		_, repeated := query[name].([]any)
 		if repeated {
@@ -42,8 +84,11 @@ func roomFilter(c *gin.Context, name, alias string) (id string, ok bool) {
 		writeError(c.Writer, http.StatusBadRequest, "the room in the query is empty; leave '"+name+"' out for all rooms")
 	case slices.ContainsFunc(given, func(other string) bool { return other != id }):
 		writeError(c.Writer, http.StatusBadRequest, "the query names several rooms; send '"+name+"' once")
+	case id == "":
+		return "", true
 	default:
-		return string(room.Resolve(id)), true
+		owner, _ := project.OnlyIn(c.Request.Context())
+		return string(room.Resolve(owner.Room(id))), true
 	}
 	return "", false
 }

@@ -56,7 +56,15 @@ func (a *api) readFields(c *gin.Context) {
 	request.Convert(p.body)
 	request.Convert(p.query)
 
-	faults := slices.Concat(queryFaults(c.Request.URL, request.Known), a.bodyFaults(c, request.Known))
+	faults := queryFaults(c.Request.URL, request.Known)
+	if ignoresQuerySafely(c) {
+		for _, text := range faults {
+			a.errors.warn(c, text)
+		}
+		faults = nil
+	}
+
+	faults = append(faults, a.bodyFaults(c, request.Known)...)
 	if len(faults) == 0 {
 		return
 	}
@@ -118,7 +126,7 @@ func (a *api) bodyFaults(c *gin.Context, known fields.Schema) []string {
 	for _, text := range known.Faults(unread, "_format", "_method") {
 		a.errors.warn(c, text)
 	}
-	return append(known.Faults(checked, "_format", "_method"), shadowedOptions(checked, known)...)
+	return append(known.Faults(checked, "_format", "_method", cacheBuster), shadowedOptions(checked, known)...)
 }
 
 // shadowedOptions names the fields that may be beside or within 'options', and have a different value in each place.
@@ -174,20 +182,29 @@ func checkCallFields(c *gin.Context) error {
 	return unreadError(faults)
 }
 
-// isIgnored reports whether a body has content from which no fields are read. That includes JSON
-// sent as a form, which is curl's default.
-func isIgnored(kind bodyKind, body []byte) bool {
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte(byteOrderMark)))
-	switch string(body) {
-	case "", "null", "{}", "[]", `""`: // how libraries write that there are no fields
-		return false
+// isEmpty reports whether a body is one of the ways in which libraries and users write that there are no fields.
+// Its type does not matter: curl calls any body a form.
+func isEmpty(body []byte) bool {
+	switch body = trimBody(body); string(body) {
+	case "", "null", `""`:
+		return true
 	}
 
-	switch kind {
+	brackets := string([]byte{body[0], body[len(body)-1]})
+	return (brackets == "{}" || brackets == "[]") && len(bytes.TrimSpace(body[1:len(body)-1])) == 0
+}
+
+func trimBody(body []byte) []byte {
+	return bytes.TrimSpace(bytes.TrimPrefix(body, []byte(byteOrderMark)))
+}
+
+// isIgnored reports whether no fields are read from a body that is not empty. That includes JSON sent as a form.
+func isIgnored(kind bodyKind, body []byte) bool {
+	switch first := trimBody(body)[:1]; kind {
 	case jsonBody:
-		return body[0] != '{'
+		return first[0] != '{'
 	case formBody:
-		return bytes.ContainsAny(body[:1], `{["'`)
+		return bytes.ContainsAny(first, `{["'`)
 	}
 	return kind == otherBody
 }

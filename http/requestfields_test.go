@@ -77,6 +77,10 @@ func TestUnreadFieldsAreRefused(t *testing.T) {
 		{"POST /room/r/invitation", form, `viewer=true&viewer=false`, "Expected viewer to be true or false"},
 		{"POST /room/r/invitation?viewer=true&viewer=false", "", "", "several values of 'viewer'"},
 		{"GET /local-recording", jsonContent, `{"roomId":"mine"}`, "send limit, offset, room, roomId, search in the query"},
+		{"GET /room/r?roomId=other", "", "", "unknown field 'roomId'"},
+		{"GET /room/r/meeting?id=other", "", "", "unknown field 'id'"},
+		{"GET /room?t=1", "", "", "unknown field 't'"},
+		{"POST /room", form, `{ "maxPeers": 2 }`, "the body is ignored"},
 		{"DELETE /room/r?peer=p", "", "", "unknown field 'peer'"},
 	} {
 		w, warning := warned(api, c.request, c.contentType, c.body)
@@ -136,6 +140,32 @@ func TestHarmlessExtrasAreAccepted(t *testing.T) {
 		result, warning := l.send(method, path, json.RawMessage(c.body))
 		if !strings.HasPrefix(result, "20") || !strings.Contains(warning, c.warning) || c.warning == "" && warning != "" {
 			t.Errorf("%s %s: %s %q", c.request, c.body, result, warning)
+		}
+	}
+}
+
+func TestRequestsThatAskForNothingAreServed(t *testing.T) {
+	api := componentsAPI(t, &logtest.Book{})
+	const curl = "application/x-www-form-urlencoded"
+	for _, c := range []struct{ request, contentType, body, warning string }{
+		{"POST /room", curl, `{}`, ""},
+		{"POST /room", curl, "{ }\n", ""},
+		{"POST /room", curl, `[]`, ""},
+		{"POST /room", curl, `null`, ""},
+		{"POST /room", "multipart/form-data; boundary=x", `{}`, ""},
+		{"POST /room?_=1700000000", curl, "\r\n", ""},
+		{"POST /room/r/invitation", curl, `{}`, ""},
+		{"GET /room?_=1700000000", "", "", ""},
+		{"GET /health?_=1700000000", "", "", ""},
+		{"GET /health?t=1", "", "", "unknown field 't'"},
+		{"GET /health?100%", "", "", "a part of the query is ignored"},
+		{"GET /room/r?x=1", "", "", "unknown field 'x'"},
+		{"GET /room/r?roomId=r", "", "", "unknown field 'roomId'"},
+		{"GET /room/r/meeting?t=1", "", "", "unknown field 't'"},
+	} {
+		w, warning := warned(api, c.request, c.contentType, c.body)
+		if w.Code/100 != 2 || !strings.Contains(warning, c.warning) || (c.warning == "" && warning != "") {
+			t.Errorf("%s %q: %d %s %q", c.request, c.body, w.Code, w.Body, warning)
 		}
 	}
 }

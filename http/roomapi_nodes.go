@@ -67,7 +67,7 @@ func (a *roomAPI) listNodeRooms(c *gin.Context) {
 			a.Logger.Debug("rooms of a node are not shown", "node", n.Node, "error", n.Err)
 		}
 		for _, r := range n.Rooms {
-			j.Rooms = append(j.Rooms, toJSON(r))
+			j.Rooms = append(j.Rooms, toJSON(r, a.Webhooks).shownTo(c.Request))
 		}
 		list = append(list, j)
 	}

@@ -1,13 +1,16 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // createdJSON is the answer to POST /room. Both address keys are given so that
@@ -26,7 +29,10 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		writeError(c.Writer, http.StatusBadRequest, err.Error())
 		return
 	}
-	if refuseUnread(c) || refuseTooLarge(c, cfg.CheckLimits()) {
+	if caller, _ := callerOf(c.Request); cfg.RoomID != "" {
+		cfg.RoomID = room.ID(caller.Project.Room(string(cfg.RoomID)))
+	}
+	if refuseUnread(c) || refuseTooLarge(c, cfg.CheckLimits()) || a.refuseWebhook(c, cfg) {
 		return
 	}
 	created, err := a.Rooms.Create(c.Request.Context(), cfg)
@@ -38,11 +44,28 @@ func (a *roomAPI) createRoom(c *gin.Context) {
 		return
 	}
 	a.warnOfRegion(c, cfg.Region)
+	notesOf(c).room = string(created.Room.ID)
 	writeJSON(c.Writer, http.StatusCreated, data{createdJSON{
 		FishjamAddress:   created.Address,
 		JellyfishAddress: created.Address,
-		Room:             toJSON(created.Room).forClient(c.Request),
+		Room:             toJSON(created.Room, a.Webhooks).forClient(c.Request),
 	}})
+}
+
+// refuseWebhook tells a project at once of an address that no webhook would reach. The sender checks each connection.
+func (a *roomAPI) refuseWebhook(c *gin.Context, cfg room.Config) bool {
+	caller, _ := callerOf(c.Request)
+	owner := cmp.Or(caller.Project, project.Of(cfg.RoomID))
+	if owner == "" {
+		return false
+	}
+
+	to, err := url.Parse(cfg.Webhook())
+	isRefused := err == nil && owner.Addresses(a.WebhookAllow).RefusesLiteral(to.Hostname())
+	if isRefused {
+		writeError(c.Writer, http.StatusBadRequest, "webhookUrl: "+owner.AddressRefusal(to.Hostname(), "FJ_WEBHOOK_ALLOW"))
+	}
+	return isRefused
 }
 
 func (a *roomAPI) warnOfRegion(c *gin.Context, region string) {
@@ -66,6 +89,13 @@ func (a *roomAPI) createFailed(c *gin.Context, id room.ID, err error) {
 	if refuseNotStored(c, id, err) {
 		return
 	}
+	for cause, status := range map[error]int{room.ErrProjectLimit: http.StatusTooManyRequests, room.ErrNoProject: http.StatusBadRequest} {
+		if errors.Is(err, cause) {
+			writeError(c.Writer, status, "Cannot add the room, because "+err.Error())
+			return
+		}
+	}
+
 	status, ending := createErrors.find(err)
 	switch text := fmt.Sprintf("Cannot add room with id %q - %s", string(id), ending); {
 	case ending == "":
@@ -89,7 +119,7 @@ func (a *roomAPI) listRooms(c *gin.Context) {
 		a.errors.roomFailed(c, "", err)
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{roomList{rooms, c.Request}})
+	writeJSON(c.Writer, http.StatusOK, data{roomList{rooms, c.Request, a.Webhooks}})
 }
 
 // showRoom is GET /room/:room_id.
@@ -100,7 +130,7 @@ func (a *roomAPI) showRoom(c *gin.Context) {
 		a.errors.roomFailed(c, id, err)
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{toJSON(r).forClient(c.Request)})
+	writeJSON(c.Writer, http.StatusOK, data{toJSON(r, a.Webhooks).forClient(c.Request)})
 }
 
 // deleteRoom is DELETE /room/:room_id. It answers when the room has ended.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
@@ -36,7 +37,7 @@ func (a *roomAPI) dial(c *gin.Context) {
 			{room.ErrComponentType, fmt.Sprintf("Component %s is not a SIP component", component)},
 			{room.ErrPhoneNumber, "Invalid phone number: " + cmp.Or(inspect(number), "it is empty")},
 			{room.ErrInCall, fmt.Sprintf("Component %s is already in a call", component)},
-			{room.ErrCallLimit, "Reached the limit of phone calls on this node" + reasonIn(err, room.ErrCallLimit)},
+			{room.ErrCallLimit, reason.After("Reached the limit of phone calls on this node", err, room.ErrCallLimit)},
 		}
 		if !texts.refuse(c.Writer, err) {
 			a.noComponent(c, http.StatusBadRequest, id, component, err)

@@ -66,6 +66,7 @@ func (a *roomAPI) telephonyRoutes(auth gin.IRoutes) {
 	route("GET", "rule", http.StatusOK, func(ctx context.Context, _ *gin.Context) (any, error) { return showAll(s.Rules(ctx), showRule), nil })
 	route("DELETE", "rule/:id", http.StatusNoContent, func(ctx context.Context, c *gin.Context) (any, error) { return s.DeleteRule(ctx, c.Param("id")) })
 	route("POST", "call", http.StatusCreated, withBody(func(ctx context.Context, _ *gin.Context, d telephony.Dialing) (any, error) {
+		d.SeesProjects = true
 		dialed, err := s.Dial(ctx, d)
 		return dialed.Call, err
 	}))
@@ -162,8 +163,8 @@ func (a *roomAPI) servePhones(c *gin.Context, status int, handle phoneHandler) {
 	}
 }
 
-func showAll[R any](records []R, show func(R) R) []R {
-	shown := make([]R, len(records))
+func showAll[R, J any](records []R, show func(R) J) []J {
+	shown := make([]J, len(records))
 	for i, r := range records {
 		shown[i] = show(r)
 	}

@@ -13,6 +13,7 @@ import (
 type noOtherNodes struct{ cluster.Cluster }
 
 func (noOtherNodes) Silent() []string                                       { return nil }
+func (noOtherNodes) Others() []cluster.Run                                  { return nil }
 func (noOtherNodes) AskAll(context.Context, string, []byte) []cluster.Reply { return nil }
 
 // testTelephony has records, and makes no calls.

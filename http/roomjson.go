@@ -65,8 +65,9 @@ type (
 // roomList encodes one room at a time, and moves none of them. Garbage collection and sorting would otherwise
 // take a third of a long list's time.
 type roomList struct {
-	rooms  []room.Room
-	client *http.Request
+	rooms    []room.Room
+	client   *http.Request
+	webhooks room.WebhookDefaults
 }
 
 // MarshalJSONTo orders the rooms by id, so that the list is the same at every node.
@@ -80,14 +81,14 @@ func (l roomList) MarshalJSONTo(e *jsontext.Encoder) error {
 	var j roomJSON
 	err := e.WriteToken(jsontext.BeginArray)
 	for i := 0; i < len(sorted) && err == nil; i++ {
-		j = toJSON(*sorted[i]).forClient(l.client)
+		j = toJSON(*sorted[i], l.webhooks).forClient(l.client)
 		err = jsonv2.MarshalEncode(e, &j) // with the encoder's options
 	}
 	return cmp.Or(err, e.WriteToken(jsontext.EndArray))
 }
 
 // toJSON renders a snapshot; empty lists are [] and never null.
-func toJSON(r room.Room) roomJSON {
+func toJSON(r room.Room, webhooks room.WebhookDefaults) roomJSON {
 	j := roomJSON{
 		Components: make([]componentJSON, 0, len(r.Components)),
 		Config: configJSON{
@@ -97,7 +98,7 @@ func toJSON(r room.Room) roomJSON {
 			Persistent:              r.Config.Persistent,
 			RoomID:                  r.ID,
 			VideoCodec:              r.Config.VideoCodec,
-			WebhookURL:              r.Config.WebhookURL,
+			WebhookURL:              webhooks.InUse(r),
 		},
 		ID:    r.ID,
 		Peers: make([]peerJSON, 0, len(r.Peers)),
@@ -107,6 +108,23 @@ func toJSON(r room.Room) roomJSON {
 	}
 	for _, p := range r.Peers {
 		j.Peers = append(j.Peers, peerToJSON(p))
+	}
+	return j
+}
+
+// shownTo leaves out the URLs and credentials that a read-only key may not have.
+func (j roomJSON) shownTo(r *http.Request) roomJSON {
+	if caller, _ := callerOf(r); !caller.ReadOnly {
+		return j
+	}
+
+	j.Config.WebhookURL = nil
+	for _, c := range j.Components {
+		for _, name := range []string{"sourceUri", "registrarCredentials", "s3", "credentials"} {
+			if _, has := c.Properties[name]; has {
+				c.Properties[name] = nil
+			}
+		}
 	}
 	return j
 }

@@ -31,7 +31,6 @@ const indexPlaylist = "index.m3u8"
 type urlSigner struct {
 	Tokens            *token.Signer
 	RequireSignedURLs bool
-	token             apiToken
 }
 
 // resource is what one signature opens.
@@ -125,8 +124,12 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	} else if s.isPublic(r) {
 		return viewer{}, true
 	}
-	switch fault := s.token.tokenFault(c.Request); {
-	case fault == "":
+
+	caller, fault := callerOf(c.Request)
+	switch isOwn := fault == "" && caller.Reaches(pathRoom(c)); {
+	case isOwn && routeRefusal(c) != "":
+		writeError(c.Writer, http.StatusForbidden, routeRefusal(c))
+	case isOwn:
 		return viewer{byToken: true}, true
 	case errors.Is(err, token.ErrExpired):
 		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.Until.Format(time.RFC3339))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -38,21 +37,29 @@ func roomConfig(p params, serverID bool) (room.Config, error) {
 			continue
 		}
 		if err := f.parse(&cfg, v); err != nil {
-			return room.Config{}, err
+			return room.Config{}, roomFieldError{err, f.name}
 		}
 	}
 	return cfg, nil
 }
 
+// roomFieldError is an error of roomConfig.
+type roomFieldError struct {
+	error
+	field string
+}
+
+func (e roomFieldError) Unwrap() error { return e.error }
+
 // roomFieldAdvice is for those of Fishjam's texts that can show a value of the kind that they ask for.
 func roomFieldAdvice(p params, err error) string {
-	id, _ := p.get("roomId")
-	_, isString := id.(string)
-	if !isString && strings.HasPrefix(err.Error(), "Cannot add room with id") {
-		return "'roomId' must be a string; put a number in quotes"
-	}
-
-	switch field, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "Expected "), " "); field {
+	wrong, _ := errors.AsType[roomFieldError](err)
+	value, _ := p.get(wrong.field)
+	switch field := wrong.field; field {
+	case "roomId":
+		if _, isString := value.(string); !isString {
+			return "'roomId' must be a string; put a number in quotes"
+		}
 	case "maxPeers":
 		return "'maxPeers' must be an integer without quotes, 0 or more; leave it out for no limit"
 	case "peerlessPurgeTimeout", "peerDisconnectedTimeout":

@@ -59,6 +59,7 @@ func TestJSONWebhooks(t *testing.T) {
 		{room.HLSUploaded{ID: "r"}, `"type":"hls_uploaded"`},
 		{room.HLSUploadCrashed{ID: "r"}, `"type":"hls_upload_crashed"`},
 		{room.RecordingFinished{Recording: recording}, `"location":"s3://b/p"`},
+		{room.RecordingFinished{Recording: recording, Duration: time.Minute, Size: 5 << 30}, `"durationMs":60000,"location":"s3://b/p","nodeAddress":"n:1","roomId":"r","size":5368709120`},
 		{room.RecordingFailed{Recording: recording, Reason: "full"}, `"retrying":false`},
 		{room.CallStateChanged{ID: "r", Component: "c", State: "ended", SIPStatus: 486}, `"sipStatus":486`},
 		{measuredConnection(), `"audio":{"playedMs":9000,"concealedMs":30}`},

@@ -23,7 +23,7 @@ const liveKitWHIP = "v1"
 
 // isForLiveKit chooses by the token, because the path is also that of a room with the id v1.
 func (a *whipAPI) isForLiveKit(r *http.Request, watch bool, path []string) bool {
-	return a.liveKitClients != nil && !watch && path[0] == liveKitWHIP && !namesSession(path) && auth.HasVideoGrant(r)
+	return a.liveKitClients != nil && !watch && path[0] == liveKitWHIP && !namesSession(path) && auth.HasVideoGrant(r) && a.liveKitClients.Keys.Serve(r)
 }
 
 func (a *whipAPI) serveLiveKit(ctx context.Context, w http.ResponseWriter, r *http.Request, path []string) {
@@ -44,7 +44,7 @@ func (a *whipAPI) serveLiveKit(ctx context.Context, w http.ResponseWriter, r *ht
 		return
 	}
 
-	status, text := e.Refusal(err)
+	status, text := e.Refusal(r, err)
 	a.warnings.Log(slog.LevelWarn, fmt.Sprintf("livekit %.200s %s", text, e.RoomID()), "refused a WHIP or WHEP request",
 		"reason", err, "room_id", e.RoomID(), "identity", fmt.Sprintf("%.100s", e.Identity()), "remote", r.RemoteAddr, "request_id", w.Header().Get("X-Request-Id"))
 	if status == http.StatusUnauthorized {
@@ -91,6 +91,7 @@ func (a *whipAPI) takeLiveKitOffer(ctx context.Context, w http.ResponseWriter, r
 		return err
 	}
 	a.Offers.add(request.claims, o)
+	o.endWithKey(a.LiveKit.Keys.Projects, e.Key())
 
 	offer.session, offer.trackMetadata = join.Profile.SID, map[string]json.RawMessage{}
 	for mid, info := range tracks {

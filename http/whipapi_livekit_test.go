@@ -14,7 +14,7 @@ import (
 func TestLiveKitsWHIPRefusesMethodsThatDoNotFitThePath(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, func(o *httpapi.Options) {
-		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
+		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: httpapi.LiveKitKeys{Configured: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}}
 		o.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	})
 	jwt := testkit.SignJWT("secret", `{"alg":"HS256"}`, `{"iss":"key","sub":"ana","exp":4e9,"video":{"roomJoin":true,"room":"r"}}`)
@@ -37,7 +37,7 @@ func TestLiveKitsWHIPRefusesMethodsThatDoNotFitThePath(t *testing.T) {
 func TestStreamKeyOfARoomNamedV1IsNotForLiveKit(t *testing.T) {
 	s := startSurface(t, nil)
 	api := surfaceAPI(s, func(o *httpapi.Options) {
-		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}
+		o.Sockets, o.LiveKit = s.sockets, &httpapi.LiveKit{Keys: httpapi.LiveKitKeys{Configured: []httpapi.LiveKitKey{{Name: "key", Secret: "secret"}}}}
 		o.Admission = &httpapi.Admission{Rooms: func() room.Service { return s.rooms }}
 	})
 	key := s.tokens.StreamKey(token.Claims{Room: "v1", Peer: "p"}, true)

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/token"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // errResponded says that a WHIP or WHEP request has got a redirect or an error already.
@@ -31,10 +33,11 @@ func bearerToken(r *http.Request) string {
 
 // readOfferToken verifies the join token of a WHIP or WHEP request.
 func (a *whipAPI) readOfferToken(r *http.Request, path []string) (joinRequest, error) {
-	request, err := a.Admission.read(bearerToken(r))
+	request, err := a.Admission.read(r.Context(), bearerToken(r))
 	if request.expired && namesSession(path) {
 		err = nil
 	}
+	path[0] = project.Of(request.room).Room(path[0])
 	if err == nil && request.room != room.ID(path[0]) {
 		err = token.ClaimError("it is for another room")
 	}
@@ -93,6 +96,7 @@ func (a *whipAPI) takeSignedOffer(ctx context.Context, w http.ResponseWriter, r 
 	})
 	switch {
 	case err == nil:
+		o.endWithKey(a.Admission.Projects, project.KeyOfToken(bearerToken(r)))
 		a.answerOffer(ctx, w, r, request, o, offer)
 	case !errors.Is(err, errResponded):
 		if o != nil {
@@ -136,11 +140,14 @@ func (a *whipAPI) refuseJoinToken(w http.ResponseWriter, r *http.Request, id roo
 }
 
 func joinRefusal(id room.ID, err error) (status int, text string) {
+	claim, isOfClaim := errors.AsType[token.ClaimError](err)
 	switch {
 	case errors.Is(err, token.ErrExpired):
 		return http.StatusUnauthorized, "Expired token"
+	case isOfClaim:
+		return http.StatusUnauthorized, "Invalid token: " + string(claim)
 	case errors.Is(err, token.ErrInvalid):
-		return http.StatusUnauthorized, "Invalid token" + strings.TrimPrefix(err.Error(), token.ErrInvalid.Error())
+		return http.StatusUnauthorized, reason.After("Invalid token", err, token.ErrInvalid)
 	case errors.Is(err, room.ErrTokenRevoked):
 		return http.StatusUnauthorized, "Invalid token: " + room.ErrTokenRevoked.Error()
 	case errors.Is(err, errRoomDeleted):

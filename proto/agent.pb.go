@@ -199,6 +199,7 @@ type AgentRequest struct {
 	//	*AgentRequest_RemoveTrack_
 	//	*AgentRequest_TrackData_
 	//	*AgentRequest_InterruptTrack_
+	//	*AgentRequest_Caption_
 	Content       isAgentRequest_Content `protobuf_oneof:"content"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -286,6 +287,15 @@ func (x *AgentRequest) GetInterruptTrack() *AgentRequest_InterruptTrack {
 	return nil
 }
 
+func (x *AgentRequest) GetCaption() *AgentRequest_Caption {
+	if x != nil {
+		if x, ok := x.Content.(*AgentRequest_Caption_); ok {
+			return x.Caption
+		}
+	}
+	return nil
+}
+
 type isAgentRequest_Content interface {
 	isAgentRequest_Content()
 }
@@ -310,6 +320,10 @@ type AgentRequest_InterruptTrack_ struct {
 	InterruptTrack *AgentRequest_InterruptTrack `protobuf:"bytes,5,opt,name=interrupt_track,json=interruptTrack,proto3,oneof"`
 }
 
+type AgentRequest_Caption_ struct {
+	Caption *AgentRequest_Caption `protobuf:"bytes,101,opt,name=caption,proto3,oneof"`
+}
+
 func (*AgentRequest_AuthRequest_) isAgentRequest_Content() {}
 
 func (*AgentRequest_AddTrack_) isAgentRequest_Content() {}
@@ -319,6 +333,8 @@ func (*AgentRequest_RemoveTrack_) isAgentRequest_Content() {}
 func (*AgentRequest_TrackData_) isAgentRequest_Content() {}
 
 func (*AgentRequest_InterruptTrack_) isAgentRequest_Content() {}
+
+func (*AgentRequest_Caption_) isAgentRequest_Content() {}
 
 // From the server to the agent.
 type AgentResponse struct {
@@ -779,6 +795,88 @@ func (x *AgentRequest_InterruptTrack) GetTrackId() string {
 	return ""
 }
 
+// Transcribed speech, for the clients that may hear the speaker.
+type AgentRequest_Caption struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Names a segment of speech, in 1 to 255 bytes. A later caption with the same id and speaker replaces the text.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The speaker, as in AgentResponse.TrackData. Empty for the agent itself.
+	PeerId string `protobuf:"bytes,2,opt,name=peer_id,json=peerId,proto3" json:"peer_id,omitempty"`
+	// The transcribed track. Without it, a receiver must be allowed to hear all of the speaker's tracks.
+	TrackId string `protobuf:"bytes,3,opt,name=track_id,json=trackId,proto3" json:"track_id,omitempty"`
+	// The segment's whole text so far, up to 4096 bytes.
+	Text string `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	// The text will not change.
+	Final         bool `protobuf:"varint,5,opt,name=final,proto3" json:"final,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgentRequest_Caption) Reset() {
+	*x = AgentRequest_Caption{}
+	mi := &file_agent_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgentRequest_Caption) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgentRequest_Caption) ProtoMessage() {}
+
+func (x *AgentRequest_Caption) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgentRequest_Caption.ProtoReflect.Descriptor instead.
+func (*AgentRequest_Caption) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{0, 6}
+}
+
+func (x *AgentRequest_Caption) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AgentRequest_Caption) GetPeerId() string {
+	if x != nil {
+		return x.PeerId
+	}
+	return ""
+}
+
+func (x *AgentRequest_Caption) GetTrackId() string {
+	if x != nil {
+		return x.TrackId
+	}
+	return ""
+}
+
+func (x *AgentRequest_Caption) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *AgentRequest_Caption) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 type AgentResponse_Authenticated struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -787,7 +885,7 @@ type AgentResponse_Authenticated struct {
 
 func (x *AgentResponse_Authenticated) Reset() {
 	*x = AgentResponse_Authenticated{}
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +897,7 @@ func (x *AgentResponse_Authenticated) String() string {
 func (*AgentResponse_Authenticated) ProtoMessage() {}
 
 func (x *AgentResponse_Authenticated) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +926,7 @@ type AgentResponse_TrackData struct {
 
 func (x *AgentResponse_TrackData) Reset() {
 	*x = AgentResponse_TrackData{}
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +938,7 @@ func (x *AgentResponse_TrackData) String() string {
 func (*AgentResponse_TrackData) ProtoMessage() {}
 
 func (x *AgentResponse_TrackData) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -889,7 +987,7 @@ type AgentResponse_MoveWarning struct {
 
 func (x *AgentResponse_MoveWarning) Reset() {
 	*x = AgentResponse_MoveWarning{}
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +999,7 @@ func (x *AgentResponse_MoveWarning) String() string {
 func (*AgentResponse_MoveWarning) ProtoMessage() {}
 
 func (x *AgentResponse_MoveWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1039,7 @@ type AgentResponse_Playback struct {
 
 func (x *AgentResponse_Playback) Reset() {
 	*x = AgentResponse_Playback{}
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -953,7 +1051,7 @@ func (x *AgentResponse_Playback) String() string {
 func (*AgentResponse_Playback) ProtoMessage() {}
 
 func (x *AgentResponse_Playback) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1120,7 @@ type AgentResponse_Participant struct {
 
 func (x *AgentResponse_Participant) Reset() {
 	*x = AgentResponse_Participant{}
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1034,7 +1132,7 @@ func (x *AgentResponse_Participant) String() string {
 func (*AgentResponse_Participant) ProtoMessage() {}
 
 func (x *AgentResponse_Participant) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,14 +1194,15 @@ var File_agent_proto protoreflect.FileDescriptor
 
 const file_agent_proto_rawDesc = "" +
 	"\n" +
-	"\vagent.proto\x12\afishjam\x1a\fserver.proto\"\xf4\a\n" +
+	"\vagent.proto\x12\afishjam\x1a\fserver.proto\"\xa8\t\n" +
 	"\fAgentRequest\x12F\n" +
 	"\fauth_request\x18\x01 \x01(\v2!.fishjam.AgentRequest.AuthRequestH\x00R\vauthRequest\x12=\n" +
 	"\tadd_track\x18\x02 \x01(\v2\x1e.fishjam.AgentRequest.AddTrackH\x00R\baddTrack\x12F\n" +
 	"\fremove_track\x18\x03 \x01(\v2!.fishjam.AgentRequest.RemoveTrackH\x00R\vremoveTrack\x12@\n" +
 	"\n" +
 	"track_data\x18\x04 \x01(\v2\x1f.fishjam.AgentRequest.TrackDataH\x00R\ttrackData\x12O\n" +
-	"\x0finterrupt_track\x18\x05 \x01(\v2$.fishjam.AgentRequest.InterruptTrackH\x00R\x0einterruptTrack\x1ay\n" +
+	"\x0finterrupt_track\x18\x05 \x01(\v2$.fishjam.AgentRequest.InterruptTrackH\x00R\x0einterruptTrack\x129\n" +
+	"\acaption\x18e \x01(\v2\x1d.fishjam.AgentRequest.CaptionH\x00R\acaption\x1ay\n" +
 	"\vAuthRequest\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x14\n" +
 	"\x05moves\x18e \x01(\bR\x05moves\x12\x1a\n" +
@@ -1123,7 +1222,13 @@ const file_agent_proto_rawDesc = "" +
 	"\btrack_id\x18\x01 \x01(\tR\atrackId\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x1a+\n" +
 	"\x0eInterruptTrack\x12\x19\n" +
-	"\btrack_id\x18\x01 \x01(\tR\atrackId\"K\n" +
+	"\btrack_id\x18\x01 \x01(\tR\atrackId\x1aw\n" +
+	"\aCaption\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x17\n" +
+	"\apeer_id\x18\x02 \x01(\tR\x06peerId\x12\x19\n" +
+	"\btrack_id\x18\x03 \x01(\tR\atrackId\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x14\n" +
+	"\x05final\x18\x05 \x01(\bR\x05final\"K\n" +
 	"\bEncoding\x12\x18\n" +
 	"\x14ENCODING_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eENCODING_PCM16\x10\x01\x12\x11\n" +
@@ -1187,7 +1292,7 @@ func file_agent_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_agent_proto_goTypes = []any{
 	(AgentRequest_Encoding)(0),           // 0: fishjam.AgentRequest.Encoding
 	(AgentResponse_Playback_State)(0),    // 1: fishjam.AgentResponse.Playback.State
@@ -1200,12 +1305,13 @@ var file_agent_proto_goTypes = []any{
 	(*AgentRequest_RemoveTrack)(nil),     // 8: fishjam.AgentRequest.RemoveTrack
 	(*AgentRequest_TrackData)(nil),       // 9: fishjam.AgentRequest.TrackData
 	(*AgentRequest_InterruptTrack)(nil),  // 10: fishjam.AgentRequest.InterruptTrack
-	(*AgentResponse_Authenticated)(nil),  // 11: fishjam.AgentResponse.Authenticated
-	(*AgentResponse_TrackData)(nil),      // 12: fishjam.AgentResponse.TrackData
-	(*AgentResponse_MoveWarning)(nil),    // 13: fishjam.AgentResponse.MoveWarning
-	(*AgentResponse_Playback)(nil),       // 14: fishjam.AgentResponse.Playback
-	(*AgentResponse_Participant)(nil),    // 15: fishjam.AgentResponse.Participant
-	(*ServerMessage_Track)(nil),          // 16: fishjam.ServerMessage.Track
+	(*AgentRequest_Caption)(nil),         // 11: fishjam.AgentRequest.Caption
+	(*AgentResponse_Authenticated)(nil),  // 12: fishjam.AgentResponse.Authenticated
+	(*AgentResponse_TrackData)(nil),      // 13: fishjam.AgentResponse.TrackData
+	(*AgentResponse_MoveWarning)(nil),    // 14: fishjam.AgentResponse.MoveWarning
+	(*AgentResponse_Playback)(nil),       // 15: fishjam.AgentResponse.Playback
+	(*AgentResponse_Participant)(nil),    // 16: fishjam.AgentResponse.Participant
+	(*ServerMessage_Track)(nil),          // 17: fishjam.ServerMessage.Track
 }
 var file_agent_proto_depIdxs = []int32{
 	5,  // 0: fishjam.AgentRequest.auth_request:type_name -> fishjam.AgentRequest.AuthRequest
@@ -1213,22 +1319,23 @@ var file_agent_proto_depIdxs = []int32{
 	8,  // 2: fishjam.AgentRequest.remove_track:type_name -> fishjam.AgentRequest.RemoveTrack
 	9,  // 3: fishjam.AgentRequest.track_data:type_name -> fishjam.AgentRequest.TrackData
 	10, // 4: fishjam.AgentRequest.interrupt_track:type_name -> fishjam.AgentRequest.InterruptTrack
-	11, // 5: fishjam.AgentResponse.authenticated:type_name -> fishjam.AgentResponse.Authenticated
-	12, // 6: fishjam.AgentResponse.track_data:type_name -> fishjam.AgentResponse.TrackData
-	13, // 7: fishjam.AgentResponse.move_warning:type_name -> fishjam.AgentResponse.MoveWarning
-	14, // 8: fishjam.AgentResponse.playback:type_name -> fishjam.AgentResponse.Playback
-	15, // 9: fishjam.AgentResponse.participant:type_name -> fishjam.AgentResponse.Participant
-	0,  // 10: fishjam.AgentRequest.CodecParameters.encoding:type_name -> fishjam.AgentRequest.Encoding
-	16, // 11: fishjam.AgentRequest.AddTrack.track:type_name -> fishjam.ServerMessage.Track
-	6,  // 12: fishjam.AgentRequest.AddTrack.codec_params:type_name -> fishjam.AgentRequest.CodecParameters
-	16, // 13: fishjam.AgentResponse.TrackData.track:type_name -> fishjam.ServerMessage.Track
-	1,  // 14: fishjam.AgentResponse.Playback.state:type_name -> fishjam.AgentResponse.Playback.State
-	2,  // 15: fishjam.AgentResponse.Participant.state:type_name -> fishjam.AgentResponse.Participant.State
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	11, // 5: fishjam.AgentRequest.caption:type_name -> fishjam.AgentRequest.Caption
+	12, // 6: fishjam.AgentResponse.authenticated:type_name -> fishjam.AgentResponse.Authenticated
+	13, // 7: fishjam.AgentResponse.track_data:type_name -> fishjam.AgentResponse.TrackData
+	14, // 8: fishjam.AgentResponse.move_warning:type_name -> fishjam.AgentResponse.MoveWarning
+	15, // 9: fishjam.AgentResponse.playback:type_name -> fishjam.AgentResponse.Playback
+	16, // 10: fishjam.AgentResponse.participant:type_name -> fishjam.AgentResponse.Participant
+	0,  // 11: fishjam.AgentRequest.CodecParameters.encoding:type_name -> fishjam.AgentRequest.Encoding
+	17, // 12: fishjam.AgentRequest.AddTrack.track:type_name -> fishjam.ServerMessage.Track
+	6,  // 13: fishjam.AgentRequest.AddTrack.codec_params:type_name -> fishjam.AgentRequest.CodecParameters
+	17, // 14: fishjam.AgentResponse.TrackData.track:type_name -> fishjam.ServerMessage.Track
+	1,  // 15: fishjam.AgentResponse.Playback.state:type_name -> fishjam.AgentResponse.Playback.State
+	2,  // 16: fishjam.AgentResponse.Participant.state:type_name -> fishjam.AgentResponse.Participant.State
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_agent_proto_init() }
@@ -1243,6 +1350,7 @@ func file_agent_proto_init() {
 		(*AgentRequest_RemoveTrack_)(nil),
 		(*AgentRequest_TrackData_)(nil),
 		(*AgentRequest_InterruptTrack_)(nil),
+		(*AgentRequest_Caption_)(nil),
 	}
 	file_agent_proto_msgTypes[1].OneofWrappers = []any{
 		(*AgentResponse_Authenticated_)(nil),
@@ -1257,7 +1365,7 @@ func file_agent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_proto_rawDesc), len(file_agent_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2013,7 +2013,10 @@ type ServerMessage_RecordingFinished struct {
 	// and GET /local-recording/{room_id}/{component_id} lists all.
 	PartCount *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
 	// Set if the files play, but lack something, such as a video that could not be decoded.
-	Problem       *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
+	Problem *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
+	// The length and the bytes of what is at location, with all its parts. Either is unset if it is unknown.
+	DurationMs    *uint64 `protobuf:"varint,10,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
+	Size          *uint64 `protobuf:"varint,11,opt,name=size,proto3,oneof" json:"size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2095,6 +2098,20 @@ func (x *ServerMessage_RecordingFinished) GetProblem() string {
 		return *x.Problem
 	}
 	return ""
+}
+
+func (x *ServerMessage_RecordingFinished) GetDurationMs() uint64 {
+	if x != nil && x.DurationMs != nil {
+		return *x.DurationMs
+	}
+	return 0
+}
+
+func (x *ServerMessage_RecordingFinished) GetSize() uint64 {
+	if x != nil && x.Size != nil {
+		return *x.Size
+	}
+	return 0
 }
 
 // Writing or uploading failed. Fields 1 to 5, 8 and 9 are those of RecordingFinished.
@@ -2403,7 +2420,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xfe/\n" +
+	"\fserver.proto\x12\afishjam\"\xd60\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2548,7 +2565,7 @@ const file_server_proto_rawDesc = "" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
 	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
-	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\x80\x02\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xd8\x02\n" +
 	"\x11RecordingFinished\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2557,10 +2574,16 @@ const file_server_proto_rawDesc = "" +
 	"\fnode_address\x18\x05 \x01(\tR\vnodeAddress\x12\"\n" +
 	"\n" +
 	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01\x12\x1d\n" +
-	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01B\r\n" +
+	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01\x12$\n" +
+	"\vduration_ms\x18\n" +
+	" \x01(\x04H\x02R\n" +
+	"durationMs\x88\x01\x01\x12\x17\n" +
+	"\x04size\x18\v \x01(\x04H\x03R\x04size\x88\x01\x01B\r\n" +
 	"\v_part_countB\n" +
 	"\n" +
-	"\b_problem\x1a\xb2\x02\n" +
+	"\b_problemB\x0e\n" +
+	"\f_duration_msB\a\n" +
+	"\x05_size\x1a\xb2\x02\n" +
 	"\x0fRecordingFailed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +

@@ -45,9 +45,8 @@ func writeDebian(s source, b binary, texts map[string][]byte, out string) error 
 			"Serves group calls, on one node or on a cluster that needs no database.\nTakes the place of Fishjam Media Server 0.6.",
 		DisableGlobbing: true,
 		Overridables: nfpm.Overridables{
-			Depends:    []string{"passwd"}, // useradd
-			Recommends: []string{"ca-certificates"},
-			Suggests:   []string{"ffmpeg"},
+			Depends:    []string{"passwd"}, // useradd and groupadd
+			Recommends: []string{"ca-certificates", "ffmpeg"},
 			Scripts: nfpm.Scripts{
 				PostInstall: filepath.Join(s.root, "release/debian/postinst"),
 				PreRemove:   filepath.Join(s.root, "release/debian/prerm"),

@@ -14,6 +14,7 @@ needs=(
   "test|machines of their own, in network namespaces|iproute2 nftables dnsmasq-base netcat-openbsd|ip nft dnsmasq nc"
   "test|the client SDKs and our pages in Chromium|chromium|chromium"
   "test|speech|espeak-ng|espeak-ng"
+  "|the example that captions a call|pocketsphinx pocketsphinx-en-us|pocketsphinx_continuous"
   "test|cameras and players|ffmpeg|ffmpeg ffprobe"
   "test|the manual's commands|ca-certificates curl jq procps openssl|curl jq ps openssl"
   "|the client SDKs and our pages in Firefox|firefox-esr|firefox-esr"

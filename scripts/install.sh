@@ -55,6 +55,9 @@ if ! getent passwd fjord >/dev/null; then
     echo "install: the service needs a system user and group fjord; create them yourself" >&2
   fi
 fi
+if ! getent group fjord-media >/dev/null && ! groupadd --system fjord-media; then
+  echo "install: other users can read recordings through the system group fjord-media; create it yourself" >&2
+fi
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
   loaded=$(systemctl show --value --property=FragmentPath fjord || true)

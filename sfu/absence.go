@@ -161,9 +161,14 @@ func (r *Room) endAbsence(id string) {
 	a.taps.Continue(nil, 0)
 	delete(r.absent, id)
 	r.noteInDirectory(absenceEnded{ID: id})
+	hasDeparted := !a.returned && isDeliberate(a.reason)
 	for m := range r.everyone() {
-		if m.keepsAbsent() {
+		_, isSession := m.endpoint.(*session)
+		switch {
+		case m.keepsAbsent():
 			m.endpoint.Notify(absenceEnded{ID: id, reason: a.reason})
+		case hasDeparted && !isSession:
+			m.endpoint.Notify(EndpointDeparted{ID: id})
 		}
 	}
 	for _, t := range a.reported {

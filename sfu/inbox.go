@@ -70,7 +70,10 @@ func (r *Room) noteAbsence(s *session) (gap bool) {
 		return false
 	case has.AwayMs != nil:
 		s.inbox.heard = time.Now().Add(-time.Duration(*has.AwayMs) * time.Millisecond)
-		return s.inbox.heard.Before(p.entered) || !store.Covers(s.inbox.heard)
+		isLacking := func(e messagelog.Entry) bool {
+			return messageOf(e).isFor(p.id) && !e.At.Before(s.inbox.since) && s.inbox.cursor.Lacks(e.Position)
+		}
+		return s.inbox.heard.Before(p.entered) || !store.Covers(s.inbox.heard) || store.Lost(r.id, isLacking)
 	case !p.returns:
 		return false
 	}
@@ -81,7 +84,10 @@ func (r *Room) noteAbsence(s *session) (gap bool) {
 		return e.From == p.id || (messageOf(e).isFor(p.id) && e.At.Before(s.inbox.since))
 	}
 	store.Read(func(l *messagelog.Log) { gap = slices.ContainsFunc(l.Since(r.id, p.entered), isWithheld) })
-	return gap || !store.Covers(p.entered)
+	wasItsToSee := func(e messagelog.Entry) bool {
+		return !e.At.Before(p.entered) && (e.From == p.id || messageOf(e).isFor(p.id))
+	}
+	return gap || !store.Covers(p.entered) || store.Lost(r.id, wasItsToSee)
 }
 
 // lacksEvicted reports whether a node has dropped messages for space that may have been for the client.
@@ -127,6 +133,13 @@ func (s *session) deliver(m Message) {
 	}
 	if s.moves.isNew(m.id) {
 		s.roster.introduce(m.From)
-		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position, Cache: m.cache})
+		s.client.Room(dialect.Message{From: m.From, Private: m.To != "", JSON: m.JSON, Position: m.position, Order: m.order, Cache: m.cache})
 	}
 }
+
+// LostMessages describes the messages that end with a closed engine, without their content.
+func (e *Engine) LostMessages() []byte { return e.messageStore.DescribeLoss() }
+
+// NoteLostMessages takes the LostMessages of this node's previous engine, before the first peer joins. A client that
+// has all of them then learns of no gap. No other engine may have served its rooms since.
+func (e *Engine) NoteLostMessages(described []byte) error { return e.messageStore.NoteLoss(described) }

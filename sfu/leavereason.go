@@ -12,12 +12,17 @@ const (
 	reasonNodeLost       = "node_lost"
 )
 
+// isDeliberate takes a reason as room.Disconnect spells it.
+func isDeliberate(reason string) bool {
+	return reason == "left" || reason == "moved_out" || reason == "removed"
+}
+
 // Interrupted reports whether the endpoint is likely to return, because it changes its connection or
 // the server has failed it.
 func (e EndpointRemoved) Interrupted() bool {
 	return e.absent || slices.Contains([]string{
 		reasonCrashed, reasonNodeLost, "replaced", "unknown",
-		"SERVER_SHUTDOWN", "STATE_MISMATCH", "DUPLICATE_IDENTITY", "MIGRATION", // of LiveKit's dialect
+		"SERVER_SHUTDOWN", "STATE_MISMATCH", "DUPLICATE_IDENTITY", // of LiveKit's dialect
 	}, e.reason)
 }
 

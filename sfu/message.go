@@ -21,12 +21,13 @@ type Message struct {
 
 	id       uint64 // the same on all nodes
 	position messagelog.Position
+	order    int64
 	at       time.Time
 	cache    *dialect.Cache // set for one session
 }
 
 func messageOf(e messagelog.Entry) Message {
-	return Message{From: e.From, To: e.To, JSON: e.JSON, id: e.ID, position: e.Position, at: e.At}
+	return Message{From: e.From, To: e.To, JSON: e.JSON, id: e.ID, position: e.Position, order: e.Order, at: e.At}
 }
 
 func (m Message) entry() messagelog.Entry {
@@ -37,7 +38,12 @@ func (m Message) isFor(id string) bool { return m.To == id || m.To == "" && m.Fr
 
 // Send delivers a message. It reports false when its one receiver is not in the room, or when too many
 // messages wait for a receiver.
-func (r *Room) Send(m Message) bool { return r.hasReceiver(m) && r.accept(m, func(bool) {}) }
+func (r *Room) Send(m Message) (accepted bool) {
+	if r.hasReceiver(m) {
+		_, accepted = r.accept(m, func(bool) {})
+	}
+	return accepted
+}
 
 func (r *Room) hasReceiver(m Message) bool {
 	if m.To == "" {
@@ -53,7 +59,7 @@ func (r *Room) hasReceiver(m Message) bool {
 }
 
 // accept stores and delivers a message. done is that of messagelog.Log.Append, and must not block.
-func (r *Room) accept(m Message, done func(confirmed bool)) bool {
+func (r *Room) accept(m Message, done func(confirmed bool)) (order int64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if from := r.member(m.From); from != nil {
@@ -63,7 +69,7 @@ func (r *Room) accept(m Message, done func(confirmed bool)) bool {
 	if ok {
 		r.deliver(messageOf(e))
 	}
-	return ok
+	return e.Order, ok
 }
 
 // awaits reports whether a stored message is for a peer that is about to join. r.mu is held.
@@ -99,7 +105,7 @@ func (r *Room) deliver(m Message) {
 }
 
 // sendMessage passes a message of the client on.
-func (s *session) sendMessage(to string, message json.RawMessage, result func(dialect.Refusal)) {
+func (s *session) sendMessage(to string, message json.RawMessage, result func(dialect.Sent)) {
 	if len(message) == 0 {
 		message = json.RawMessage("null")
 	}
@@ -109,20 +115,21 @@ func (s *session) sendMessage(to string, message json.RawMessage, result func(di
 	}
 	switch m := (Message{From: p.id, To: to, JSON: message}); {
 	case !p.rules.Permissions.SendMessages:
-		result(dialect.NotPermitted)
+		result(dialect.Sent{Refusal: dialect.NotPermitted})
 	case len(message) > dialect.MaxMessage:
-		result(dialect.TooLarge)
+		result(dialect.Sent{Refusal: dialect.TooLarge})
 	case !p.room.engine.messages.take(sender{p.room.id, p.id}, cost, now) || !p.limiter.AllowN(now, cost):
-		result(dialect.TooFast)
+		result(dialect.Sent{Refusal: dialect.TooFast})
 	case !p.room.hasReceiver(m):
-		result(dialect.NoReceiver)
+		result(dialect.Sent{Refusal: dialect.NoReceiver})
 	default:
 		confirmed := make(chan bool, 1)
-		if !p.room.accept(m, func(ok bool) { confirmed <- ok; s.post(s.results.flush) }) {
-			result(dialect.TooFast)
+		order, accepted := p.room.accept(m, func(ok bool) { confirmed <- ok; s.post(s.results.flush) })
+		if !accepted {
+			result(dialect.Sent{Refusal: dialect.TooFast})
 			return
 		}
-		s.results = append(s.results, messageResult{confirmed: confirmed, send: result})
+		s.results = append(s.results, messageResult{confirmed: confirmed, order: order, send: result})
 		s.results.flush() // without another node, the result precedes that of the client's next event
 	}
 }
@@ -132,15 +139,16 @@ type messageResults []messageResult
 
 type messageResult struct {
 	confirmed chan bool
-	send      func(dialect.Refusal)
+	order     int64
+	send      func(dialect.Sent)
 }
 
 func (r *messageResults) flush() {
 	for ; len(*r) > 0 && len((*r)[0].confirmed) > 0; *r = (*r)[1:] {
 		if first := (*r)[0]; <-first.confirmed {
-			first.send("")
+			first.send(dialect.Sent{Order: first.order})
 		} else {
-			first.send(dialect.Unconfirmed)
+			first.send(dialect.Sent{Refusal: dialect.Unconfirmed})
 		}
 	}
 }

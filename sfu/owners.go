@@ -70,12 +70,19 @@ func (c sessionCommands) Post(fn func())        { c.s.post(fn) }
 func (c sessionCommands) Fail(err error)        { c.s.fail(err) }
 func (c sessionCommands) AbortMove(cause error) { c.s.moves.abort(cause) }
 
-func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Refusal)) {
+func (c sessionCommands) Send(to string, message json.RawMessage, result func(dialect.Sent)) {
 	c.s.sendMessage(to, message, result)
 }
 
 func (c sessionCommands) SendPacket(p dialect.Packet) error {
 	return c.s.packets.Send(packetbus.Packet(p))
+}
+
+func (c sessionCommands) SendCaption(caption Caption) error {
+	if c.s.member == nil {
+		return ErrClosed
+	}
+	return c.s.member.SendCaption(caption)
 }
 
 func (c sessionCommands) SetMetadata(given any) error { return c.setMetadata(given, byClient) }

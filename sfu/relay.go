@@ -75,7 +75,7 @@ func (r *Relay) Send(roomID, to string, message json.RawMessage) <-chan bool {
 	confirmed, accepted := make(chan bool, 1), false
 	m, done := Message{To: to, JSON: message}, func(ok bool) { confirmed <- ok }
 	if room := r.localRoom(roomID); room != nil {
-		accepted = room.accept(m, done)
+		_, accepted = room.accept(m, done)
 	} else {
 		_, accepted = r.engine.messageStore.Accept(roomID, m.entry(), func(messagelog.Entry) bool { return false }, done)
 	}

@@ -34,6 +34,12 @@ func (r relayRoom) SetRelay(to *relay.Relay)   { r.relay.Store(to) }
 func (r relayRoom) Receive(e messagelog.Entry) { r.receive(messageOf(e)) }
 func (r relayRoom) MissedMessages()            { r.reportEvictions() }
 
+func (r relayRoom) ReceiveCaption(c Caption) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deliverCaption(c)
+}
+
 func (r relayRoom) Has(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -112,6 +112,9 @@ func (s *session) Notify(n Notice) {
 		n.cache = s.peer.room.fanout.of(notice).cache
 		s.postNotice(func() { s.deliver(n) })
 		return
+	case captioned:
+		s.noteCaption(n)
+		return
 	case EndpointRemoved, endpointAbsent:
 		s.packets.ReadLast()
 	case EndpointUpdated:

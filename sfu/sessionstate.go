@@ -34,7 +34,7 @@ func (s *session) stopAndReport(d *departure, present []EndpointState) *relay.Re
 	r.Parts.Messages, r.Parts.Inbox = d.messages, s.inbox.save()
 	r.Parts.Packets = s.packets.Depart()
 	for _, result := range s.results { // the target is a node of the room, so it gets these messages
-		result.send("")
+		result.send(dialect.Sent{Order: result.order})
 	}
 	r.Dialect = forward.RawJSON(s.client.Mover().Stop())
 	r.Parts.State = s.subscriptions.Stop()

@@ -12,9 +12,10 @@ type Subscriptions struct {
 
 // Receives reports whether the peer gets a track of another endpoint. The track's audience must have
 // Identity.Subject, and an encrypted track is only for a client that decrypts.
-func (r Rules) Receives(t *Track) bool {
-	return r.allows(t) && r.selects(t) && r.inAudience(t) && r.canDecrypt(t)
-}
+func (r Rules) Receives(t *Track) bool { return r.selects(t) && r.mayReceive(t) }
+
+// mayReceive is Receives, whatever the client has selected.
+func (r Rules) mayReceive(t *Track) bool { return r.allows(t) && r.inAudience(t) && r.canDecrypt(t) }
 
 // allows reports whether the backend lets the peer have a track.
 func (r Rules) allows(t *Track) bool {

@@ -32,6 +32,7 @@ func (p *Peer) succeed() {
 // lost ends the peer's connection, unless another session is left.
 func (p *Peer) lost(s *session) {
 	switch {
+	case p.closed.Load(): // its owner has ended it
 	case s == p.successor:
 		p.dropSuccessor()
 	case p.session != nil && p.session != s: // it was replaced meanwhile

@@ -135,7 +135,8 @@ export class Playback<P, T> {
   async setSpeaker(deviceId: string): Promise<void> {
     const trial = new Audio();
     // WebKit routes an element only during a click, so those who join later would play on the default speaker.
-    if (!trial.setSinkId || isWebKit()) throw new FjordError("unsupported", "This browser cannot choose a speaker.");
+    if (!trial.setSinkId || isWebKit())
+      throw new FjordError("unsupported", "This browser cannot choose a speaker.", undefined, { reason: "no-speaker-choice" });
     const route = (element: HTMLMediaElement) => element.setSinkId(deviceId);
     try {
       await route(trial);
@@ -146,7 +147,7 @@ export class Playback<P, T> {
       );
       await Promise.all(audible.map(({ element }) => route(element)));
     } catch (error) {
-      throw new FjordError("device-missing", "This speaker cannot be used.", error);
+      throw new FjordError("device-missing", "This speaker cannot be used.", error, { reason: "speaker" });
     }
   }
 

@@ -21,6 +21,7 @@ import type {
   Peer,
   Permissions,
   SavedMessageCursor,
+  SentMessage,
   SimulcastConfig,
   TrackBandwidthLimit,
   TrackContext,
@@ -371,7 +372,7 @@ export class FishjamClient<P = Untyped, T = Untyped> extends Emitter<MessageEven
   }
 
   /** Sends any JSON value to everybody else, or to one peer. Resolves when the server has passed it on. */
-  sendMessage(message: unknown, to?: string): Promise<void> {
+  sendMessage(message: unknown, to?: string): Promise<SentMessage> {
     return this.endpoint.sendMessage(message, to);
   }
 

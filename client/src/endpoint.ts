@@ -34,6 +34,7 @@ import type {
   TrackEncoding,
   Untyped,
   TrackSource,
+  SentMessage,
 } from "./types.js";
 
 export type Config<P, T> = {
@@ -113,7 +114,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   override emit<E extends keyof WebRTCEndpointEvents<P, T>>(event: E, ...args: Parameters<WebRTCEndpointEvents<P, T>[E]>): boolean {
     const heard = super.emit(event, ...args);
     this.observer?.(event, args);
-    if (event !== "changed" && event !== "sendMediaEvent") this.markChanged();
+    if (event !== "changed" && event !== "sendMediaEvent" && event !== "caption") this.markChanged();
     return heard;
   }
 
@@ -163,6 +164,10 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     if (event.type === "pong" || !(this.joined || this.connecting)) return;
     if (event.type === "playoutDelay") {
       this.lipSync.setDelay(event.data, event.data.delayMs); // it changes nothing that an application shows
+      return;
+    }
+    if (event.type === "caption") {
+      this.emit("caption", event.data);
       return;
     }
 
@@ -241,7 +246,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
         this.emit("messagesMissed");
         break;
       case "messageResult":
-        this.outbox.settle(data.ref, data.error);
+        this.outbox.settle(data.ref, data.error, data.order);
         break;
       case "handLowered": {
         // A rejoin would send the old metadata.
@@ -288,7 +293,9 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
   }
 
   private continueWithoutMedia(reason: string, cause?: unknown): void {
-    this.unsupported = new FjordError("unsupported", `This browser cannot send or receive audio and video: ${reason}`, cause);
+    this.unsupported = new FjordError("unsupported", `This browser cannot send or receive audio and video: ${reason}`, cause, {
+      reason: "no-webrtc",
+    });
     for (const own of this.roster.local.tracks.values()) own.settle(this.unsupported);
   }
 
@@ -485,7 +492,7 @@ export class WebRTCEndpoint<P = Untyped, T = Untyped> extends Emitter<WebRTCEndp
     this.emit("localTrackMetadataChanged", { trackId, metadata });
   };
 
-  async sendMessage(message: unknown, to?: string): Promise<void> {
+  async sendMessage(message: unknown, to?: string): Promise<SentMessage> {
     if (!this.joined) throw messageError("not-connected");
     if (!this.extended) throw messageError("not-permitted");
     return this.outbox.post(message, to);

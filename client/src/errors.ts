@@ -26,6 +26,7 @@ const remedies = {
   "bad-token": "Get a new peer token from your backend.",
   "bad-join-token": "Correct the token that your backend signs.",
   "room-full": "Try again when a participant has left.",
+  "project-limit": "Try again later.",
   "room-locked": "",
   "entry-denied": "",
   "already-connected": "Close the other tab, or get a token for another peer.",
@@ -48,18 +49,37 @@ const remedies = {
 
 export type ErrorCode = keyof typeof remedies;
 
-/** `message` says what has happened and `remedy` what helps, if anything does. Branch on `code`. */
+/** Tells apart the errors that share a code. */
+export type ErrorReason =
+  | "meeting-ended" // removed
+  | "other-device"
+  | "disconnected" // device-missing
+  | "speaker"
+  | "no-webrtc" // unsupported
+  | "no-devices"
+  | "no-screen-share"
+  | "no-speaker-choice"
+  | "messages"; // not-permitted
+
+/** `message` says what has happened and `remedy` what helps, if anything does. Branch on `code`, and then on `reason`. */
 export class FjordError extends Error {
   override readonly name = "FjordError";
   readonly remedy: string;
+  declare readonly reason?: ErrorReason;
+  /** The device that the error is about. */
+  declare readonly source?: TrackSource;
+  /** The text that your backend has given for a removal. */
+  declare readonly detail?: string;
 
   constructor(
     readonly code: ErrorCode,
     message: string,
     cause?: unknown,
+    facts: Pick<FjordError, "reason" | "source" | "detail"> = {},
   ) {
     super(message, { cause });
     this.remedy = remedies[code];
+    Object.assign(this, facts);
   }
 
   override toString(): string {
@@ -67,13 +87,27 @@ export class FjordError extends Error {
   }
 }
 
+/** The texts of the server's own removals; see package admit. */
+const removals = new Map<string, ErrorReason>([
+  ["the host has ended the call", "meeting-ended"],
+  ["joined on another device", "other-device"],
+]);
+
+function removalError(closeReason: string, text?: string): FjordError {
+  if (text === undefined) return new FjordError("removed", "You were removed from this call.", closeReason);
+  const reason = removals.get(text);
+  return new FjordError("removed", `You were removed from this call: ${text}`, closeReason, reason ? { reason } : { detail: text });
+}
+
 /** The meaning of a websocket's close reason; undefined if another attempt may succeed. */
 export function closeError(reason: string): FjordError | undefined {
-  const removed = /^Peer removed(: .*)?$/s.exec(reason);
-  if (removed) return new FjordError("removed", `You were removed from this call${removed[1] ?? "."}`, reason);
+  const removed = /^Peer removed(?:: (.*))?$/s.exec(reason);
+  if (removed) return removalError(reason, removed[1]);
   if (reason === "Room stopped" || reason === "room not found") return new FjordError("room-ended", "This call has ended.", reason);
   if (reason === "peer already connected") return new FjordError("already-connected", "This peer is connected elsewhere.", reason);
   if (reason === "room is full") return new FjordError("room-full", "This call is full.", reason);
+  if (reason.startsWith("the project has reached "))
+    return new FjordError("project-limit", `The server does not let us in: ${reason}.`, reason);
   if (reason === "room is locked") return new FjordError("room-locked", "The host has locked this call.", reason);
   if (reason === "entry denied") return new FjordError("entry-denied", "The host has not let you in.", reason);
   if (reason.startsWith("invalid token: ")) return new FjordError("bad-join-token", `The server does not let us in: ${reason}.`, reason);
@@ -82,19 +116,19 @@ export function closeError(reason: string): FjordError | undefined {
 
 /** The meaning of what getUserMedia or getDisplayMedia has thrown. */
 export function deviceError(error: unknown, source: TrackSource): FjordError {
-  if (error instanceof FjordError) return error;
+  if (error instanceof FjordError) return Object.assign(error, { source });
   switch ((error as Error).name) {
     case "NotAllowedError":
     case "SecurityError":
-      return new FjordError("device-denied", `The browser does not let this page use the ${source}.`, error);
+      return new FjordError("device-denied", `The browser does not let this page use the ${source}.`, error, { source });
     case "NotFoundError":
     case "OverconstrainedError":
-      return new FjordError("device-missing", `No matching ${source} was found.`, error);
+      return new FjordError("device-missing", `No matching ${source} was found.`, error, { source });
     case "NotReadableError":
     case "AbortError":
-      return new FjordError("device-busy", `The ${source} does not start.`, error);
+      return new FjordError("device-busy", `The ${source} does not start.`, error, { source });
   }
-  return new FjordError("unsupported", `The ${source} cannot be used: ${(error as Error).message}.`, error);
+  return new FjordError("unsupported", `The ${source} cannot be used: ${(error as Error).message}.`, error, { source });
 }
 
 export function noMediaError({ serverAddr, serverPort }: { serverAddr: string; serverPort: number }): FjordError {

@@ -2,6 +2,7 @@ import type { AuthErrorReason, FjordError } from "./errors.js";
 import type { Rejoin } from "./rejoin.js";
 import type {
   BandwidthLimit,
+  Caption,
   Component,
   Endpoint,
   Peer,
@@ -51,6 +52,8 @@ export interface SharedEvents<P, T> {
   message: (message: ReceivedMessage) => void;
   /** We have joined again, and the server may no longer have all messages of our absence. */
   messagesMissed: () => void;
+  /** An agent has transcribed a participant that we may hear. The client keeps no captions, so `changed` does not follow. */
+  caption: (caption: Caption) => void;
   /** Something that a page may show is different: draw again. Changes of one moment come as one. */
   changed: () => void;
   connectionError: (message: string) => void;

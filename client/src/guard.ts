@@ -48,7 +48,7 @@ export class GuardedCapture extends Capture {
   }
 
   private refuse(): FjordError {
-    const error = new FjordError("not-permitted", `You may not use the ${this.source} in this call.`);
+    const error = new FjordError("not-permitted", `You may not use the ${this.source} in this call.`, undefined, { source: this.source });
     this.update({ error });
     return error;
   }

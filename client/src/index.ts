@@ -4,7 +4,7 @@ export { Capture } from "./capture.js";
 export { type ConnectConfig, type CreateConfig, FishjamClient, FishjamClient as JellyfishClient, type SignalingUrl } from "./client.js";
 export type { Device } from "./device.js";
 export { type Config, WebRTCEndpoint } from "./endpoint.js";
-export { AUTH_ERROR_REASONS, type AuthErrorReason, type ErrorCode, FjordError, isAuthError } from "./errors.js";
+export { AUTH_ERROR_REASONS, type AuthErrorReason, type ErrorCode, type ErrorReason, FjordError, isAuthError } from "./errors.js";
 export type { ConnectionState, MessageEvents, WebRTCEndpointEvents } from "./events.js";
 export { GuardedCapture, type PermissionSource } from "./guard.js";
 export type { PublishOptions } from "./localtrack.js";

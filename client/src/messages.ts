@@ -1,6 +1,6 @@
 import { FjordError } from "./errors.js";
 import type { MessageFailure, Send } from "./protocol.js";
-import type { SavedMessageCursor } from "./types.js";
+import type { SavedMessageCursor, SentMessage } from "./types.js";
 
 const MAX_BYTES = 16 << 10;
 
@@ -12,26 +12,27 @@ const failures = {
   "not-connected": "There is no connection; the message may not have arrived.",
 };
 
-export const messageError = (code: keyof typeof failures): FjordError => new FjordError(code, failures[code]);
+export const messageError = (code: keyof typeof failures): FjordError =>
+  new FjordError(code, failures[code], undefined, code === "not-permitted" ? { reason: "messages" } : {});
 
 /** Messages that wait for the server's result. */
 export class Outbox {
-  private readonly waiting = new Map<number, (error?: FjordError) => void>();
+  private readonly waiting = new Map<number, (error?: FjordError, order?: number) => void>();
   private lastRef = 0;
 
   constructor(private readonly send: Send) {}
 
-  post(message: unknown, to?: string): Promise<void> {
+  post(message: unknown, to?: string): Promise<SentMessage> {
     return new Promise((resolve, reject) => {
       // The server would close the socket on a very large one.
       if (new Blob([JSON.stringify(message)]).size > MAX_BYTES) throw messageError("message-too-large");
-      this.waiting.set(++this.lastRef, (error) => (error ? reject(error) : resolve()));
+      this.waiting.set(++this.lastRef, (error, order) => (error ? reject(error) : resolve({ order })));
       this.send("sendMessage", { ref: this.lastRef, to, message });
     });
   }
 
-  settle(ref: number, failure?: MessageFailure | "not-connected"): void {
-    this.waiting.get(ref)?.(failure && messageError(failure));
+  settle(ref: number, failure?: MessageFailure | "not-connected", order?: number): void {
+    this.waiting.get(ref)?.(failure && messageError(failure), order);
     this.waiting.delete(ref);
   }
 

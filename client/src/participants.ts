@@ -6,6 +6,7 @@ export interface Participant<P, T, Track = TrackContext<P, T>> extends WithIdent
   id: string;
   /** "webrtc" for a peer, or the type of a component. */
   type: string;
+  agent: boolean;
   metadata?: P;
   speaking: boolean;
   camera?: Track;
@@ -43,7 +44,7 @@ export function participantOf<P, T>(endpoint: Endpoint<P, T>, speakers: string[]
     type,
     identity,
     attributes,
-    ...(agent && { agent }),
+    agent: agent === true,
     metadata,
     speaking: speakers.includes(id),
     camera: find("video", false),

@@ -1,5 +1,6 @@
 // The media events of the server; docs/develop/protocol.md has Fjord's extensions.
 import type {
+  Caption,
   MutedBy,
   Permissions,
   ReceivedMessage,
@@ -87,8 +88,9 @@ interface ServerEvents {
   publications: Publications;
   message: ReceivedMessage & { position?: [number, number] };
   messagesMissed: object;
-  messageResult: { ref: number; error?: MessageFailure };
+  messageResult: { ref: number; error?: MessageFailure; order?: number };
   handLowered: undefined;
+  caption: Caption;
   pong: { received?: number; resumed?: boolean } | undefined;
 }
 

@@ -14,14 +14,14 @@ const kinds: Record<string, string | undefined> = { camera: "video", microphone:
 
 const oneLayer = (): SimulcastConfig => ({ enabled: false, activeEncodings: ["h"], disabledEncodings: [] });
 
-// Both keys are always present, so that Object.assign clears what an event omits.
-const identityOf = ({ identity, attributes }: WithIdentity): WithIdentity => ({ identity, attributes });
+// All keys are always present, so that Object.assign clears what an event omits.
+const identityOf = ({ identity, attributes, agent = false }: WithIdentity): WithIdentity => ({ identity, attributes, agent });
 
 export const differ = (a: unknown, b: unknown) => JSON.stringify(a ?? null) !== JSON.stringify(b ?? null);
 
 /** Who is in the room with which tracks, as the server tells it. */
 export class Roster<P, T> {
-  readonly local: Member<P, T, LocalTrack<P, T>> = { id: "", type: "webrtc", rawMetadata: undefined, tracks: new Map() };
+  readonly local: Member<P, T, LocalTrack<P, T>> = { id: "", type: "webrtc", agent: false, rawMetadata: undefined, tracks: new Map() };
   readonly others = new Map<string, Member<P, T>>();
   /** Those of `others` that the server has not named since we joined again. They may be joining again too. */
   readonly awaited = new Set<string>();
@@ -72,7 +72,7 @@ export class Roster<P, T> {
   /** Emits `endpointUpdated` if a known endpoint has changed. */
   update(data: EndpointInfo): void {
     const known = this.others.get(data.id);
-    if (known && differ([known.rawMetadata, known.identity, known.attributes], [data.metadata, data.identity, data.attributes]))
+    if (known && differ([known.rawMetadata, identityOf(known)], [data.metadata, identityOf(data)]))
       this.apply({ type: "endpointUpdated", data });
   }
 
@@ -144,13 +144,13 @@ export class Roster<P, T> {
     this.events.emit("localIdentityChanged", Object.assign(this.local, identityOf(own)));
   }
 
-  private add({ id, type, metadata, identity, attributes, agent, tracks = {} }: EndpointInfo): Member<P, T> {
+  private add({ id, type, metadata, identity, attributes, agent = false, tracks = {} }: EndpointInfo): Member<P, T> {
     const other = {
       id,
       type,
       identity,
       attributes,
-      ...(agent && { agent }),
+      agent,
       tracks: new Map(),
       ...parseMetadata(metadata, this.parsePeer),
     };

@@ -53,7 +53,7 @@ export interface WithIdentity {
   identity?: string;
   /** Undefined if there are none. */
   attributes?: Readonly<Record<string, Untyped>>;
-  /** True for a program that your backend has added as an agent. */
+  /** True for an agent of Fjord or LiveKit. Only the server sets it. */
   agent?: boolean;
 }
 
@@ -110,4 +110,20 @@ export interface ReceivedMessage {
   from?: string;
   /** Nobody else has got it. */
   private: boolean;
+  /** Sort by it to show the same order to everybody, in which a reply follows what it replies to. */
+  order?: number;
+}
+
+export type SentMessage = Pick<ReceivedMessage, "order">;
+
+/** What an agent has transcribed of one segment of speech. */
+export interface Caption {
+  /** Names the segment. A later caption with the same `id` and `speaker` replaces this one. */
+  id: string;
+  /** The id of a participant, possibly our own. */
+  speaker: string;
+  /** The segment's whole text so far, as plain text. */
+  text: string;
+  /** The text will not change. An agent that fails never says so. */
+  final: boolean;
 }

@@ -2,7 +2,8 @@ import { FjordError } from "./errors.js";
 
 export function mediaDevices(): MediaDevices {
   if (navigator.mediaDevices) return navigator.mediaDevices;
-  if (globalThis.isSecureContext) throw new FjordError("unsupported", "This browser gives pages no camera and no microphone.");
+  if (globalThis.isSecureContext)
+    throw new FjordError("unsupported", "This browser gives pages no camera and no microphone.", undefined, { reason: "no-devices" });
   throw new FjordError("no-https", "Cameras, microphones and screens need HTTPS.");
 }
 

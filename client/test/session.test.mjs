@@ -358,3 +358,29 @@ for (const [name, value] of Object.entries({ missing: undefined, blocked: Blocke
     assert.deepEqual([messages, server.joins.length], [["hello"], 1]);
   });
 }
+
+for (const [text, facts] of Object.entries({
+  "Peer removed": [undefined, undefined],
+  "Peer removed: the host has ended the call": ["meeting-ended", undefined],
+  "Peer removed: joined on another device": ["other-device", undefined],
+  "Peer removed: Time is up": [undefined, "Time is up"],
+})) {
+  test(`"${text}" needs no parsing`, async (t) => {
+    const { clock, server, client } = await inCall(t);
+    server.socket.drop(1000, text);
+    await clock.advance(100);
+    const { code, reason, detail } = client.state.error;
+    assert.deepEqual([code, reason, detail], ["removed", ...facts]);
+  });
+}
+
+test("messages and their results have the server's order", async (t) => {
+  const { clock, server, client } = await inCall(t);
+  const got = [];
+  client.on("message", ({ order }) => got.push(order));
+  const sent = client.sendMessage("question");
+  server.send("message", { message: "answer", position: [7, 1], order: 9 });
+  server.send("messageResult", { ref: 1, order: 8 });
+  await clock.advance(100);
+  assert.deepEqual([await sent, got], [{ order: 8 }, [9]]);
+});

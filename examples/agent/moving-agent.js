@@ -1,4 +1,4 @@
-// Adds to the SDK's agent the parts of proto/agent.proto that a move needs.
+// Adds to the SDK's agent the parts of proto/agent.proto that moves and captions need.
 import dns from "node:dns";
 import { FishjamAgent } from "@fishjam-cloud/js-server-sdk";
 
@@ -48,6 +48,11 @@ export class MovingAgent extends FishjamAgent {
     const track = bytesField(1, bytesField(1, id), numberField(2, 2), bytesField(3, JSON.stringify(metadata)));
     const codec = bytesField(2, numberField(1, 1), numberField(2, sampleRate), numberField(3, 1));
     this.client.send(bytesField(2, track, codec));
+  }
+
+  sendCaption({ id, peerId, trackId, text, final }) {
+    const fields = [bytesField(1, id), bytesField(2, peerId), bytesField(3, trackId), bytesField(4, text), numberField(5, Number(final))];
+    this.client.send(bytesField(101, ...fields));
   }
 
   dispatchNotification(message) {

@@ -3,11 +3,12 @@ package token
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/fjord-media/fjord/internal/base/reason"
 )
 
 // ClockSkew is how far the clock of a backend may be ahead of the server's.
@@ -134,7 +135,7 @@ func (k JoinKeys) authenticate(text string) (*RawJoin, error) {
 	if header, _ := unbase64(text[:strings.IndexByte(text, '.')]); !strings.Contains(string(header), `"HS256"`) {
 		return nil, errAlgorithm
 	}
-	return nil, fmt.Errorf("%w: the signature does not match FJ_JOIN_KEY", ErrInvalid)
+	return nil, reason.Errorf(ErrInvalid, "the signature does not match FJ_JOIN_KEY")
 }
 
 const errAlgorithm = ClaimError("the algorithm must be HS256")

@@ -276,3 +276,33 @@ func TestLinksAndKeysSayWhatLimitsThem(t *testing.T) {
 		t.Errorf("%+v, and then %+v", first, again)
 	}
 }
+
+// spaces never ends.
+type spaces struct{ read int }
+
+func (s *spaces) Read(b []byte) (int, error) {
+	s.read += len(b)
+	return copy(b, strings.Repeat(" ", len(b))), nil
+}
+
+func TestAPIStopsReadingAtTheServersLimit(t *testing.T) {
+	l, _ := userOf(t, nil)
+	const limit, body = 8_000_000, `{"roomId":"padded"}`
+	fileOf := func(size int) string {
+		path := filepath.Join(t.TempDir(), "room.json")
+		if err := os.WriteFile(path, []byte("\ufeff"+body+strings.Repeat(" ", size-len(body))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return "@" + path
+	}
+
+	const refusal = "has more than 8 MB, which is the server's limit"
+	for last, want := range map[string]string{"-": refusal, "@-": refusal, fileOf(limit + 1): refusal, fileOf(limit): `"id":"padded"`} {
+		var out strings.Builder
+		stdin := &spaces{}
+		status := dispatch([]string{"fjord", "api", "POST", "/room", last}, call{stdin: stdin, stdout: &out, stderr: &out, sys: config.Env(l.env)})
+		if (status != 0) != (want == refusal) || !strings.Contains(out.String(), want) || stdin.read > limit+64<<10 {
+			t.Errorf("with %s: status %d after %d bytes: %s", last, status, stdin.read, &out)
+		}
+	}
+}

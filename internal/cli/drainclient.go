@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,7 @@ const drainPause = 500 * time.Millisecond
 type drainArgs struct {
 	undo, wait, stay, move bool
 	timeout                time.Duration // < 0: FJ_DRAIN_TIMEOUT
+	node                   string        // "": whichever responds
 
 	remove, copy, discard bool
 	copyTo                string
@@ -52,6 +54,7 @@ func drainCommand() command {
 			nameFlag("copy-to", "node", "with --remove: copy them to this node", &d.copyTo, "fjord@192.0.2.1"),
 			switchFlag("discard", "with --remove: give up what is not copied", &d.discard),
 			switchFlag("undo", "take new rooms again", &d.undo),
+			nameFlag("node", "node", "do nothing unless the server is this node", &d.node, "fjord@192.0.2.1"),
 		},
 	}
 }
@@ -93,6 +96,10 @@ func endsWithServer(sys config.System) bool {
 func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(context.Background(), toolTimeout)
 	defer cancel()
+	if err := d.checkNode(ctx, cfg); err != nil {
+		return err
+	}
+
 	if d.undo {
 		_, err := askServer(ctx, cfg, http.MethodDelete, "/drain", nil, http.StatusNoContent)
 		if err == nil {
@@ -155,6 +162,20 @@ func (d drainArgs) ask(cfg config.Config, out io.Writer) error {
 		return d.await(cfg, out, before, end)
 	}
 	return nil
+}
+
+// checkNode matters on a machine with several nodes, where the settings decide which one responds.
+func (d drainArgs) checkNode(ctx context.Context, cfg config.Config) error {
+	if d.node == "" {
+		return nil
+	}
+
+	r, err := askCluster(ctx, cfg)
+	if err != nil || r.Node == d.node {
+		return err
+	}
+	return fmt.Errorf("nothing has changed: the server on port %d is %s, not %s. Run this on that node's machine, with its --port or --env-file",
+		cfg.Port, cmp.Or(r.Node, "in no cluster"), d.node)
 }
 
 // printErrors shows the cluster's errors and different settings, which can keep calls from moving.

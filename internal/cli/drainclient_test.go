@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/testkit/mapper"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -102,5 +104,28 @@ func TestDrainInTheServersContainerNamesStay(t *testing.T) {
 		if strings.Contains(out.String(), "add --stay") != c.names {
 			t.Errorf("%+v: %s", c, &out)
 		}
+	}
+}
+
+func TestDrainCommandOfTheDashboardFindsItsNodeOrNone(t *testing.T) {
+	epmd, servers := fmt.Sprint(mapper.Start(t).Port()), map[string]*running{}
+	for _, name := range []string{"a", "b"} {
+		servers[name] = startServer(t, map[string]string{"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": name + "@localhost", "FJ_DIST_EPMD": "external", "ERL_EPMD_PORT": epmd})
+		defer servers[name].stop()
+	}
+	a, b := servers["a"], servers["b"]
+	view, err := askView(t.Context(), b.cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	ofA := toolLab{env: map[string]string{"FJ_PORT": fmt.Sprint(a.cfg.Port)}}
+	status, _, stderr := ofA.fjord("drain", "--stay", "--node=b@localhost")
+	if status != exitFailure || !strings.Contains(stderr, "is a@localhost, not b@localhost") {
+		t.Errorf("status %d: %s", status, stderr)
+	}
+	status, _, stderr = ofA.fjord(strings.Fields("drain --stay " + view.Nodes[0].DrainFlags)...)
+	if status != exitOK || a.draining(t) || !b.draining(t) {
+		t.Errorf("%s: status %d: %s", view.Nodes[0].DrainFlags, status, stderr)
 	}
 }

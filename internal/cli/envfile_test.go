@@ -12,8 +12,8 @@ import (
 )
 
 func TestInstalledEnvFile(t *testing.T) {
-	s := startServer(t, map[string]string{"FJ_SERVER_API_TOKEN": "k7$Qz9-mP2"})
-	service := "FJ_SERVER_API_TOKEN=k7$Qz9-mP2\r\nFJ_PORT=" + strconv.Itoa(s.cfg.Port) + "\r\n"
+	s := startServer(t, map[string]string{"FJ_SERVER_API_TOKEN": "k7$Qz9-mP2x4Lw8RtB"})
+	service := "FJ_SERVER_API_TOKEN=k7$Qz9-mP2x4Lw8RtB\r\nFJ_PORT=" + strconv.Itoa(s.cfg.Port) + "\r\n"
 	closed := testkit.FreePortText(t)
 	// Only a command that has read these settings complains about them.
 	cluster := "FJ_DIST_ENABLED=true\nFJ_DIST_MODE=name\nFJ_DIST_NODE_NAME=a@127.0.0.1\nFJ_DIST_NODES=b@127.0.0.1\nFJ_DIST_EPMD=off\nFJ_DIST_MIN_PORT=" + closed + "\n"

@@ -24,7 +24,7 @@ func runLargeMeeting(ctx context.Context, c call, args loadArgs, server *loadtes
 	if err != nil {
 		_, _ = fmt.Fprintln(c.stderr, "fjord loadtest:", err)
 	}
-	overloaded := slices.ContainsFunc(steps, func(s loadtest.MeetingStep) bool { return s.Overloaded })
+	overloaded := slices.ContainsFunc(steps, func(s loadtest.MeetingStep) bool { return s.Overloaded && s.CutOff == 0 })
 	if overloaded {
 		_, _ = fmt.Fprintln(c.stderr, `"overloaded" means that packets were lost or late. The server, this machine or the network may be the cause.`)
 	}

@@ -19,7 +19,7 @@ import (
 // TestPortsOfTheSettings: which port to open, and for whom, before a server runs.
 func TestPortsOfTheSettings(t *testing.T) {
 	l := toolLab{env: map[string]string{
-		"FJ_SERVER_API_TOKEN": "t", "FJ_PORT": testkit.FreePortText(t), "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com",
+		"FJ_SERVER_API_TOKEN": "a-token-of-this-test", "FJ_PORT": testkit.FreePortText(t), "FJ_IP": "0.0.0.0", "FJ_HOST": "media.example.com",
 		"FJ_WEBRTC_TURN_IP": "192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "0.0.0.0", "FJ_WEBRTC_TURN_TCP_PORT": "443",
 		"FJ_DIST_ENABLED": "true", "FJ_DIST_MODE": "name", "FJ_DIST_NODE_NAME": "f1@10.0.0.1", "FJ_DIST_MIN_PORT": "9000",
 	}}
@@ -60,14 +60,14 @@ func TestPortsOfAStranger(t *testing.T) {
 		port("gossip", httpapi.ForNodes, "udp", "127.0.0.1:45892"),
 	}
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") != "Bearer t" {
+		if r.Header.Get("Authorization") != "Bearer a-token-of-this-test" {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"data": httpapi.PortReport{Ports: ports}})
 	}))
 	defer api.Close()
-	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "a-token-of-this-test"}}
 	status, stdout, stderr := l.fjord("check", "--ports="+api.URL+"/")
 	for _, want := range []string{
 		"for clients: No answer from " + ports[0].Reached + ". Is a firewall blocking it?",
@@ -91,7 +91,7 @@ func TestPortsOfAStranger(t *testing.T) {
 func TestUntrustedCertificateNamesTheRemedy(t *testing.T) {
 	api := httptest.NewTLSServer(http.NotFoundHandler())
 	defer api.Close()
-	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "a-token-of-this-test"}}
 	for _, flag := range []string{"--ports=", "--media="} {
 		if status, stdout, stderr := l.fjord("check", flag+api.URL); status != exitFailure || !strings.Contains(stdout+stderr, "set SSL_CERT_FILE") {
 			t.Errorf("%s: status %d\n%s\n%s", flag, status, stdout, stderr)
@@ -178,7 +178,7 @@ func TestRoomOfTheTestCallIsMarked(t *testing.T) {
 	}))
 	defer api.Close()
 
-	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "t"}}
+	l := toolLab{env: map[string]string{"FJ_SERVER_API_TOKEN": "a-token-of-this-test"}}
 	l.fjord("check", "--media="+api.URL)
 
 	id := <-ids

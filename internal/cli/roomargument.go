@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -33,8 +34,25 @@ func runWithRoom(c call, name string, open roomOpener, run func(restClient, open
 		if err != nil {
 			return err
 		}
-		return run(server, r)
+
+		err = run(server, r)
+		if err != nil && r.created {
+			discardRoom(server, r.ID)
+		}
+		return err
 	})
+}
+
+// discardRoom deletes the room that a failed command has created, unless someone else has begun to use it.
+func discardRoom(server restClient, id room.ID) {
+	r, found, err := findRoom(server, id)
+	isUsed := len(r.Components) > 0 || slices.ContainsFunc(r.Peers, func(p keyedPeer) bool { return p.Status == "connected" })
+	if found && !isUsed {
+		err = server.ask(http.MethodDelete, r.path(), nil, nil)
+	}
+	if err != nil {
+		server.warn(fmt.Sprintf("the new room %s stays, because %v", id, err))
+	}
 }
 
 // openedRoom is a room that exists.
@@ -44,8 +62,10 @@ type openedRoom struct {
 		VideoCodec           string
 		PeerlessPurgeTimeout int
 	}
-	Peers []keyedPeer
-	node  string // the other node that has it, if the server does not route requests
+	Peers      []keyedPeer
+	Components []struct{}
+	created    bool   // by this command
+	node       string // the other node that has it, if the server does not route requests
 }
 
 func (r openedRoom) path() string { return "/room/" + url.PathEscape(string(r.ID)) }
@@ -68,6 +88,7 @@ func openRoom(server restClient, id room.ID) (openedRoom, error) {
 	r, found, err = findRoom(server, id) // it may be on another node, or another request may have created it
 	switch {
 	case found:
+		r.created = failed == nil
 		return r, nil
 	case failed != nil:
 		return r, failed

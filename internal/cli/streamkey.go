@@ -39,6 +39,7 @@ type keyedPeer struct {
 	ID          string
 	Identity    string
 	Hidden      bool
+	Status      string
 	Permissions *room.EffectivePermissions // nil: the defaults
 }
 

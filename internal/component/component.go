@@ -68,13 +68,16 @@ var (
 	ErrSIPCredentials    = roomerr.New("invalid_sip_credentials", 400, "", "invalid username or password for the registrar")
 	ErrNoCredentials     = roomerr.New("no_s3_credentials", 400, "", "no credentials for S3")
 	ErrTwoCredentials    = roomerr.New("two_s3_credentials", 400, "", "credentials for S3 in the request and in the environment")
-	ErrS3Settings        = roomerr.New("invalid_s3_settings", 400, "", "invalid S3 settings")
+	ErrS3Settings        = roomerr.New("invalid_s3_settings", 400, "", "invalid storage settings")
 	ErrTwoPrefixes       = roomerr.New("two_s3_prefixes", 400, "", "a path prefix for S3 in the request and in the environment")
 )
 
 // RestoredOption is true in Kind.Check for a component that moves or is restored. No server's refusal or
 // silence may end or delay that one.
 const RestoredOption = "restored"
+
+// RoomOption has the room's id in Kind.Check, see Options.Room.
+const RoomOption = "checkedRoom"
 
 // Waiting is a property that is true while a component only waits for publishers to return.
 // A new component of its type replaces it.

@@ -24,6 +24,8 @@ type Saved struct {
 	State   json.RawMessage `json:",omitzero"` // see Seat.Save
 	// Final says that the run which saved it was suspended, and did nothing afterwards.
 	Final bool `json:",omitzero"`
+	// Isolated says that an outage has separated the run which saved it from some of its room.
+	Isolated bool `json:"-"`
 }
 
 // Overlapper is a Kind that must not miss media in a move. Its Run begins while the previous run
@@ -86,9 +88,13 @@ func (s *Seat) Restore(state any) bool {
 // Overlapping reports whether the previous run continues until TakeOver.
 func (s *Seat) Overlapping() bool { return s.options.Predecessor != nil }
 
+// OverlapsIsolated reports whether the previous run continues, but may lack media that this run receives.
+func OverlapsIsolated(s *Seat) bool { return s.Overlapping() && s.options.Previous.Isolated }
+
 // TakeOver suspends the previous run if it continues, and waits for its last state, for a few
 // seconds at most. It reports whether that run was suspended in order. If not, it has crashed or is
-// cut off by a network partition, and may have done more than it saved. cutOff says that it was asked, and has not answered.
+// cut off by a network partition, and may have done more than it saved. cutOff says that it may lack what this
+// run has received meanwhile, because it has not answered or was isolated.
 func (s *Seat) TakeOver() (orderly, cutOff bool) {
 	c := &s.continuity
 	c.takeOver.Do(func() {
@@ -111,7 +117,7 @@ func (s *Seat) TakeOver() (orderly, cutOff bool) {
 		if bytes.Equal(c.state, c.previous.State) {
 			c.state = last.State
 		}
-		c.previous = last
+		c.previous, c.cutOff = last, OverlapsIsolated(s) || last.Isolated
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()

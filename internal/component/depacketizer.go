@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h265"
 	prtp "github.com/pion/rtp"
@@ -26,7 +28,7 @@ type depacketizer interface {
 func newDepacketizer(codec string) depacketizer {
 	switch name := strings.ToUpper(codec); name {
 	case "H264", "H265":
-		return &nalFrames{Assembler{H265: name == "H265"}}
+		return &nalFrames{accessunit.Assembler{H265: name == "H265"}}
 	case "VP8":
 		return &packetFrames{newPayload: func() prtp.Depacketizer { return &codecs.VP8Packet{} }}
 	case "VP9":
@@ -47,7 +49,7 @@ func (wholePackets) push(p *rtp.Packet, emit func(Frame)) error {
 	return nil
 }
 
-type nalFrames struct{ assembler Assembler }
+type nalFrames struct{ assembler accessunit.Assembler }
 
 func (d *nalFrames) reset() { d.assembler.Reset() }
 
@@ -65,7 +67,7 @@ func (d *nalFrames) push(p *rtp.Packet, emit func(Frame)) error {
 // maxLayers is how many frames fit a VP9 superframe.
 const maxLayers = 8
 
-var errFrameLimit = fmt.Errorf("a frame has more than %d MiB, %d packets or %d layers", MaxUnitBytes>>20, MaxUnitPackets, maxLayers)
+var errFrameLimit = fmt.Errorf("a frame has more than %d MiB, %d packets or %d layers", accessunit.MaxUnitBytes>>20, accessunit.MaxUnitPackets, maxLayers)
 
 // packetFrames joins the payloads of VP8, VP9 or AV1, up to a marker or a new timestamp.
 type packetFrames struct {
@@ -86,7 +88,7 @@ func (d *packetFrames) push(p *rtp.Packet, emit func(Frame)) error {
 	}
 	if d.payload == nil {
 		if !p.Frame.Start {
-			return errFragmentMissing
+			return accessunit.ErrFragmentMissing
 		}
 		d.payload, d.frame = d.newPayload(), Frame{Timestamp: p.Timestamp, Key: p.Frame.KeyFrame}
 	}
@@ -94,7 +96,7 @@ func (d *packetFrames) push(p *rtp.Packet, emit func(Frame)) error {
 		d.layers = append(d.layers, len(d.frame.Data))
 	}
 	d.size, d.packets = d.size+len(p.Payload()), d.packets+1
-	if d.size > MaxUnitBytes || d.packets > MaxUnitPackets || len(d.layers) > maxLayers {
+	if d.size > accessunit.MaxUnitBytes || d.packets > accessunit.MaxUnitPackets || len(d.layers) > maxLayers {
 		d.reset()
 		return errFrameLimit
 	}
@@ -104,7 +106,7 @@ func (d *packetFrames) push(p *rtp.Packet, emit func(Frame)) error {
 	data, err := d.payload.Unmarshal(p.Payload())
 	if err != nil {
 		d.reset()
-		return fmt.Errorf("%w: %w", errPayload, err)
+		return fmt.Errorf("%w: %w", accessunit.ErrPayload, err)
 	}
 	if d.frame.Data = append(d.frame.Data, data...); p.Marker {
 		d.finish(emit)

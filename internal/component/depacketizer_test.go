@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/pion/rtp/codecs"
 
 	"github.com/fjord-media/fjord/sfu/codec"
@@ -64,7 +66,7 @@ func TestSpatialLayersFormASuperframe(t *testing.T) {
 }
 
 func TestEndlessFrameIsRefused(t *testing.T) {
-	payloads := slices.Repeat([][]byte{{0x00, 1, 2, 3}}, MaxUnitPackets+1)
+	payloads := slices.Repeat([][]byte{{0x00, 1, 2, 3}}, accessunit.MaxUnitPackets+1)
 	payloads[0] = []byte{0x10, 1, 2, 3}
 	if frames, err := depacketize(t, newDepacketizer("VP8"), "VP8", 1, true, payloads...); !errors.Is(err, errFrameLimit) || len(frames) > 0 {
 		t.Errorf("%d frames, %v", len(frames), err)

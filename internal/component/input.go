@@ -3,6 +3,7 @@ package component
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	maxQueued = 4096
 	// settleWait is how long frames wait for a packet that settles their time.
 	settleWait = time.Second
+	// maxStartDelay is how late an output may begin without saying so. A track keeps its packets for that long.
+	maxStartDelay = time.Second
 	// dropLogPeriod is the least time between two log lines about the drops of one input.
 	dropLogPeriod = time.Minute
 )
@@ -33,6 +36,15 @@ type Frame struct {
 	RID       string   // of its simulcast layer
 	NALs      [][]byte // of H.264 and H.265; none is empty
 	Data      []byte   // of other codecs
+}
+
+// Size is the number of its bytes.
+func (f Frame) Size() int {
+	n := len(f.Data)
+	for _, nal := range f.NALs {
+		n += len(nal)
+	}
+	return n
 }
 
 // Input reads the frames of a track: by default of its best layer, in order, and with a keyframe
@@ -81,7 +93,7 @@ type sharedClock struct {
 }
 
 // Tap subscribes to the packets of a track. It begins with those that the track still keeps from
-// the time that the component has been running, so the first packets of a new track are not lost.
+// the time that the component was requested, so the first packets of a new track are not lost.
 // It continues through a move of the publisher, see Readers.
 func (s *Seat) Tap(t *sfu.Track, mode timeline.Mode) *sfu.Tap {
 	return s.tap(t, mode, usualRepair(t, mode))
@@ -95,13 +107,55 @@ func usualRepair(t *sfu.Track, mode timeline.Mode) time.Duration {
 }
 
 func (s *Seat) tap(t *sfu.Track, mode timeline.Mode, repair time.Duration) *sfu.Tap {
-	s.mu.Lock()
-	options := sfu.TapOptions{Packets: maxQueued, Reorder: repair, Since: s.joined, Continue: true}
-	s.mu.Unlock()
-	if mode != timeline.Recorded || s.Manual() { // older packets are too late, or from before the request
+	joined, began := noteTap(s)
+	options := sfu.TapOptions{Packets: maxQueued, Reorder: repair, Since: joined, Continue: true}
+	late, joinedLate := s.options.delay(t, began.tapped), s.options.delay(t, began.joined)
+	if late > maxStartDelay {
+		s.NoteLoss("beginning", fmt.Errorf("the output began %.1f s late, so it lacks its beginning", late.Seconds()))
+	}
+	if mode == timeline.Recorded { // a file makes up for a short delay
+		options.Since = max(1, options.Since-int64(min(joinedLate, maxStartDelay)))
+	}
+	if mode != timeline.Recorded || s.options.awaitsSubscriptions() { // older packets are too late, or from before the request
 		options.Since = max(options.Since, s.Now()-int64(time.Second))
 	}
 	return t.Tap(options)
+}
+
+// beginning is when a component has joined its room, and when it has first tapped a track.
+type beginning struct{ joined, tapped time.Time }
+
+// noteTap returns the time of the join, by Seat.Now, and the beginning.
+func noteTap(s *Seat) (int64, beginning) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.began.tapped.IsZero() {
+		s.began.tapped = time.Now()
+	}
+	return s.joined, s.began
+}
+
+// awaitsSubscriptions reports whether a track is asked for by a later request than the component.
+func (o SeatOptions) awaitsSubscriptions() bool { return o.Manual && o.Selection == nil }
+
+// delay is how long a time is after both the component's request and a track's beginning.
+func (o SeatOptions) delay(t *sfu.Track, at time.Time) time.Duration {
+	if o.Requested.IsZero() || o.awaitsSubscriptions() {
+		return 0
+	}
+	return max(0, min(at.Sub(o.Requested), at.Sub(t.Created())))
+}
+
+var errOverflow = errors.New("media is missing, because the disk or the node was too slow")
+
+// OverflowOf returns a NoteLoss for media that were dropped because they could not wait any longer.
+func OverflowOf(s *Seat) func() { return func() { s.NoteLoss("overflow", errOverflow) } }
+
+// NoteOverflow is NoteLoss if a tap has dropped packets that its reader has not taken in time.
+func NoteOverflow(s *Seat, tap *sfu.Tap) {
+	if tap.Overflowed() {
+		OverflowOf(s)()
+	}
 }
 
 // Open subscribes to the frames of a track. Inputs with the same mode are in sync.
@@ -183,6 +237,7 @@ func (in *Input) CountLate() {
 func (in *Input) Read(ctx context.Context) ([]Frame, error) {
 	for len(in.ready) == 0 {
 		media, err := in.readPackets(ctx)
+		NoteOverflow(in.seat, in.tap)
 		if err != nil && (len(in.unsettled) == 0 || ctx.Err() != nil && !errors.Is(err, io.EOF)) {
 			return nil, err
 		}

@@ -2,50 +2,50 @@ package component
 
 import (
 	"encoding/json"
-	"fmt"
-	"strconv"
 	"time"
 )
 
-// Options are the settings of a component, with the keys of the REST API.
+// Options are the settings of a component, with the keys of the REST API. Each kind decodes them into a struct.
 type Options map[string]any
 
-// Text is a string, "" if there is none.
-func (o Options) Text(name string) string {
-	s, _ := o[name].(string)
-	return s
+// Room is the id of the component's room. Only Kind.Check may use it, because a running component has Seat.Room.
+func (o Options) Room() string {
+	id, _ := o[RoomOption].(string)
+	return id
 }
 
-// Is reports whether an option is set.
-func (o Options) Is(name string) bool { return o[name] == true || o[name] == "true" }
-
-// Number is a whole number; ok is false if there is none.
-func (o Options) Number(name string) (n int, ok bool) {
-	switch v := o[name].(type) {
-	case int:
-		return v, true
-	case float64:
-		return int(v), v == float64(int(v))
-	case json.Number:
-		n, err := strconv.Atoi(string(v))
-		return n, err == nil
-	case string:
-		n, err := strconv.Atoi(v)
-		return n, err == nil
-	}
-	return 0, false
+// Decode returns the defaults with the options that are given and not null. A room has checked their types.
+func Decode[T any](o Options, defaults T) T {
+	text, _ := json.Marshal(o) // they have come from JSON
+	_ = json.Unmarshal(text, &defaults)
+	return defaults
 }
 
-// Or is a whole number, or what it is without one.
-func (o Options) Or(name string, otherwise int) int {
-	if n, ok := o.Number(name); ok {
-		return n
-	}
-	return otherwise
+// Output has the options of every kind that takes a room's tracks. See the constants with their names.
+type Output struct {
+	Egress        string `json:"egress,omitempty"`
+	KeepExisting  bool   `json:"keepExisting,omitempty"`
+	Selection     string `json:"egressTracks,omitempty"`
+	SubscribeMode string `json:"subscribeMode,omitempty"`
+	Restored      bool   `json:"restored,omitempty"`
 }
 
-// Seconds is a number of seconds, 0 if there is none.
-func (o Options) Seconds(name string) time.Duration {
-	n, _ := strconv.ParseFloat(fmt.Sprint(o[name]), 64)
-	return time.Duration(n * float64(time.Second))
+// Encoding has the options of a composed video and its mixed audio. Each zero field has its default.
+type Encoding struct {
+	Layout           string  `json:"layout,omitempty"`
+	Width            int     `json:"width,omitempty"`
+	Height           int     `json:"height,omitempty"`
+	Framerate        int     `json:"framerate,omitempty"`
+	VideoBitrate     int     `json:"videoBitrate,omitempty"` // in kbit/s
+	AudioBitrate     int     `json:"audioBitrate,omitempty"` // likewise
+	AudioMixing      string  `json:"audioMixing,omitempty"`
+	KeyFrameInterval Seconds `json:"keyFrameInterval,omitempty"`
+	AudioOnly        bool    `json:"audioOnly,omitempty"`
+	VideoOnly        bool    `json:"videoOnly,omitempty"`
 }
+
+// Seconds is an option's length of time.
+type Seconds float64
+
+// Duration converts it.
+func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * float64(time.Second)) }

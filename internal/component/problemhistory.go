@@ -34,7 +34,7 @@ type problemHistory struct {
 	watchers chan struct{}        // closed at the next change; nil: there is none
 }
 
-func (h *problemHistory) update(current string, causes map[string]string) {
+func (h *problemHistory) update(current string, causes map[string]problem) {
 	since := map[string]time.Time{}
 	for _, part := range slices.Sorted(maps.Keys(causes)) {
 		began, known := h.since[part]
@@ -42,7 +42,9 @@ func (h *problemHistory) update(current string, causes map[string]string) {
 			began = time.Now()
 		}
 		since[part] = began
-		h.remember(part, causes[part])
+		if c := causes[part]; !c.isDelay {
+			h.remember(part, c.cause)
+		}
 	}
 	h.current, h.since = current, since
 	if h.watchers != nil {

@@ -2,6 +2,7 @@ package component
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -11,6 +12,9 @@ const EgressOption = "egress"
 
 // KeepExistingOption is true for an egress that its room has started. It takes another name rather than replace an object.
 const KeepExistingOption = "keepExisting"
+
+// HostOption is true for a recording that a host has started, and is also its property. A room has one such beside the backend's.
+const HostOption = "host"
 
 // SegmentsProperty is true for a component hls that is an egress. It is not the stream that the room's routes serve.
 const SegmentsProperty = "segments"
@@ -25,8 +29,11 @@ const HeadersField = "egressHeaders"
 // bucket is then in Google Cloud Storage.
 const GoogleAccountField = "egressGoogleAccount"
 
-// SealedPrefix begins a GoogleAccountField in the state file, and one that no key of the node has opened.
+// SealedPrefix begins a secret option in the state file, and one that no key of the node has opened.
 const SealedPrefix = "sealed:"
+
+// ErrSealed is the fault of such an option. It follows the option's name.
+var ErrSealed = errors.New("cannot be decrypted: set the former FJ_SECRET_KEY_BASE or FJ_CLUSTER_SECRET in its _OLD variable")
 
 // Stage is how far an output is.
 type Stage int
@@ -50,6 +57,8 @@ type Progress struct {
 	// Err is why an output has Ended incomplete, or why it is still Ending.
 	Err     error
 	NoMedia bool
+	// Cause is why the output has ended early, if Err does not say so. Later reports need not repeat it.
+	Cause Cause
 	// Problem is what is wrong with an output that works nevertheless. From Ending on, it is what the
 	// output lacks. Lasting counts the causes that have lasted for LastingProblem.
 	Problem string
@@ -67,19 +76,24 @@ type Progress struct {
 	// Files are stored, and belong to the output whatever later reports say. They may include the one at
 	// Location. A report without a Stage only adds them.
 	Files []File
-	// Claim orders the runs of an output of segments: the greatest writes its playlists. A report without a Stage passes it on too.
-	Claim int64
+	// Term orders the runs of an output of segments: the greatest writes its playlists. A report without a Stage passes it on too.
+	Term int64
 }
 
 // Standing is what the cluster knows about the runs of an output.
 type Standing struct {
-	Claim   int64 // the greatest
+	Term    int64 // the greatest
 	Stopped bool  // a request has ended the egress
 	// Of the report that counts. Updated is its time in Unix nanoseconds.
 	Stage    Stage
-	Reporter int64 // its claim
+	Reporter int64 // its term
 	Updated  int64
 	Location string
+	// Taken returns the store.Uploads.KeyID of its keys that a later egress has asked for; nil: none can have.
+	// It reads all egresses with those keys.
+	Taken func(context.Context) []string
+	// Partial says that a node has not responded.
+	Partial bool
 }
 
 // Standings looks up the output with the text of an EgressOption. With ask, it first asks the other nodes.
@@ -112,9 +126,9 @@ type Destination struct {
 // Reporter receives Progress, and must not block. It may be nil.
 type Reporter func(Progress)
 
-// Report does nothing for a component without EgressOption.
-func (r Reporter) Report(o Options, p Progress) {
-	if p.Egress = o.Text(EgressOption); r != nil && p.Egress != "" {
+// Report takes Output.Egress, and does nothing without one.
+func (r Reporter) Report(egress string, p Progress) {
+	if p.Egress = egress; r != nil && p.Egress != "" {
 		r(p)
 	}
 }

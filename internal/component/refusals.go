@@ -35,16 +35,16 @@ func (s *Seat) Refusal(t *sfu.Track) error {
 // problemProperty is a component's "problem". Its lock comes before Seat.mu.
 type problemProperty struct {
 	mu      sync.Mutex
-	parts   map[*Problems]map[string]string // causes by part
+	parts   map[*Problems]map[string]problem // causes by part
 	refused string
 	history problemHistory
 }
 
-func (p *problemProperty) setParts(of *Problems, causes map[string]string) {
+func (p *problemProperty) setParts(of *Problems, causes map[string]problem) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.parts == nil {
-		p.parts = map[*Problems]map[string]string{}
+		p.parts = map[*Problems]map[string]problem{}
 	}
 	if p.parts[of] = causes; len(causes) == 0 {
 		delete(p.parts, of)
@@ -72,14 +72,20 @@ func (p *problemProperty) admit(s *Seat, tracks []*sfu.Track) []*sfu.Track {
 }
 
 func (p *problemProperty) show(s *Seat) {
-	causes := map[string]string{}
+	causes := map[string]problem{}
 	for _, parts := range p.parts {
 		maps.Copy(causes, parts)
 	}
-	text := strings.Trim(strings.Join(slices.Sorted(maps.Values(causes)), "; ")+"; "+p.refused, "; ")
-	if p.refused != "" {
-		causes["refused tracks"] = p.refused
+	var texts []string
+	for _, c := range causes {
+		texts = append(texts, c.cause)
 	}
+	slices.Sort(texts)
+	if p.refused != "" {
+		texts, causes["refused tracks"] = append(texts, p.refused), problem{cause: p.refused}
+	}
+
+	text := strings.Join(texts, "; ")
 	p.history.update(text, causes)
 	if text != "" {
 		s.Set("problem", text)

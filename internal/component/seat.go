@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/wire/mediaload"
@@ -32,6 +33,8 @@ type SeatOptions struct {
 
 	Selection *Selection // replaces Manual; nil: there is none
 	Restored  bool       // the component has run before, also if it has saved nothing
+	// Requested is from when on an output should have the room's tracks; zero: it continues an earlier run.
+	Requested time.Time
 
 	Previous Saved  // of the component's previous run
 	Changed  func() // Seat.Saved has changed
@@ -63,6 +66,7 @@ type Seat struct {
 	mu        sync.Mutex
 	member    *sfu.Member
 	joined    int64 // when, by Now
+	began     beginning
 	others    map[string]sfu.EndpointInfo
 	clocks    map[clockKey]*sharedClock
 	tracks    []*sfu.Track // of the others, in the order of their coming
@@ -154,6 +158,15 @@ func (s *Seat) Go(name string, fn func(context.Context) error) bool {
 		}
 		return err
 	})
+}
+
+// GoAwaited is Seat.Go. Its result waits for the goroutine.
+func GoAwaited(s *Seat, name string, do func() error) (await func()) {
+	done := make(chan struct{})
+	if !s.Go(name, func(context.Context) error { defer close(done); return do() }) {
+		close(done)
+	}
+	return func() { <-done }
 }
 
 // Guard is for functions that a library calls: a panic in them ends the component, not the
@@ -256,6 +269,21 @@ func (s *Seat) Tracks() (now []*sfu.Track, changed <-chan struct{}) {
 	return s.problem.admit(s, now), changed
 }
 
+// AwaitTrack returns when Seat.Tracks has one. It reports false if ctx is done before.
+func AwaitTrack(ctx context.Context, s *Seat) bool {
+	for {
+		tracks, changed := s.Tracks()
+		if len(tracks) > 0 {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
+	}
+}
+
 func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -347,7 +375,7 @@ func (s *Seat) Notify(n sfu.Notice) {
 	defer s.mu.Unlock()
 	switch n := n.(type) {
 	case sfu.Joined:
-		s.member, s.joined = n.Member, n.Member.Now()
+		s.member, s.joined, s.began.joined = n.Member, n.Member.Now(), time.Now()
 		for _, o := range n.Others {
 			s.tracks, s.others[o.ID] = append(s.tracks, o.Tracks...), o.EndpointInfo
 		}
@@ -368,7 +396,7 @@ func (s *Seat) Notify(n sfu.Notice) {
 		s.forget(n.Tracks)
 		delete(s.withheld, n.ID)
 		delete(s.others, n.ID)
-	case sfu.TrackUpdated, sfu.AudienceChanged:
+	case sfu.TrackUpdated, sfu.AudienceChanged, sfu.EndpointDeparted:
 	default:
 		return
 	}

@@ -47,23 +47,22 @@ func (s Selection) Text() string {
 	return string(text)
 }
 
-// SelectionOf is nil for a component that takes the whole room. An invalid option selects nothing.
-func SelectionOf(o Options) *Selection {
-	text := o.Text(SelectionOption)
-	if text == "" {
+// Selected is nil for a component that takes the whole room. An invalid option selects nothing.
+func (o Output) Selected() *Selection {
+	if o.Selection == "" {
 		return nil
 	}
 
 	s := &Selection{}
-	if json.Unmarshal([]byte(text), s) != nil {
+	if json.Unmarshal([]byte(o.Selection), s) != nil {
 		return &Selection{}
 	}
 	return s
 }
 
 // CopiesTrack reports whether a recording with these options does not transcode.
-func CopiesTrack(o Options) bool {
-	s := SelectionOf(o)
+func (o Output) CopiesTrack() bool {
+	s := o.Selected()
 	return s != nil && s.Copies
 }
 

@@ -2,11 +2,11 @@ package component
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu"
@@ -39,6 +39,8 @@ type Selector struct {
 
 	mu          sync.Mutex // follows Seat.mu
 	participant presence
+	endpoint    string                           // the participant's last one
+	owners      []string                         // by rule, the last endpoint of its track
 	named       []presence                       // by rule
 	channels    map[*sfu.Track]lkpb.AudioChannel // of the selected tracks
 }
@@ -54,6 +56,7 @@ func newSelector(s *Selection, continues bool) *Selector {
 		first = interrupted
 	}
 	c := &Selector{Selection: *s, changed: make(chan struct{}, 1), participant: first, named: slices.Repeat([]presence{first}, len(s.Rules))}
+	c.owners = make([]string, len(s.Rules))
 	c.Rules = slices.Clone(s.Rules) // their SIDs may change
 	return c
 }
@@ -62,9 +65,10 @@ func newSelector(s *Selection, continues bool) *Selector {
 func (c *Selector) update(n sfu.Notice, tracks []*sfu.Track, others map[string]sfu.EndpointInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	select {
-	case c.changed <- struct{}{}:
-	default:
+	run.Wake(c.changed)
+
+	if left, ok := n.(sfu.EndpointDeparted); ok {
+		c.stopAwaiting(left.ID)
 	}
 
 	gone := departed
@@ -77,7 +81,7 @@ func (c *Selector) update(n sfu.Notice, tracks []*sfu.Track, others map[string]s
 	}
 	for _, other := range others {
 		if c.Participant != "" && participantOf(other).Name() == c.Participant {
-			c.participant = present
+			c.participant, c.endpoint = present, other.ID
 		}
 	}
 
@@ -85,6 +89,18 @@ func (c *Selector) update(n sfu.Notice, tracks []*sfu.Track, others map[string]s
 	for i := range slices.Backward(c.Rules) {
 		for _, t := range c.matches(i, gone, tracks, others) {
 			c.channels[t] = c.Rules[i].Channel
+		}
+	}
+}
+
+// stopAwaiting ends the wait for what an endpoint had.
+func (c *Selector) stopAwaiting(endpoint string) {
+	if c.endpoint == endpoint && c.participant == interrupted {
+		c.participant = departed
+	}
+	for i, owner := range c.owners {
+		if owner == endpoint && c.named[i] == interrupted {
+			c.named[i] = departed
 		}
 	}
 }
@@ -102,7 +118,7 @@ func (c *Selector) matches(i int, gone presence, tracks []*sfu.Track, others map
 				*state = interrupted
 			}
 		case named:
-			*state = present
+			*state, c.owners[i] = present, t.Owner()
 			return []*sfu.Track{t}
 		default:
 			similar = append(similar, t)
@@ -123,6 +139,7 @@ func (c *Selector) matches(i int, gone presence, tracks []*sfu.Track, others map
 		return nil
 	}
 	rule.SID, *state = livekit.TrackSID(similar[0].Owner(), similar[0].ID()), present
+	c.owners[i] = similar[0].Owner()
 	return similar[:1]
 }
 
@@ -162,7 +179,7 @@ func (c *Selector) endWithSource(ctx context.Context, s *Seat) error {
 		case <-c.changed:
 		case <-deadline:
 			if state == awaited {
-				return fmt.Errorf("%s not found", name)
+				return noSourceError(name)
 			}
 			s.log.Info("the component ends, because its source has gone", "source", name)
 			s.cancel(nil)

@@ -73,6 +73,11 @@ func TestComponentEndsWithItsSource(t *testing.T) {
 	republish := func(p *liveKitPeer) { p.Unpublish("first"); p.publish("second", "voice") }
 	rejoin := func(p *liveKitPeer) { p.beginSession(); p.publish("other", "music"); p.publish("second", "voice") }
 	loseNode := func(p *liveKitPeer) { p.SetLeaveReason("node_lost"); p.Leave() }
+	moveOut := func(p *liveKitPeer) {
+		p.SetLeaveReason(livekit.LeaveReason(lkpb.DisconnectReason_MIGRATION))
+		p.Leave()
+	}
+	vanishAndMove := func(p *liveKitPeer) { p.SetLeaveReason("moved_out"); p.Retire() } // its absence lasts 15 s
 	returnLate := func(p *liveKitPeer) {
 		loseNode(p)
 		time.Sleep(50 * time.Second)
@@ -98,6 +103,11 @@ func TestComponentEndsWithItsSource(t *testing.T) {
 		{"a participant after a rejoin", ofAna, false, rejoin, "other second"},
 		{"a participant after a node's loss", ofAna, false, returnLate, "second"},
 		{"a participant that leaves", ofAna, false, func(p *liveKitPeer) { p.Leave() }, "1s <nil>"},
+		{"a participant that is moved to another room", ofAna, false, moveOut, "1s <nil>"},
+		{"the track of such a participant", ofTrack, false, moveOut, "1s <nil>"},
+		{"a participant that turns out to be moved", ofAna, false, vanishAndMove, "16s <nil>"},
+		{"its track", ofTrack, false, vanishAndMove, "16s <nil>"},
+		{"a participant that stays absent", ofAna, false, func(p *liveKitPeer) { p.Retire() }, "1m0s <nil>"},
 		{"an unknown participant", component.Selection{Participant: "bob"}, false, func(*liveKitPeer) {}, "30s participant bob not found"},
 		{"an absent participant after a restart", component.Selection{Participant: "bob"}, true, func(*liveKitPeer) {}, "1m0s <nil>"},
 		{"a source that outlasts its tracks", component.Selection{Rules: ofTrack.Rules}, false, func(p *liveKitPeer) { p.Leave() }, ""},

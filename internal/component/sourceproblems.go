@@ -1,6 +1,7 @@
 package component
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -20,20 +21,32 @@ const (
 // Connection is the part that Disconnected reports.
 const Connection = "connection"
 
+// DelayError wraps a problem that loses nothing. It shows while it lasts, but is no part of ProblemState.Past.
+type DelayError struct{ Err error }
+
+func (d DelayError) Error() string { return d.Err.Error() }
+func (d DelayError) Unwrap() error { return d.Err }
+
+// problem is that of one part.
+type problem struct {
+	cause   string
+	isDelay bool
+}
+
 // Problems shows what is wrong with the parts of a component in its "problem"
 // property. Any goroutine may use it.
 type Problems struct {
 	seat *Seat
 
 	mu     sync.Mutex
-	causes map[string]string // by part
+	causes map[string]problem // by part
 	since  map[string]time.Time
 	logged map[string]time.Time
 }
 
 // NewProblems starts with no problem.
 func NewProblems(s *Seat) *Problems {
-	return &Problems{seat: s, causes: map[string]string{}, since: map[string]time.Time{}, logged: map[string]time.Time{}}
+	return &Problems{seat: s, causes: map[string]problem{}, since: map[string]time.Time{}, logged: map[string]time.Time{}}
 }
 
 // Report shows and logs the problem of a part; nil clears it. The first cause stays until it
@@ -50,10 +63,11 @@ func (p *Problems) Report(part string, err error) {
 	case err == nil:
 		delete(p.causes, part)
 	default:
-		p.causes[part], p.since[part] = cause(err), time.Now()
+		_, isDelay := errors.AsType[DelayError](err)
+		p.causes[part], p.since[part] = problem{cause(err), isDelay}, time.Now()
 		if time.Since(p.logged[part]) >= problemLogPeriod {
 			p.logged[part] = time.Now()
-			p.seat.Log().Warn("component has a problem", "reason", p.causes[part])
+			p.seat.Log().Warn("component has a problem", "reason", p.causes[part].cause)
 		}
 	}
 	p.show()
@@ -69,7 +83,7 @@ func (p *Problems) Update(part string, err error) {
 func (p *Problems) dropOutdated(part string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if shown, ok := p.causes[part]; ok && err != nil && shown != cause(err) && time.Since(p.since[part]) >= problemHold {
+	if shown, ok := p.causes[part]; ok && err != nil && shown.cause != cause(err) && time.Since(p.since[part]) >= problemHold {
 		delete(p.causes, part)
 	}
 }
@@ -87,7 +101,7 @@ func (p *Problems) Disconnected(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	clear(p.causes)
-	p.causes[Connection] = cause(err)
+	p.causes[Connection] = problem{cause: cause(err)}
 	p.show()
 }
 

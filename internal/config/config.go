@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/brand"
 )
 
 // Config is the configuration in effect. It is a value: pass it, never change
@@ -40,6 +42,8 @@ type Config struct {
 	ProxyProtocolFrom []netip.Prefix // proxies whose PROXY protocol headers are accepted
 
 	CallFrameOrigins []string // may show the call page in a frame, each as scheme://host[:port]
+	CallBrand        brand.Brand
+	CallLogoPath     string
 
 	OldSecretKeyBase Secret // what it signed stays valid; empty: none
 
@@ -60,6 +64,7 @@ type Config struct {
 	RestartNeverWaits  bool          // it then stops at once, whatever DrainTimeout is
 	WebhookAllow       WebhookAllow
 	RTMPAllow          WebhookAllow
+	S3Allow            WebhookAllow
 	JoinKey            Secret   // verifies join tokens; empty: none is accepted
 	OldJoinKey         Secret   // verifies them as well; empty: none
 	JoinAudience       string   // their claim aud must name it; empty: not required
@@ -75,17 +80,18 @@ type Config struct {
 	EventLogSize     int           // MiB
 	WebhookRetryTime time.Duration
 
-	ComponentsUsed []string // of hls, rtsp, file, sip, recording, rtmp; no repetitions
-	SIPIP          string   // external address of SIP components; empty unless sip is used, or if it is the media address
-	SIPPort        int      // UDP
-	SIP            SIP
-	RTMPPort       int    // TCP, for encoders; 0: off
-	RTMPURL        string // of that port, as encoders reach it; empty: derived
-	FFmpeg         string // program, or off
-	MaxTranscoders int
-	MinFreeDisk    int // MiB, below which nothing is recorded
-	S3             S3
-	GCP            GCP
+	ComponentsUsed     []string // of hls, rtsp, file, sip, recording, rtmp; no repetitions
+	SIPIP              string   // external address of SIP components; empty unless sip is used, or if it is the media address
+	SIPPort            int      // UDP
+	SIP                SIP
+	RTMPPort           int    // TCP, for encoders; 0: off
+	RTMPURL            string // of that port, as encoders reach it; empty: derived
+	FFmpeg             string // program, or off
+	MaxTranscoders     int
+	MinFreeDisk        int           // MiB, below which nothing is recorded
+	RecordingRetention time.Duration // 0: recordings stay
+	S3                 S3
+	GCP                GCP
 
 	MaxCompositions int // 0: no limit
 

@@ -125,7 +125,7 @@ func generalVariables() []Variable {
 	}
 
 	return slices.Concat(
-		inGroup(GroupGeneral, table),
+		inGroup(GroupGeneral, slices.Concat(table, brandVariables())),
 		inGroup(GroupHTTPS, domainVariables()),
 		inGroup(GroupOperation, limitVariables()),
 		inGroup(GroupEvents, slices.Concat(eventVariables(), webhookAllowVariables(), webhookVariables(), webhookTopicVariables())),

@@ -73,7 +73,7 @@ func webhookAllowVariables() []Variable {
 		{
 			Name: "FJ_WEBHOOK_ALLOW", Ancestor: noAncestor, Type: "addresses, networks, host names, `public`; separated by spaces or commas", Default: "unset: any", clusterWide: true,
 			Doc: "Where webhooks may go: to networks (`10.1.0.0/16`), to the Internet (`public`: no loopback, private, link-local or other special addresses), or to " +
-				"hosts (`hooks.example.com`, `*.example.com`), whatever they resolve to. Unset, a room's webhook may be any URL, as in Fishjam.",
+				"hosts (`hooks.example.com`, `*.example.com`), whatever they resolve to. Unset, a room's webhook may be any URL, as in Fishjam; in a project, any public one.",
 			read: readWebhookAllow,
 			show: func(c Config) string { return c.WebhookAllow.String() },
 		},

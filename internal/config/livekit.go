@@ -59,7 +59,8 @@ func readLiveKitKeys(r *reader, v value) {
 	}
 }
 
-// addLiveKitKey accepts a short secret, because LiveKit does, and applications keep their keys.
+// addLiveKitKey only warns of a secret that is too short for HS256, because applications keep their keys.
+// refuseExampleSecrets refuses one that is short enough to guess.
 func addLiveKitKey(r *reader, v value, pair string) bool {
 	around := func(c rune) bool { return unicode.IsSpace(c) || invisible(c) || c == '"' || c == '\'' }
 	name, secret, _ := strings.Cut(pair, ":")

@@ -8,6 +8,13 @@ import (
 
 func TestValuesAsTyped(t *testing.T) {
 	for typed, want := range map[string]string{
+		"FJ_RECORDING_RETENTION=30d":     "30d from FJ_RECORDING_RETENTION []",
+		"FJ_RECORDING_RETENTION=36h":     "36h from FJ_RECORDING_RETENTION []",
+		"FJ_RECORDING_RETENTION=0":       "0 from FJ_RECORDING_RETENTION []",
+		"FJ_RECORDING_RETENTION=30":      "write 30d for days, or 30h for hours",
+		"FJ_RECORDING_RETENTION=86400":   "has no unit",
+		"FJ_RECORDING_RETENTION=6m":      "a time from 1h to 9999d",
+		"FJ_RECORDING_RETENTION=1y":      "Expected a time in hours or days",
 		"FJ_EVENT_RETENTION=7d":          "604800 from FJ_EVENT_RETENTION []",
 		"FJ_EVENT_RETENTION=1d12h":       "129600 from FJ_EVENT_RETENTION []",
 		"FJ_EVENT_RETENTION=48s":         "48 from FJ_EVENT_RETENTION []",

@@ -16,10 +16,24 @@ func refuseExampleSecrets(r *reader) {
 		return
 	}
 	for _, e := range r.c.exampleSecrets(r.set) {
-		if !e.Tolerated {
-			r.refuse(r.nameOf(e.Variable), "This is a public example value, so anyone could "+e.Allows+".", "set it to %s, the same on all nodes", e.Replacement)
+		if e.Tolerated {
+			continue
 		}
+
+		fix := "set it to " + e.Replacement + ", the same on all nodes"
+		if e.Flaw != FlawExample && hasOldForm(e.Variable) {
+			fix += ". If it is in use, keep the present value in " + e.Variable + oldSuffix + " during the rotation"
+		}
+		subject := "This "
+		if e.Variable == "FJ_LIVEKIT_KEYS" && e.Flaw != FlawExample {
+			subject = "One of its secrets "
+		}
+		r.refuse(r.nameOf(e.Variable), subject+string(e.Flaw)+", so anyone could "+e.Allows+".", "%s", fix)
 	}
+}
+
+func hasOldForm(name string) bool {
+	return slices.ContainsFunc(Variables(), func(v Variable) bool { return v.Name == name+oldSuffix })
 }
 
 // refuseOpenGossip exists because a node that dials any host that announces itself lets that host in without the cookie.

@@ -11,7 +11,7 @@ import (
 
 // realServer adds a token of the operator's own, unless the settings have one.
 func realServer(settings env) env {
-	all := env{"FJ_SERVER_API_TOKEN": "9f2c41d07be3"}
+	all := env{"FJ_SERVER_API_TOKEN": "9f2c41d07be3a856"}
 	maps.Copy(all, settings)
 	return all
 }
@@ -45,7 +45,7 @@ func TestRefusals(t *testing.T) {
 		{env{"FJ_SERVER_API_TOKEN": "change-me", "FJ_DIST_ENABLED": "true", "JF_DIST_COOKIE": "CHANGE_ME"}, "FJ_SERVER_API_TOKEN JF_DIST_COOKIE"},
 		{env{"FJ_SERVER_API_TOKEN": "$(openssl rand -hex 32)"}, "FJ_SERVER_API_TOKEN"},
 		{env{"FJ_SERVER_API_TOKEN": "Development"}, "FJ_SERVER_API_TOKEN"},
-		{realServer(env{"FJ_LIVEKIT_KEYS": "own: 51c0e7, devkey: secret"}), "FJ_LIVEKIT_KEYS"},
+		{realServer(env{"FJ_LIVEKIT_KEYS": "own: 51c0e7d94b3a86f2, devkey: secret"}), "FJ_LIVEKIT_KEYS"},
 		{realServer(env{"FJ_JOIN_KEY": joinKey}), "FJ_JOIN_KEY"},
 		{realServer(env{"FJ_SECRET_KEY_BASE": "fishjam_cookie"}), "FJ_SECRET_KEY_BASE"},
 		{realServer(env{"FJ_WEBHOOK_SECRET": "whsec_" + exampleWebhookKey}), "FJ_WEBHOOK_SECRET"},
@@ -55,6 +55,21 @@ func TestRefusals(t *testing.T) {
 		{realServer(env{"FJ_DIST_ENABLED": "true", "JF_DIST_COOKIE": "jellyfish_cookie"}), ""},
 		{env{"FJ_SERVER_API_TOKEN": "development", "FJ_JOIN_KEY": joinKey, "FJ_HOST": "call.example.com"}, ""},
 
+		{env{"FJ_SERVER_API_TOKEN": "a", "FJ_LIVEKIT_KEYS": "k: s"}, "FJ_SERVER_API_TOKEN FJ_LIVEKIT_KEYS"},
+		{env{"FJ_SERVER_API_TOKEN": "9f2c41d07be3a85"}, "FJ_SERVER_API_TOKEN"},
+		{realServer(env{"FJ_SECRET_KEY_BASE": "51c0e7"}), "FJ_SECRET_KEY_BASE"},
+		{realServer(env{"FJ_LIVEKIT_KEYS": "${LIVEKIT_API_KEY}: ${LIVEKIT_API_SECRET}"}), "FJ_LIVEKIT_KEYS"},
+		{realServer(env{"FJ_JOIN_KEY": "${THE_JOIN_KEY_OF_OUR_PRODUCTION_SERVERS}"}), "FJ_JOIN_KEY"},
+		{realServer(env{"FJ_CLUSTER_SECRET": "${THE_SHARED_KEY_OF_OUR_PRODUCTION_SERVERS}"}), "FJ_CLUSTER_SECRET"},
+		{realServer(env{"FJ_DIST_ENABLED": "true", "FJ_DIST_COOKIE": "$COOKIE"}), "FJ_DIST_COOKIE"},
+		{realServer(env{"FJ_DIST_ENABLED": "true", "FJ_DIST_COOKIE": "secret"}), "FJ_DIST_COOKIE"},
+		{realServer(env{"FJ_DIST_ENABLED": "true", "FJ_DIST_COOKIE": "app", "FJ_DIST_COOKIE_OLD": "a"}), ""},
+		{realServer(env{"FJ_SERVER_API_TOKEN_OLD": "a"}), ""},
+		{realServer(env{"FJ_SERVER_API_TOKEN_OLD": "${SECRET}"}), ""},
+		{realServer(env{"FJ_S3_BUCKET": "media", "FJ_S3_REGION": "eu", "FJ_S3_ACCESS_KEY_ID": "minio", "FJ_S3_SECRET_ACCESS_KEY": "minio123"}), ""},
+		{env{"FJ_SERVER_API_TOKEN": "development", "FJ_LIVEKIT_KEYS": "k: s", "FJ_SECRET_KEY_BASE": "${KEY}"}, ""},
+
+		{gossip(env{"FJ_DIST_GOSSIP_SECRET": "${GOSSIP}"}), "FJ_DIST_GOSSIP_SECRET"},
 		{gossip(nil), "FJ_DIST_GOSSIP_SECRET"},
 		{gossip(env{"FJ_DIST_GOSSIP_SECRET": ""}), ""},
 		{gossip(env{"FJ_DIST_GOSSIP_SECRET": "51c0e7"}), ""},
@@ -63,7 +78,7 @@ func TestRefusals(t *testing.T) {
 		{gossip(env{"FJ_DIST_ENABLED": "false"}), ""},
 
 		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie"}), "FJ_SECRET_KEY_BASE"},
-		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie", "FJ_SECRET_KEY_BASE": "51c0e7"}), ""},
+		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie", "FJ_SECRET_KEY_BASE": "51c0e7d94b3a86f2"}), ""},
 		{spanning(env{"FJ_DIST_COOKIE": "fishjam_cookie", "FJ_DIST_ENABLED": "false"}), ""},
 		{spanning(env{"FJ_DIST_COOKIE": "51c0e7"}), ""},
 		{spanning(env{"FJ_DIST_COOKIE": "51c0e7", "FJ_SERVER_API_TOKEN": "development"}), "FJ_SECRET_KEY_BASE"},
@@ -83,6 +98,25 @@ func TestRefusals(t *testing.T) {
 	} {
 		if got := refused(mustLoad(t, c.env).Refusals()); got != c.want {
 			t.Errorf("%v: refused %q, want %q", c.env, got, c.want)
+		}
+	}
+}
+
+func TestFlaw(t *testing.T) {
+	for want, secrets := range map[Flaw][]Secret{
+		"":          {"", "9f2c41d07be3a856", "$k7Qz9mP2x4Lw8RtB", "k7$Qz9{mP2}x4Lw8R", "$2b$12$KIXQJ4u0b1mZ7yq", "%k7Qz9mP2x4Lw8RtB%"},
+		FlawExample: {"secret", "$(openssl rand -hex 32)", "<your-api-token-here>", "<YOUR_SECRET_KEY_BASE>"},
+		FlawShort:   {"a", `"9f2c41d07be3a85" `, "zażółćgęśląjaźń"},
+		FlawUnexpanded: {
+			"${SECRET}", `"${PRODUCTION_API_TOKEN}"`, "${API_TOKEN:-fallback}", "${API_TOKEN:?must be set}", "production-${API_TOKEN}",
+			"$PRODUCTION_API_TOKEN", "$production_api_token", "$(cat /run/secrets/token)", "`cat /run/secrets/token`",
+			"%PRODUCTION_API_TOKEN%", "$env:PRODUCTION_TOKEN", "{{ .Values.apiToken }}", "${{ secrets.API_TOKEN }}",
+		},
+	} {
+		for _, s := range secrets {
+			if got := s.Flaw(); got != want {
+				t.Errorf("%s: %q, want %q", string(s), got, want)
+			}
 		}
 	}
 }
@@ -114,6 +148,7 @@ func TestPublicKey(t *testing.T) {
 	}{
 		{nil, ""},
 		{env{"FJ_LIVEKIT_KEYS": "devkey: secret"}, "FJ_LIVEKIT_KEYS"},
+		{env{"FJ_LIVEKIT_KEYS": "k: s"}, "FJ_LIVEKIT_KEYS"},
 		{env{"FJ_JOIN_KEY": example}, "FJ_JOIN_KEY"},
 		{env{"FJ_JOIN_KEY": own, "FJ_JOIN_KEY_OLD": example}, "FJ_JOIN_KEY"},
 		{env{"FJ_SECRET_KEY_BASE": example}, "FJ_SECRET_KEY_BASE"},

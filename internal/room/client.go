@@ -33,6 +33,8 @@ type Client struct {
 	Entered time.Time
 	// Details go into the report of its connection.
 	Details ClientDetails
+	// SignedBy names the key of its token, if that can be revoked while the server runs.
+	SignedBy string
 }
 
 // NeededDialect is the one that a node must advertise in order to take the client. It is empty for

@@ -19,12 +19,19 @@ type ClientDetails struct {
 	Attributes Attributes `json:",omitzero"`
 }
 
-// NewClientDetails bounds its arguments. Of attributes beyond MaxAttributes it keeps the shortest,
-// among which are the ids that a ledger needs.
+// NewClientDetails bounds its arguments.
 func NewClientDetails(userAgent string, attributes map[string]string) ClientDetails {
 	userAgent = strings.Join(strings.FieldsFunc(userAgent, unicode.IsControl), " ")
 	d := ClientDetails{UserAgent: strings.Clone(strings.ToValidUTF8(userAgent[:min(len(userAgent), maxUserAgent)], ""))}
+	if kept := ReportedAttributes(attributes); len(kept) > 0 {
+		text, _ := json.Marshal(kept) // only strings
+		d.Attributes = Attributes(text)
+	}
+	return d
+}
 
+// ReportedAttributes keeps the shortest of attributes beyond MaxAttributes, among which are the ids that a ledger needs.
+func ReportedAttributes(attributes map[string]string) map[string]string {
 	shortestFirst := func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(a)+len(attributes[a]), len(b)+len(attributes[b])), cmp.Compare(a, b))
 	}
@@ -37,12 +44,7 @@ func NewClientDetails(userAgent string, attributes map[string]string) ClientDeta
 		}
 		kept[name] = attributes[name]
 	}
-
-	if len(kept) > 0 {
-		text, _ := json.Marshal(kept)
-		d.Attributes = Attributes(text)
-	}
-	return d
+	return kept
 }
 
 // With adds the attributes of the client's Identity, which take precedence.

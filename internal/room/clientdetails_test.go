@@ -18,7 +18,7 @@ func TestClientDetailsAreBounded(t *testing.T) {
 }
 
 func TestResolveTakesIDsAndNames(t *testing.T) {
-	id := IDOfName("acme:Maths 5b")
+	id := IDOfName("", "acme:Maths 5b")
 	for text, want := range map[string]ID{"": "", "plain": "plain", "acme:Maths 5b": id, string(id): id} {
 		if got := Resolve(text); got != want {
 			t.Errorf("%q is %q, want %q", text, got, want)

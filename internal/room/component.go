@@ -35,6 +35,7 @@ const (
 type ComponentRule struct {
 	VideoCodec string // that the room must enforce; "": any
 	Single     bool   // there may be one of the type
+	ByHost     bool   // it counts apart from the backend's
 	Subscribes bool   // it takes tracks, and can be told which
 }
 
@@ -54,15 +55,17 @@ func RuleOfComponent(kind string) ComponentRule {
 // Rule is that of the component's type, as far as its options do not lift it. The options need not
 // be valid.
 func (c ComponentConfig) Rule() ComponentRule {
-	rule, o := RuleOfComponent(c.Type), component.Options(c.Options)
+	rule, o := RuleOfComponent(c.Type), c.Options
+	is := func(name string) bool { on, _ := ReadBoolean(o[name]); return on }
 	// A format that is mistyped is refused for itself, and not for the room's codec.
-	playable := o.Is("compose") || o.Is("meetingFile") || o["format"] != nil && o["format"] != "msr"
-	if c.Type == ComponentHLS && o.Is("transcode") || c.Type == ComponentRecording && playable {
+	playable := is("compose") || is("meetingFile") || o["format"] != nil && o["format"] != "msr"
+	if c.Type == ComponentHLS && is("transcode") || c.Type == ComponentRecording && playable {
 		rule.VideoCodec = ""
 	}
 	if c.Type == ComponentRecording && o[component.EgressOption] != nil {
 		rule.Single = false
 	}
+	rule.ByHost = is(component.HostOption)
 	if c.WritesSegments() {
 		rule.Single, rule.VideoCodec = false, ""
 	}
@@ -74,8 +77,22 @@ func (c ComponentConfig) WritesSegments() bool {
 	return c.Type == ComponentHLS && c.Options[component.EgressOption] != nil
 }
 
+// SegmentsKind is the name of the component.Kind that runs such an egress. No request has it as a type.
+const SegmentsKind = "hls segments"
+
+// Kind is the name of the component.Kind that runs the component.
+func (c ComponentConfig) Kind() string {
+	if c.WritesSegments() {
+		return SegmentsKind
+	}
+	return c.Type
+}
+
 // WritesSegments is ComponentConfig.WritesSegments for a component that runs.
 func WritesSegments(c Component) bool { return c.Properties[component.SegmentsProperty] == true }
+
+// IsHosts reports whether a component is a recording that a host has started.
+func IsHosts(c Component) bool { return c.Properties[component.HostOption] == true }
 
 // AnyCodecOption lets a camera join a room that enforces no codec, which Fishjam refuses.
 const AnyCodecOption = "anyCodec"
@@ -83,7 +100,8 @@ const AnyCodecOption = "anyCodec"
 // AdmitsComponent is ComponentRule.Admits for a component with its options, some of which apply only in certain rooms.
 func AdmitsComponent(r Room, c ComponentConfig) error {
 	rule := c.Rule()
-	if c.Type == ComponentRTSP && r.Config.VideoCodec == nil && component.Options(c.Options).Is(AnyCodecOption) {
+	anyCodec, _ := ReadBoolean(c.Options[AnyCodecOption])
+	if c.Type == ComponentRTSP && r.Config.VideoCodec == nil && anyCodec {
 		rule.VideoCodec = ""
 	}
 	return rule.Admits(r.Config, r.Components, c.Type)
@@ -99,7 +117,7 @@ func (r ComponentRule) Admits(cfg Config, there []Component, kind string) error 
 		return ErrComponentLimit
 	}
 	for _, c := range there {
-		if r.Single && c.Type == kind && !Yields(c) && !WritesSegments(c) {
+		if r.Single && c.Type == kind && !Yields(c) && !WritesSegments(c) && IsHosts(c) == r.ByHost {
 			return ErrComponentLimit
 		}
 	}

@@ -142,6 +142,9 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 	if text, ok := given[component.SelectionOption].(string); ok {
 		options[component.SelectionOption] = text
 	}
+	if kind == ComponentRecording && given[component.HostOption] == true {
+		options[component.HostOption] = true
+	}
 	if kind == ComponentRecording {
 		if err := completeMeetingOptions(options); err != nil {
 			return nil, err

@@ -40,7 +40,7 @@ var (
 // ReadIdentity reads the fields identity and attributes of a request; either may be nil. Its error
 // is an *InputError or ErrTooLarge.
 func ReadIdentity(subject, attributes any) (id Identity, err error) {
-	if id.Subject, err = readSubject(subject); err != nil {
+	if id.Subject, err = ReadSubject("identity", subject); err != nil {
 		return id, err
 	}
 	object, ok := jsonvalue.Object(attributes)
@@ -54,16 +54,16 @@ func ReadIdentity(subject, attributes any) (id Identity, err error) {
 	return id, err
 }
 
-// readSubject also takes an integer, which is what many databases use as a user's ID.
-func readSubject(given any) (string, error) {
+// ReadSubject also takes an integer, which is what many databases use as a user's ID. Its errors name the field.
+func ReadSubject(field string, given any) (string, error) {
 	subject, ok := given.(string)
 	if number, isNumber := given.(json.Number); isNumber {
 		subject, ok = string(number), !strings.ContainsAny(string(number), ".eE")
 	}
 	if given != nil && (!ok || strings.TrimSpace(subject) == "" || !utf8.ValidString(subject) || strings.ContainsFunc(subject, unicode.IsControl)) {
-		return "", Invalid("identity", "a non-empty string without control characters", given)
+		return "", Invalid(field, "a non-empty string without control characters", given)
 	}
-	return subject, AtMost("identity", len(subject), MaxIdentity)
+	return subject, AtMost(field, len(subject), MaxIdentity)
 }
 
 // mergeAttributes sets the changes, and deletes those whose value is nil.

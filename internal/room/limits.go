@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 )
@@ -38,7 +39,7 @@ var ErrTooLarge = roomerr.New("input_too_large", 400, "", "input too large")
 // AtMost returns ErrTooLarge for a size in bytes that exceeds its limit.
 func AtMost(what string, size, limit int) error {
 	if size > limit {
-		return fmt.Errorf("%w: %s may have at most %d bytes, got %d", ErrTooLarge, what, limit, size)
+		return reason.Errorf(ErrTooLarge, "%s may have at most %d bytes, got %d", what, limit, size)
 	}
 	return nil
 }

@@ -20,6 +20,8 @@ type PeerDeleted struct {
 	Reason Disconnect
 	// Requested says that the backend or a host has removed this peer. Reason is empty then.
 	Requested bool
+	// Undated is that of the peer's TokenTimes. Only the nodes that have the room's record get it.
+	Undated int64
 }
 
 // PeerConnected says that a peer's socket joined.

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component/agent"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
@@ -51,7 +52,7 @@ func checkSetIdentity(a SetIdentity) error { return checkIdentity(a.Subject, a.A
 
 func checkSubscribe(a Subscribe) error {
 	if count := len(a.To.Peers) + len(a.To.Tracks); count > MaxSubscriptions {
-		return fmt.Errorf("%w: a request may name at most %d peers and tracks, got %d", ErrTooLarge, MaxSubscriptions, count)
+		return reason.Errorf(ErrTooLarge, "a request may name at most %d peers and tracks, got %d", MaxSubscriptions, count)
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func checkRecreate(a Recreate) error {
 // CheckValues returns ErrTooLarge if decoded JSON exceeds MaxRequestValues or MaxRequestDepth.
 func CheckValues(name string, value any) error {
 	if values, depth := measure(value); values > MaxRequestValues || depth > MaxRequestDepth {
-		return fmt.Errorf("%w: %s may have at most %d values, nested at most %d deep", ErrTooLarge, name, MaxRequestValues, MaxRequestDepth)
+		return reason.Errorf(ErrTooLarge, "%s may have at most %d values, nested at most %d deep", name, MaxRequestValues, MaxRequestDepth)
 	}
 	return nil
 }

@@ -1,5 +1,7 @@
 package room
 
+import "time"
+
 // Recording identifies a recording or a stored HLS stream, and says where its files are.
 type Recording struct {
 	ID        ID
@@ -15,7 +17,12 @@ type Recording struct {
 }
 
 // RecordingFinished says that a recording is complete at its location. It may follow RoomDeleted.
-type RecordingFinished struct{ Recording }
+type RecordingFinished struct {
+	Recording
+	// Duration and Size, in bytes, are those of what is at Location, with all its parts; 0: unknown.
+	Duration time.Duration
+	Size     int64
+}
 
 // RecordingFailed says that writing or uploading a recording failed. It may follow RoomDeleted.
 type RecordingFailed struct {

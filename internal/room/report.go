@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/wire/overview"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -23,6 +24,8 @@ type Connection struct {
 	LeftAt   *time.Time  `json:"leftAt"` // when the client last sent anything, within 2 s; nil: it lasts
 	Reason   *Disconnect `json:"reason"`
 	Quality  Quality     `json:"quality"`
+	// WorstRating is the worst that the node has measured while it lasted. It is zero if that was good.
+	WorstRating overview.Rating `json:"worstRating,omitzero"`
 }
 
 // Participant says whose connection it is.

@@ -15,6 +15,8 @@ type TokenTimes struct {
 	Ahead  int64 `json:",omitzero"` // how far the clock of the backend is known to be ahead
 	// Changed is the time up to which tokens are outdated by a later restriction.
 	Changed int64 `json:",omitzero"`
+	// Undated is the greatest admit.Entry.Undated, and so in seconds.
+	Undated int64 `json:",omitzero"`
 	// Set says when each permission and the attributes were last set, and has the identity's
 	// grant.Decisions. It is never changed in place.
 	Set map[string]int64 `json:",omitzero"`
@@ -24,7 +26,8 @@ const fieldAttributes = "attributes"
 
 // Merge takes the greater of each time, and reports whether any has changed.
 func (t *TokenTimes) Merge(o TokenTimes) bool {
-	changed := o.Issued > t.Issued || o.Ahead > t.Ahead || o.Changed > t.Changed
+	changed := o.Issued > t.Issued || o.Ahead > t.Ahead || o.Changed > t.Changed || o.Undated > t.Undated
+	t.Undated = max(t.Undated, o.Undated)
 	t.Issued, t.Ahead, t.Changed = max(t.Issued, o.Issued), max(t.Ahead, o.Ahead), max(t.Changed, o.Changed)
 	for field, at := range o.Set {
 		changed = t.set(field, at) || changed
@@ -113,6 +116,7 @@ func (t *TokenTimes) Add(c PeerConfig, current Peer, now time.Time) PeerConfig {
 		t.Restrict(now, current, c.Permissions, c.Update(current.Identity))
 		return c
 	}
+	t.Undated = max(t.Undated, c.Entry.Undated)
 	if t.noteClock(c, now); t.overriddenBy(c) {
 		return c
 	}

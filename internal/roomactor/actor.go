@@ -146,7 +146,18 @@ func (r *roomActor) handleRequest(self *actor.Self, req *actor.Request) error {
 // free again.
 func (r *roomActor) Terminate(self *actor.Self, reason error) {
 	defer r.timer.stop()
-	r.endComponents(self, r.entry.suspends(reason))
+	if r.entry.suspends(reason) {
+		r.endComponents(self, true, func() {})
+		r.releasePeers(self, reason)
+		r.save()
+	} else {
+		// Components can take seconds, in which another node may begin the id's next room. Its chat and data must find no peer here.
+		r.endComponents(self, false, func() { r.releasePeers(self, reason) })
+	}
+	r.entry.end(reason)
+}
+
+func (r *roomActor) releasePeers(self *actor.Self, reason error) {
 	switch {
 	case r.members.shown.byAge.size == 0:
 	case r.entry.suspends(reason):
@@ -156,10 +167,6 @@ func (r *roomActor) Terminate(self *actor.Self, reason error) {
 	default:
 		r.endPeers(self, room.EndReason(reason))
 	}
-	if r.entry.suspends(reason) {
-		r.save()
-	}
-	r.entry.end(reason)
 }
 
 // endPeers leaves the event of the room's own end to its entry, which also reports a killed actor.

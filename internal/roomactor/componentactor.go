@@ -103,15 +103,20 @@ func (a *componentActor) Terminate(self *actor.Self, _ error) {
 // newSeat makes the seat of a component, which reaches its room by messages.
 func (m *seated) newSeat(webhook string, request addComponent) *component.Seat {
 	e := m.room
-	mode, _ := m.config.Options["subscribeMode"].(string)
+	output := component.Decode(m.config.Options, component.Output{})
+	requested := request.requested
+	if output.KeepExisting && !requested.IsZero() { // the room's configuration has asked before any track
+		requested = time.Unix(0, 0)
+	}
+
 	return component.NewSeat(component.SeatOptions{
-		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: mode == "manual", Webhook: webhook, Lives: e.knownLives,
+		Room: string(e.id), ID: m.id, Type: sfu.EndpointType(m.config.Type), Manual: output.SubscribeMode == "manual", Webhook: webhook, Lives: e.knownLives,
 		Set:  func(property string, v any) { _ = e.local.system.Send(e.actor(), componentSet{m, property, v}) }, // no actor: the room has ended
 		Tell: func(event component.Event) { _ = e.local.system.Send(e.actor(), componentTold{m, event}) },       // likewise
 		Call: func(status room.CallStatus) {
 			e.local.callChanged(room.CallStateChanged{ID: e.id, Component: m.id, CallStatus: status, Webhook: webhook})
 		},
-		Selection: component.SelectionOf(m.config.Options), Restored: request.restored,
+		Selection: output.Selected(), Restored: request.restored, Requested: requested,
 		Previous: request.previous, Predecessor: request.takeOver(),
 		Changed: func() { _ = e.local.system.Send(e.actor(), componentSaved{}) },
 		Logger:  e.local.logger.With(slog.String("room_id", string(e.id)), slog.String("component_id", m.id)),

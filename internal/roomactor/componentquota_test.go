@@ -16,7 +16,7 @@ func TestQuotaRefusesOnlyNewComponents(t *testing.T) {
 	const limit, rooms = 2, 8
 	ctx, runs := t.Context(), counter{reports: make(chan string, 8*rooms)}
 	n := boot(t, t.TempDir())
-	hasVideo := func(o component.Options) bool { return !o.Is("audioOnly") }
+	hasVideo := func(o component.Options) bool { return o["audioOnly"] != true }
 	n.media, n.kinds = seatsOnly{}, map[string]component.Kind{room.ComponentRecording: component.NewQuota(limit, room.ErrCompositionLimit).Apply(runs, hasVideo)}
 	add := func(id string, audioOnly bool) (room.Component, error) {
 		return n.AddComponent(ctx, room.ID(id), room.ComponentConfig{Type: room.ComponentRecording, Options: map[string]any{"meetingFile": true, "audioOnly": audioOnly}})

@@ -15,7 +15,9 @@ import (
 // A component outlasts its node as a sequence of runs, which StoredComponent connects.
 
 // ComponentTypes lists the types that this node runs.
-func (l *Local) ComponentTypes() []string { return slices.Sorted(maps.Keys(l.kinds)) }
+func (l *Local) ComponentTypes() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.kinds)), func(kind string) bool { return kind == room.SegmentsKind })
+}
 
 // RestoreComponent continues a component under its id. If its previous run is still active,
 // predecessor must suspend that run, and return ErrComponentNotFound if it has ended by itself.

@@ -96,7 +96,7 @@ func TestEgressReplacesARecordingThatYields(t *testing.T) {
 type rejected struct{ idle }
 
 func (rejected) Check(o component.Options) (map[string]any, error) {
-	if o.Is(component.RestoredOption) {
+	if o[component.RestoredOption] == true {
 		return map[string]any{}, nil
 	}
 	return nil, component.ErrS3Settings

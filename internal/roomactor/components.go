@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -27,6 +29,7 @@ func recheck(ctx context.Context) error {
 
 // AddComponent implements room.Service.
 func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.ComponentConfig) (room.Component, error) {
+	requested := time.Now()
 	r, err := l.Get(room.WithAttendingPeers(ctx), id)
 	if err != nil {
 		return room.Component{}, err
@@ -36,7 +39,7 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
 	if failure := l.store.Writes().Failure; failure != nil && r.Config.Persistent { // the component would report an egress before it is taken back
-		return room.Component{}, fmt.Errorf("add %s to room %s: %w: %w", cfg.Type, id, room.ErrNotStored, failure)
+		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, reason.Errorf(room.ErrNotStored, "%w", failure))
 	}
 	cancel, err := component.Admit(ctx, request.kind, request.id, request.config.Options)
 	if err != nil {
@@ -47,6 +50,7 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 		return room.Component{}, fmt.Errorf("add %s to room %s: %w", cfg.Type, id, err)
 	}
 
+	request.requested = requested
 	v, err := l.change(ctx, id, request)
 	if errors.Is(err, room.ErrNotStored) { // the client does not learn its id
 		_, _ = l.ask(context.WithoutCancel(ctx), id, deleteComponent{request.id}) // if it was added
@@ -60,7 +64,7 @@ func (l *Local) AddComponent(ctx context.Context, id room.ID, cfg room.Component
 
 // checkComponent may read files, so it runs outside of the room's actor.
 func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig, restored bool) (request addComponent, err error) {
-	request = addComponent{id: string(room.NewID()), config: cfg, kind: l.kinds[cfg.Type]}
+	request = addComponent{id: string(room.NewID()), config: cfg, kind: l.kinds[cfg.Kind()]}
 	if request.kind == nil {
 		return request, room.ErrComponentsDisabled
 	}
@@ -74,11 +78,12 @@ func (l *Local) checkComponent(roomConfig room.Config, cfg room.ComponentConfig,
 		request.config.Options = withRoomCodec(cfg.Options, roomConfig)
 	}
 
-	checked := request.config.Options
+	checked := map[string]any{}
 	if restored {
-		checked = map[string]any{component.RestoredOption: true}
-		maps.Copy(checked, request.config.Options)
+		checked[component.RestoredOption] = true
 	}
+	maps.Copy(checked, request.config.Options)
+	checked[component.RoomOption] = string(roomConfig.RoomID)
 	request.properties, err = request.kind.Check(checked)
 	return request, err
 }

@@ -1,6 +1,7 @@
 package roomactor
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"maps"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
 
 // maxClientName bounds Connection.ClientName, in bytes.
@@ -19,6 +22,8 @@ const maxClientName = 100
 type connections struct {
 	mu   sync.Mutex
 	open map[*stay]*session
+	// ofPeers counts those of each peer that has a project, by room.PeerKey.
+	ofPeers project.Index[string, int]
 }
 
 // stay is the part of a session that its report needs.
@@ -26,6 +31,7 @@ type stay struct {
 	id, webhook string
 	roomName    string
 	details     room.ClientDetails // of its first websocket
+	sid         string             // of a LiveKit client
 	life        int64
 	joinedAt    time.Time
 	media       MediaPeer
@@ -35,9 +41,7 @@ type stay struct {
 
 // Connections reports on those that last, in no order.
 func (l *Local) Connections() []room.PeerReport {
-	l.connections.mu.Lock()
-	sessions := slices.Collect(maps.Values(l.connections.open))
-	l.connections.mu.Unlock()
+	sessions := l.connections.sessions()
 	reports := make([]room.PeerReport, len(sessions))
 	for i, s := range sessions {
 		reports[i] = s.describe()
@@ -46,11 +50,53 @@ func (l *Local) Connections() []room.PeerReport {
 	return reports
 }
 
+func (c *connections) sessions() []*session {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Values(c.open))
+}
+
+// Presences are the times of Connections, which cost much less. That of a silent client ends where its report would.
+func (l *Local) Presences() (list []room.Presence) {
+	for _, s := range l.connections.sessions() {
+		until := cmp.Or(s.stay.silentSince(), reportTime(time.Now()))
+		list = append(list, room.Presence{ID: s.stay.id, Room: s.member.room.id, Since: s.stay.joinedAt, Until: until})
+	}
+	return list
+}
+
+// countPeer is called with c.mu held.
+func (c *connections) countPeer(m *member, change int) {
+	key := room.PeerKey(m.room.id, m.id)
+	if n := c.ofPeers.Of(project.Of(key))[key] + change; n > 0 {
+		c.ofPeers.Put(key, n)
+	} else {
+		c.ofPeers.Delete(key)
+	}
+}
+
+// ConnectedPeers counts those of a project, and adds the ones named by room.PeerKey that are not among them.
+func (l *Local) ConnectedPeers(p project.ID, further ...string) int {
+	l.connections.mu.Lock()
+	defer l.connections.mu.Unlock()
+	connected := l.connections.ofPeers.Of(p)
+	n := len(connected)
+	for _, key := range further {
+		if connected[key] == 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // begin is called with the member's lock held, so that it precedes the session's report.
 func (s *session) begin(media MediaPeer) {
 	e := s.member.room
 	s.stay = &stay{id: rand.Text(), life: e.life, joinedAt: reportTime(time.Now()), media: media}
 	s.stay.roomName, s.stay.details = e.name(), s.client.Details
+	if s.client.Dialect == livekit.Dialect {
+		s.stay.sid = s.client.ID
+	}
 	s.watch()
 	if e.isPart {
 		s.stay.life = e.knownLives()[0]
@@ -65,6 +111,7 @@ func (s *session) begin(media MediaPeer) {
 		c.open = map[*stay]*session{}
 	}
 	c.open[s.stay] = s
+	c.countPeer(s.member, 1)
 }
 
 func reportTime(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
@@ -77,8 +124,9 @@ func (s *session) describe() room.PeerReport {
 	if m.rules.Identity.Agent {
 		who.PeerType = room.PeerAgent
 	}
+	shown := livekit.Endpoint{ID: m.id, Identity: m.rules.Identity, Metadata: m.shown}
 	m.mu.Unlock()
-	who.Attributes = s.stay.details.With(room.Attributes(who.Attributes))
+	who.Attributes = s.detailsNow(shown).With(room.Attributes(who.Attributes))
 	c := room.Connection{ID: s.stay.id, Peer: m.id, RoomName: s.stay.roomName, Participant: who, JoinedAt: s.stay.joinedAt}
 	if media, ok := s.stay.media.(interface{ Quality() room.Quality }); ok {
 		c.Quality = media.Quality()
@@ -89,13 +137,24 @@ func (s *session) describe() room.PeerReport {
 	return room.PeerReport{ID: m.room.id, Life: s.stay.life, Connection: c, Webhook: s.stay.webhook}
 }
 
+// detailsNow has the backend's attributes of a LiveKit participant: those of its token, until its profile arrives.
+func (s *session) detailsNow(shown livekit.Endpoint) room.ClientDetails {
+	profile, _ := shown.Profile()
+	attributes, known := profile.BackendAttributes()
+	isFormer := s.stay.sid != "" && s.stay.sid != profile.SID
+	if !known || isFormer {
+		return s.stay.details
+	}
+	return room.NewClientDetails(s.stay.details.UserAgent, attributes)
+}
+
 // report ends the connection; the first reason counts. It stays in Connections until the report is
 // delivered, so that a reader who asks there first never misses it.
 func (s *session) report(reason room.Disconnect) {
 	s.stay.reported.Do(func() {
 		l, r := s.member.room.local, s.describe()
 		reason, leftAt := s.reason(reason), s.stay.silentSince()
-		if leftAt.IsZero() || reason == room.Left { // the leave itself came from the client
+		if leftAt.IsZero() || reason.IsLeave() { // the leave itself came from the client
 			leftAt = reportTime(time.Now())
 		}
 		if media, ok := s.stay.media.(interface{ SetLeaveReason(reason string) }); ok && reason != room.Moved {
@@ -108,6 +167,7 @@ func (s *session) report(reason room.Disconnect) {
 		l.connections.mu.Lock()
 		defer l.connections.mu.Unlock()
 		delete(l.connections.open, s.stay)
+		l.connections.countPeer(s.member, -1)
 	})
 }
 
@@ -121,12 +181,13 @@ func (m *member) report(reason room.Disconnect) {
 	}
 }
 
-// noteMetadata keeps the name that a client gives itself.
+// noteMetadata keeps what a report needs, such as the name that a client gives itself.
 func (m *member) noteMetadata(metadata any) {
 	var fields struct{ Name string }
 	text, _ := json.Marshal(metadata) // it came as JSON
 	_ = json.Unmarshal(text, &fields) // other shapes have no name
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.shown = metadata
 	m.clientName = strings.Clone(strings.ToValidUTF8(fields.Name[:min(len(fields.Name), maxClientName)], ""))
 }

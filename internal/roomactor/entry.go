@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
@@ -315,5 +316,5 @@ func (e *entry) logs(level slog.Level) bool {
 }
 
 func (e *entry) write(level slog.Level, line string, attrs ...slog.Attr) {
-	e.local.logger.LogAttrs(context.Background(), level, line, append([]slog.Attr{slog.String("room_id", string(e.id)), room.NameAttr(e.name())}, attrs...)...)
+	logx.Line(e.local.logger, level, line, append([]slog.Attr{slog.String("room_id", string(e.id)), room.NameAttr(e.name())}, attrs...)...)
 }

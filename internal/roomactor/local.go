@@ -44,6 +44,10 @@ type LocalOptions struct {
 	Events func(room.Event)
 	// Reports is called when a connection ends, on any goroutine, under the rules of Events.
 	Reports func(room.PeerReport)
+	// ReservePeer precedes each join, with the room.PeerKey.
+	ReservePeer room.Reserve
+	// Revoked reports whether a room.Client.SignedBy is known to be revoked. It must not block. nil: none is.
+	Revoked func(key string) bool
 	// Media carries the peers' media. nil: peers can be added but not join.
 	Media Media
 	// PeersDisabled refuses all peers (FJ_WEBRTC_USED=false).
@@ -64,15 +68,17 @@ type LocalOptions struct {
 // Local is the rooms of this node; it implements Service. Each room is an
 // actor; the room supervisor starts and ends them, and restarts none.
 type Local struct {
-	machine machine.Machine
-	address string
-	system  *actor.System
-	logger  *slog.Logger
-	events  func(room.Event)
-	reports func(room.PeerReport)
-	media   Media // nil: none
-	noPeers bool
-	kinds   map[string]component.Kind
+	machine     machine.Machine
+	address     string
+	system      *actor.System
+	logger      *slog.Logger
+	events      func(room.Event)
+	reports     func(room.PeerReport)
+	reservePeer room.Reserve
+	revoked     func(key string) bool
+	media       Media // nil: none
+	noPeers     bool
+	kinds       map[string]component.Kind
 
 	store            *statestore.Store
 	quietEvents      func(room.Event)
@@ -104,17 +110,19 @@ var _ room.Service = (*Local)(nil)
 // before use.
 func NewLocal(opts LocalOptions) *Local {
 	l := &Local{
-		address: opts.Address,
-		machine: opts.Machine,
-		system:  opts.System,
-		logger:  opts.Logger,
-		events:  opts.Events,
-		reports: opts.Reports,
-		media:   opts.Media,
-		noPeers: opts.PeersDisabled,
-		kinds:   opts.Components,
-		rooms:   newRegistry(),
-		emptied: make(chan struct{}, 1),
+		address:     opts.Address,
+		machine:     opts.Machine,
+		system:      opts.System,
+		logger:      opts.Logger,
+		events:      opts.Events,
+		reports:     opts.Reports,
+		reservePeer: opts.ReservePeer,
+		revoked:     opts.Revoked,
+		media:       opts.Media,
+		noPeers:     opts.PeersDisabled,
+		kinds:       opts.Components,
+		rooms:       newRegistry(),
+		emptied:     make(chan struct{}, 1),
 
 		store:            opts.Store,
 		quietEvents:      opts.QuietEvents,
@@ -311,8 +319,8 @@ func (l *Local) lastSnapshot(id room.ID) *snapshot {
 }
 
 // List returns snapshots of all rooms, in no order.
-func (l *Local) List(context.Context) ([]room.Room, error) {
-	entries := l.rooms.all(make([]*entry, 0, l.count.Load()))
+func (l *Local) List(ctx context.Context) ([]room.Room, error) {
+	entries := l.rooms.listed(ctx, l.count.Load())
 	rooms := make([]room.Room, 0, len(entries))
 	for _, e := range entries {
 		if r := e.snap.Load(); r != nil {

@@ -58,6 +58,8 @@ type member struct {
 	media      MediaPeer
 	rules      sfu.Rules
 	clientName string
+	// shown are its latest metadata in the media plane.
+	shown any
 }
 
 func newMember(room *entry, p *roomrecord.Peer) *member {

@@ -50,6 +50,8 @@ func (p *peerActor) Handle(self *actor.Self, msg any) error {
 		p.awaitPlayout(self, m)
 	case clientSilent:
 		p.disconnectSilent(m.session)
+	case keyRevoked:
+		p.endIfRevoked()
 	case mediaFailed:
 		if err := p.mediaFailed(m.err); err != nil {
 			return err

@@ -76,6 +76,13 @@ func (l *Local) Join(ctx context.Context, id room.ID, peer string, sink room.Pee
 	}
 	m := v.(*member)
 	defer m.endJoin()
+
+	release, err := l.reservePeer.Call(ctx, room.PeerKey(id, peer))
+	if err != nil {
+		return nil, fmt.Errorf("join peer %s of room %s: %w", peer, id, err)
+	}
+	defer release()
+
 	s, err := l.join(ctx, m.pid, sink, nil)
 	for errors.Is(err, room.ErrPeerConnected) && s.yieldsTo(ctx, sink) { // s is another one each time: whoever replaced the last one
 		s, err = l.join(ctx, m.pid, sink, s)

@@ -69,7 +69,7 @@ func (p *people) events(names ...string) []string {
 	for _, e := range p.seen(p.room) {
 		text := strings.Replace(fmt.Sprintf("%T%v", e, e), "{  false false}", "{ }", 1) // no agent, not hidden
 		if deleted, ok := e.(room.PeerDeleted); ok {
-			text = strings.TrimSuffix(text, fmt.Sprintf(" %t}", deleted.Requested)) + "}" + map[bool]string{true: " on request"}[deleted.Requested]
+			text = strings.TrimSuffix(text, fmt.Sprintf(" %t %d}", deleted.Requested, deleted.Undated)) + "}" + map[bool]string{true: " on request"}[deleted.Requested]
 		}
 		text = strings.Replace(text, "  false }", "}", 1) // a track that is neither muted nor speaks, and has no codec
 		if reason := room.ReasonOf(e); reason != "" {     // disconnect_test.go checks it

@@ -2,11 +2,10 @@ package roomactor
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
@@ -29,7 +28,7 @@ func AwaitStored(ctx context.Context, store *statestore.Store, table statestore.
 
 // NotStored turns a statestore.ErrNotStored into ErrNotStored, with the same cause.
 func NotStored(err error) error {
-	return fmt.Errorf("%w%s", room.ErrNotStored, strings.TrimPrefix(err.Error(), room.ErrNotStored.Error()))
+	return reason.Errorf(room.ErrNotStored, "%s", reason.For(err, statestore.ErrNotStored))
 }
 
 func (l *Local) acknowledge(ctx context.Context, id room.ID, result error) error {

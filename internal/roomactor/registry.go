@@ -1,10 +1,14 @@
 package roomactor
 
 import (
+	"context"
 	"hash/maphash"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // registry finds rooms by id. It is split into shards so that creations on
@@ -12,6 +16,10 @@ import (
 type registry struct {
 	seed   maphash.Seed
 	shards [64]shard
+
+	// One index for all shards, so that a project's list is one lookup. Its lock is taken after a shard's.
+	projectsMu sync.RWMutex
+	byProject  project.Index[room.ID, *entry]
 }
 
 type shard struct {
@@ -40,6 +48,10 @@ func (r *registry) add(e *entry) bool {
 		return false
 	}
 	s.byID[e.id] = e
+
+	r.projectsMu.Lock()
+	defer r.projectsMu.Unlock()
+	r.byProject.Put(e.id, e)
 	return true
 }
 
@@ -48,9 +60,14 @@ func (r *registry) remove(e *entry) {
 	s := r.shard(e.id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byID[e.id] == e {
-		delete(s.byID, e.id)
+	if s.byID[e.id] != e {
+		return
 	}
+	delete(s.byID, e.id)
+
+	r.projectsMu.Lock()
+	defer r.projectsMu.Unlock()
+	r.byProject.Delete(e.id)
 }
 
 func (r *registry) get(id room.ID) (*entry, bool) {
@@ -72,4 +89,17 @@ func (r *registry) all(list []*entry) []*entry {
 		s.mu.RUnlock()
 	}
 	return list
+}
+
+// listed are the entries that a list with a context has, see project.Only.
+func (r *registry) listed(ctx context.Context, count int64) (list []*entry) {
+	p, only := project.OnlyIn(ctx)
+	if p == "" {
+		list = r.all(make([]*entry, 0, count))
+		return slices.DeleteFunc(list, func(e *entry) bool { return only && project.Of(e.id) != "" })
+	}
+
+	r.projectsMu.RLock()
+	defer r.projectsMu.RUnlock()
+	return slices.Collect(maps.Values(r.byProject.Of(p)))
 }

@@ -81,6 +81,10 @@ func (p *peerActor) socketClosed(self *actor.Self, m socketClosed) {
 		return
 	}
 	m.session.lost.Store(true)
+	if p.endIfRevoked() { // it has joined, or moved here, after EndRevoked
+		return
+	}
+
 	media.Reattach(nil)
 	p.member.room.logPeer(slog.LevelInfo, p.member.id, "Peer %q has lost its websocket, waiting for it to resume", p.member.id)
 	p.awaitResume(self, awaitingResume{m, time.Now().Add(max(room.ResumeWait, m.session.client.ResumeGrace))})

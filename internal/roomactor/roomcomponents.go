@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/actor"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -20,6 +20,7 @@ type (
 	addComponent struct {
 		id          string
 		restored    bool
+		requested   time.Time // zero: the component has run before
 		previous    component.Saved
 		predecessor func() (room.StoredComponent, error)
 		config      room.ComponentConfig
@@ -74,7 +75,7 @@ func (r *roomActor) replacedBy(m addComponent) (list []*seated, _ error) {
 	cfg := m.config
 	for _, c := range r.components {
 		switch yields := room.Yields(c.shown()); {
-		case c.config.Type != cfg.Type, c.config.WritesSegments() != cfg.WritesSegments():
+		case c.config.Kind() != cfg.Kind(), c.config.Rule().ByHost != cfg.Rule().ByHost:
 		case yields && room.RuleOfComponent(cfg.Type).Single: // also for an egress, which lifts that rule
 			list = append(list, c)
 		case yields && sameJSON(c.config, cfg):
@@ -185,7 +186,7 @@ func (r *roomActor) subscribeComponent(self *actor.Self, m subscribeComponent) e
 	}
 	seat := c.seat
 	if seat.Origins()+len(m.origins) > room.MaxOrigins {
-		return fmt.Errorf("%w: a component may have at most %d origins", room.ErrTooLarge, room.MaxOrigins)
+		return reason.Errorf(room.ErrTooLarge, "a component may have at most %d origins", room.MaxOrigins)
 	}
 	seat.Subscribe(m.origins)
 	r.recordComponents(self)
@@ -229,8 +230,8 @@ func (r *roomActor) componentEnded(self *actor.Self, m componentEnded) {
 }
 
 // endComponents ends all components before the room's media: they see its last packets,
-// and write what they have.
-func (r *roomActor) endComponents(self *actor.Self, suspend bool) {
+// and write what they have. meanwhile runs before the wait for them.
+func (r *roomActor) endComponents(self *actor.Self, suspend bool, meanwhile func()) {
 	leaving := slices.Clone(r.components)
 	if suspend && len(leaving) > 0 {
 		for _, m := range leaving {
@@ -247,6 +248,8 @@ func (r *roomActor) endComponents(self *actor.Self, suspend bool) {
 		r.takeComponent(self, m)
 		_ = self.System().Exit(m.pid, actor.ErrNormal) // no actor: it ended already
 	}
+	meanwhile()
+
 	limit := time.After(component.Grace + time.Second)
 	for _, m := range leaving {
 		select {

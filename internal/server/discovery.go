@@ -26,16 +26,16 @@ func (s *server) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	}
 	opts.Region = s.cfg.Region
 	opts.Store, opts.NoStore = s.state, statestore.Refusal(s.stateless)
+	opts.Ephemeral = !s.cfg.RestartInPlace || s.state == nil
 	opts.OrphanWithoutWebhook = func(e room.Event) { s.delivery.SendLostRoom("", e) }
 	opts.Missed = s.frontend.sockets.ReportGap
-	opts.WebhookURL = string(s.cfg.WebhookURL)
+	opts.Webhooks = s.webhookDefaults()
 	if s.frontend.media != nil {
 		opts.MediaLoad = s.frontend.monitor.Load
 		opts.Dialects, opts.OwnCalls = append(s.frontend.media.Dialects(), endpoint.Dialect), s.frontend.participants.Each
 	}
-	if s.revokesTokens() {
-		opts.Revoke, opts.Decide = s.revocations.RevokeRoom, s.revocations.KeepDecision
-	}
+	opts.ReserveRoom = s.roomQuota.Reserve
+	opts.Revoke, opts.Decide, opts.Revocable = s.revocations.RevokeRoom, s.revocations.KeepDecision, s.admission.Revocable
 	switch {
 	case s.cfg.FeatureRequestRouting:
 		opts.Routing = cluster.RouteByID

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"strings"
 
@@ -59,7 +60,7 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		TLS: tls, Allow: distAllow(cfg, log.Slog("node")), Logger: log.Slog("node"),
 	})
 	if errors.Is(err, epmd.ErrTimeout) {
-		err = fmt.Errorf("%w: the node reaches its EPMD over loopback, so a firewall on this machine must accept loopback traffic", err)
+		err = fmt.Errorf("%w: %s", err, silentEPMDAdvice(err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("Couldn't start Fjord node, reason: %w", err) // the original's text
@@ -70,6 +71,15 @@ func startNode(ctx context.Context, cfg config.Config, name string, log *logx.Lo
 		log.Slog("node").Warn(diagnostics.ObserverWarning)
 	}
 	return n, nil
+}
+
+// silentEPMDAdvice tells a connection that never came about from one on which nothing arrived.
+func silentEPMDAdvice(err error) string {
+	failed, ok := errors.AsType[*net.OpError](err)
+	if ok && failed.Op == "dial" {
+		return "the node reaches its EPMD over loopback, so a firewall on this machine must accept loopback traffic"
+	}
+	return "the program that has this port accepts connections, but is no EPMD or is frozen: stop it, or set ERL_EPMD_PORT to another port on all nodes"
 }
 
 // DistTLS is what links are encrypted with; nil: they are not.

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/logx"
-	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/server/diagnostics"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -39,19 +38,23 @@ func isReachable(ctx context.Context, d config.Dist) bool {
 
 // distAllow says which nodes may connect.
 func distAllow(cfg config.Config, log *slog.Logger) func(string, netip.Addr) bool {
-	d := cfg.Dist
-	permits := d.Allow.Permits()
-	hasPublicCookie := d.Cookie.IsExample() || d.OldCookie.IsExample()
-	if !cfg.Trial() || !hasPublicCookie {
+	permits := cfg.Dist.Allow.Permits()
+	if !cfg.KeepsCookiePrivate() {
 		return permits
+	}
+
+	text := "Refusing a node at a public address, because FJ_DIST_COOKIE " + string(config.FlawShort) +
+		": set it to the output of `openssl rand -hex 32`, the same on all nodes, or use TLS that verifies certificates"
+	if cfg.Trial() {
+		text = "Refusing a node at a public address, because anyone can know or guess this trial's cookie: " +
+			"set FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE to the output of `openssl rand -hex 32`, the same on all nodes"
 	}
 
 	refusals := logx.NewRepeats(log)
 	return func(name string, addr netip.Addr) bool {
 		addr = addr.Unmap()
-		if addressrule.IsPublic(addr) && !machine.HasAddress(machine.System{}, addr) {
-			refusals.Log(slog.LevelError, "public address", "Refusing a node at a public address, because anyone knows this trial's cookie: "+
-				"set FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE to secrets of your own, the same on all nodes", "address", addr)
+		if diagnostics.CookieRefuses(cfg, addr) {
+			refusals.Log(slog.LevelError, "public address", text, "address", addr)
 			return false
 		}
 		return permits(name, addr)

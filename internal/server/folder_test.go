@@ -53,7 +53,7 @@ func (u user) expect(directory, token, parent string) {
 	}
 }
 
-const ownToken = "9f2c41d07be3"
+const ownToken = "9f2c41d07be3a856"
 
 func TestFolderOfAWorkingDirectoryIsFoundFromAnother(t *testing.T) {
 	u, first, other := user{t, filepath.Join(t.TempDir(), "fjord")}, t.TempDir(), t.TempDir()

@@ -31,7 +31,9 @@ import (
 	"github.com/fjord-media/fjord/internal/server/recordings"
 	"github.com/fjord-media/fjord/internal/server/revocation"
 	"github.com/fjord-media/fjord/internal/services/participant"
+	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/services/telephony"
+	"github.com/fjord-media/fjord/internal/services/usage"
 	"github.com/fjord-media/fjord/sfu"
 )
 
@@ -50,6 +52,9 @@ type frontend struct {
 	tokens         *token.Signer
 	admission      *httpapi.Admission
 	revocations    *revocation.Service
+	projects       *projects.Registry
+	audit          *httpapi.AuditLog
+	usage          *usage.Meter
 	delivery       *delivery.Service
 	recordings     *recordings.Service
 	// The rooms and the cluster start later. cluster returns nil until then.
@@ -64,9 +69,10 @@ type frontend struct {
 	media        *sfu.Engine // nil: FJ_WEBRTC_USED=false, and no components
 	tlsName      string      // host that is advertised for media over TLS; "": the address
 	monitor      *sfu.Monitor
-	egress       *httpapi.LiveKitEgress // nil: no FJ_LIVEKIT_KEYS
-	phones       *sip.Agent             // nil: no SIP
-	telephony    *telephony.Service     // likewise
+	egress       *httpapi.LiveKitEgress
+	liveKitKeys  httpapi.LiveKitKeys
+	phones       *sip.Agent         // nil: no SIP
+	telephony    *telephony.Service // likewise
 	participants participant.Host
 	encoders     encoders
 	counts       componentMetrics
@@ -136,6 +142,7 @@ func (f *frontend) openMedia(on machine.Machine) error {
 // advertiseMedia gives the engine its addresses before the first client or node can ask for them.
 func (f *frontend) advertiseMedia() {
 	addresses := f.mediaAddresses
+	addresses.Projects = f.projects
 	addresses.Attach(f.group.Context(), f.media)
 	f.group.GoRestarting("media addresses", addresses.Run)
 }
@@ -189,7 +196,7 @@ func (f *frontend) report() map[string]any { return f.reports.Report() }
 // extend adds to the API what the frontend serves.
 func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	cfg := f.cfg
-	o.PeerAddress, o.CallFrameOrigins = f.peerAddress, cfg.CallFrameOrigins
+	o.PeerAddress, o.CallFrameOrigins, o.CallBrand = f.peerAddress, cfg.CallFrameOrigins, cfg.CallBrand
 	o.PeersDisabled, o.ComponentsUsed = !cfg.WebRTC.Used, cfg.ComponentsUsed
 	if cfg.RESTChecksOrigin() {
 		o.Pages = &f.pages
@@ -202,7 +209,7 @@ func (f *frontend) extend(o httpapi.Options) httpapi.Options {
 	}
 	o.Recorder = f.recorder()
 	o.Telephony = f.telephony
-	o.RetryWebhooks = f.delivery.RetryWebhooks
+	o.RetryWebhooks, o.GiveUpWebhooks = f.delivery.RetryWebhooks, f.delivery.GiveUpWebhooks
 	o.Tokens, o.Sockets, o.Traffic, o.LogLevel = f.tokens, f.sockets, f.traffic, f.log
 	return o
 }

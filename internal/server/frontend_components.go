@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/component/segments"
+
 	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/lazy"
@@ -29,6 +31,7 @@ func (f *frontend) components() map[string]component.Kind {
 	kinds := map[string]component.Kind{}
 	disk := f.disk
 	hasSpace := func(string) bool { return !disk.Space().Below(diskspace.Low) }
+	always := func(component.Options) bool { return true }
 	program := lazy.Value(f.ffmpeg)
 	transcoders := lazy.Value(func() *ffmpeg.Transcoders { return ffmpeg.NewTranscoders(program(), cfg.MaxTranscoders) })
 	f.encoders.transcoders = transcoders
@@ -45,25 +48,36 @@ func (f *frontend) components() map[string]component.Kind {
 		case room.ComponentHLS:
 			kinds[name] = hls.Kind{
 				Resources: cfg.ResourcesBasePath, Streams: &f.recordings.Streams, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
-				Probe: f.encoders.probe, Progress: f.reportProgress, Load: f.counts.composers,
+				Load: f.counts.composers,
 			}
 			kinds[name] = spaceLimited{kinds[name], disk, hls.Stores, f.counts.outOfSpace}
+			egress := segments.Kind{
+				Resources: cfg.ResourcesBasePath, Leftovers: &f.recordings.Streams.Leftovers, Nodes: f.recordings.Streams.Nodes, Runs: f.recordings.Runs,
+				Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(), Probe: f.encoders.probe, Progress: f.egress.Report, Load: f.counts.composers,
+			}
+			kinds[room.SegmentsKind] = f.counts.count(name, spaceLimited{egress, disk, always, f.counts.outOfSpace})
 		case room.ComponentSIP:
 			kinds[name] = sip.Kind{Agent: f.phones}
 		case room.ComponentRecording:
 			kinds[name] = recording.Kind{
 				Library: f.recordings.Library, Ledger: &f.recordings.Ledger, Environment: cfg.S3.Used(), Prefix: cfg.S3.PathPrefix, Uploads: f.recordings.Uploads, HasSpace: hasSpace, FFmpeg: program(),
-				Probe: f.encoders.probe, Progress: f.reportProgress, Load: f.counts.composers,
+				Probe: f.encoders.probe, Progress: f.egress.Report, Load: f.counts.composers,
 			}
-			kinds[name] = spaceLimited{kinds[name], disk, func(component.Options) bool { return true }, f.counts.outOfSpace}
+			kinds[name] = spaceLimited{kinds[name], disk, always, f.counts.outOfSpace}
 		case room.ComponentRTMP:
-			kinds[name] = rtmp.Kind{FFmpeg: program(), Probe: f.encoders.probe, Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.reportProgress, Load: f.counts.composers}
+			kinds[name] = rtmp.Kind{FFmpeg: program(), Probe: f.encoders.probe, Allow: addressrule.Rule(cfg.RTMPAllow), Progress: f.egress.Report, Load: f.counts.composers}
 		}
 		kinds[name] = f.counts.count(name, kinds[name])
 	}
+	for name, stores := range map[string]func(component.Options) bool{room.ComponentRecording: always, room.SegmentsKind: always, room.ComponentHLS: hls.Stores} {
+		if kind := kinds[name]; kind != nil {
+			kinds[name] = metered{kind, f.usage, stores}
+		}
+	}
+
 	compositions := component.NewQuota(cfg.MaxCompositions, component.ErrCompositionLimit)
 	for name, counts := range map[string]func(component.Options) bool{
-		room.ComponentRecording: recording.ComposesVideo, room.ComponentHLS: hls.ComposesForEgress, room.ComponentRTMP: func(component.Options) bool { return true },
+		room.ComponentRecording: recording.ComposesVideo, room.SegmentsKind: segments.ComposesVideo, room.ComponentRTMP: always,
 	} {
 		if kind := kinds[name]; kind != nil {
 			kinds[name] = compositions.Apply(kind, counts)

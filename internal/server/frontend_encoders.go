@@ -30,20 +30,18 @@ var errStreamKey = errors.New("invalid stream key")
 
 // encoders has what lets encoders publish with a key, beside the routes of WHIP.
 type encoders struct {
-	ingress     *httpapi.LiveKitIngress    // nil: no FJ_LIVEKIT_KEYS
+	ingress     *httpapi.LiveKitIngress
 	transcoders func() *ffmpeg.Transcoders // shared with cameras and files
 	probe       *ffmpeg.Probe              // nil unless a component may need ffmpeg
 }
 
 func (f *frontend) openIngress() (err error) {
-	if len(f.cfg.LiveKit.Keys) > 0 {
-		f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
-			Records:      f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
-			Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate, RoomDefaults: liveKitRoomDefaults(f.cfg.LiveKit),
-			RTMPURL: diagnostics.RTMPURL(f.cfg), WHIPURL: diagnostics.PublicURL(f.cfg, cmp.Or(f.cfg.PeerHost, f.cfg.Host)) + "/whip",
-			WebhookURL: string(f.cfg.LiveKit.WebhookURL), Append: f.delivery.Hooks.Append,
-		})
-	}
+	f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
+		Records:      f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
+		Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate, RoomDefaults: liveKitRoomDefaults(f.cfg.LiveKit),
+		RTMPURL: diagnostics.RTMPURL(f.cfg), WHIPURL: diagnostics.PublicURL(f.cfg, cmp.Or(f.cfg.PeerHost, f.cfg.Host)) + "/whip",
+		Keys: f.liveKitKeys, WebhookURL: f.delivery.Hooks.TranslatedURL, Append: f.delivery.Hooks.Append,
+	})
 	return err
 }
 
@@ -51,9 +49,7 @@ func (f *frontend) serveEncoders() {
 	if probe := f.encoders.probe; probe != nil {
 		f.group.GoOwned("ffmpeg probe", nil, func(ctx context.Context) error { probe.Run(ctx, f.main); return nil })
 	}
-	if f.encoders.ingress != nil {
-		f.encoders.ingress.Start(f.group, f.cluster().Anywhere())
-	}
+	f.encoders.ingress.Start(f.group, f.cluster().Anywhere())
 	if l := f.listeners.RTMP(); l != nil {
 		server := &rtmpin.Server{Authenticate: f.authenticateEncoder, Transcoders: f.encoders.transcoders(), Logger: f.log.Slog("room")}
 		f.group.GoCritical("rtmp", func(ctx context.Context) error { return server.Serve(ctx, l) })

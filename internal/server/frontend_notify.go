@@ -17,9 +17,7 @@ func (f *frontend) subscribe(bus *cluster.Bus) {
 	bus.Subscribe(func(n cluster.Notification) {
 		f.admission.Notify(n.Event)
 		f.revocations.Notify(n.Event)
-		if f.egress != nil {
-			f.egress.Notify(n.Event)
-		}
+		f.egress.Notify(n.Event)
 		if report, ok := n.Event.(room.PeerReport); ok && !n.Own {
 			f.delivery.Calls.EndedElsewhere(report)
 		}

@@ -9,15 +9,12 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
-// liveKit is nil without FJ_LIVEKIT_KEYS.
+// liveKit exists also without FJ_LIVEKIT_KEYS, because a project can be created at any time.
 func (s *server) liveKit() *httpapi.LiveKit {
-	if len(s.cfg.LiveKit.Keys) == 0 {
-		return nil
-	}
 	// In other clusters, clients create the room of a stopped node again, and it would then exist twice.
 	stores := s.state != nil && (s.spans() || !s.cfg.Dist.Enabled)
 	return &httpapi.LiveKit{
-		Keys: s.liveKitKeys(), NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
+		Keys: s.frontend.liveKitKeys, NoAutoCreate: s.cfg.LiveKit.NoAutoCreate, StoresRooms: stores, Agents: s.agents, Egress: s.frontend.egress,
 		Ingress: s.frontend.encoders.ingress, RemoteUnmute: s.cfg.LiveKit.RemoteUnmute, Joining: &s.liveKitJoins,
 		Sessions: &s.liveKitSessions, Nodes: &s.nodes,
 	}

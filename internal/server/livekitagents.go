@@ -10,18 +10,12 @@ import (
 
 // openAgents comes before the cluster, whose nodes send their workers at once.
 func (s *server) openAgents() {
-	if len(s.cfg.LiveKit.Keys) > 0 {
-		s.agents = httpapi.NewLiveKitAgents(s.liveKitKeys(), s.group, s.log.Slog("agents"))
-		s.bus.Subscribe(func(n cluster.Notification) { s.agents.Notify(n.Event) })
-	}
+	s.agents = httpapi.NewLiveKitAgents(s.frontend.liveKitKeys, s.group, s.log.Slog("agents"))
+	s.bus.Subscribe(func(n cluster.Notification) { s.agents.Notify(n.Event) })
 }
 
 func (s *server) startAgents() {
-	if s.agents != nil {
-		s.agents.Start(httpapi.LiveKitCluster{Nodes: &s.nodes, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
-	}
+	s.agents.Start(httpapi.LiveKitCluster{Nodes: &s.nodes, Rooms: s.cluster.Anywhere(), Hosted: s.cluster.Hosted(), Owns: s.cluster.Owns})
 }
 
-func (s *server) awaitsAgent(ctx context.Context, id room.ID) bool {
-	return s.agents != nil && s.agents.Expected(ctx, id)
-}
+func (s *server) awaitsAgent(ctx context.Context, id room.ID) bool { return s.agents.Expected(ctx, id) }

@@ -138,7 +138,7 @@ func startPairWith(t *testing.T, routing string, further map[string]string) (nod
 			"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": fmt.Sprintf("n%d@localhost", i), "FJ_DIST_NODES": "n0@localhost",
 			"FJ_DIST_EPMD": "external", "ERL_EPMD_PORT": epmd, "FJ_ROOM_ROUTING": routing, "FJ_HOST": fmt.Sprintf("n%d:1", i),
 			"FJ_WEBRTC_USED": "true", "FJ_IP": "127.0.0.1", "FJ_WEBRTC_TURN_IP": "127.0.0.1", "FJ_WEBRTC_TURN_LISTEN_IP": "127.0.0.1",
-			"FJ_SERVER_API_TOKEN": "token", "FJ_WEBHOOK_TOPICS": topics, "FJ_WEBHOOK_SECRET": base64.StdEncoding.EncodeToString(make([]byte, 32)),
+			"FJ_SERVER_API_TOKEN": "a-token-of-this-test", "FJ_WEBHOOK_TOPICS": topics, "FJ_WEBHOOK_SECRET": base64.StdEncoding.EncodeToString(make([]byte, 32)),
 		}
 		maps.Copy(env, further)
 		r := startServer(t, env)

@@ -67,7 +67,7 @@ func TestRevocationsReachTheOtherNode(t *testing.T) {
 		nodes[1].node.Disconnect(nodes[0].node.Name(), nil)
 		wait.For(t, "the removed peer and all three pages are copied", func() bool {
 			_, _ = nodes[1].node.Connect(t.Context(), nodes[0].node.Name()) // it fails while the old connection ends
-			return second.Removed("peer") && len(second.Deletions.Latest(admit.MaxRevocations)) == 2*revocationsPerPage+3
+			return second.Removed("r", "peer") && len(second.Deletions.Latest(admit.MaxRevocations)) == 2*revocationsPerPage+3
 		})
 	})
 }

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"context"
+	"errors"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/epmd"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/logx/logtest"
 	"github.com/fjord-media/fjord/internal/config"
@@ -71,8 +75,18 @@ func TestOccupiedPortNamesItsVariable(t *testing.T) {
 	}
 }
 
-func TestSilentEPMDSuggestsTheFirewall(t *testing.T) {
+func TestSilentProgramOnTheEPMDPortIsNamed(t *testing.T) {
 	failsToStart(t, map[string]string{
 		"FJ_DIST_ENABLED": "true", "FJ_DIST_NODE_NAME": "silent@localhost", "FJ_DIST_COOKIE": "test", "ERL_EPMD_PORT": occupy(t, "tcp"),
-	}, "must accept loopback traffic")
+	}, "is no EPMD or is frozen")
+}
+
+func TestUnreachableEPMDSuggestsTheFirewall(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0) // like a connection whose packets are dropped
+	defer cancel()
+
+	_, _, err := (&epmd.Client{Port: uint16(testkit.FreePorts(t, 1)[0])}).Names(ctx, netip.Addr{})
+	if !errors.Is(err, epmd.ErrTimeout) || !strings.Contains(silentEPMDAdvice(err), "must accept loopback traffic") {
+		t.Errorf("%v: %s", err, silentEPMDAdvice(err))
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/sandbox"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
@@ -109,4 +110,15 @@ func (s *server) closeState(ctx context.Context) error {
 		s.main.Error("stopping before all changes are in the state file", "file", s.state.Path(), "error", err)
 	}
 	return nil
+}
+
+// resealRooms does not fail the start, because the secrets stay as they are.
+func (s *server) resealRooms() {
+	unreadable, err := roomstore.Rooms{Store: s.state}.Reseal()
+	if err != nil {
+		s.main.Warn("Cannot encrypt the secrets of stored components", "error", err)
+	}
+	if len(unreadable) > 0 {
+		s.main.Warn("The secret of a stored component "+component.ErrSealed.Error(), "rooms", len(unreadable), "room_id", unreadable[0])
+	}
 }

@@ -94,7 +94,7 @@ func (s *server) leaveCluster(signals Shutdown) {
 
 	ctx, cancel := s.withNodesDeadline(signals.Force)
 	defer cancel()
-	if len(s.cfg.LiveKit.Keys) > 0 {
+	if s.frontend != nil && s.frontend.liveKitKeys.InUse() {
 		s.finishLiveKitJoins(ctx)
 	}
 	s.cluster.AwaitCopies(ctx)

@@ -89,7 +89,7 @@ func TestSIPAddressIsTheFirstIPv4MediaAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	media := map[string]string{
-		"FJ_COMPONENTS_USED": "sip", "FJ_SERVER_API_TOKEN": "token", "FJ_WEBRTC_TURN_IP": "2001:db8::1,192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "192.0.2.1",
+		"FJ_COMPONENTS_USED": "sip", "FJ_SERVER_API_TOKEN": "a-token-of-this-test", "FJ_WEBRTC_TURN_IP": "2001:db8::1,192.0.2.1", "FJ_WEBRTC_TURN_LISTEN_IP": "192.0.2.1",
 	}
 	for want, given := range map[string]map[string]string{"192.0.2.1": nil, "192.0.2.2": {"FJ_SIP_IP": "192.0.2.2"}} {
 		s := &server{cfg: configFrom(t, media, given), log: log}

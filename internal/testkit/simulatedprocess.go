@@ -30,6 +30,8 @@ type Invocation struct {
 	Terminated, Forced context.Context
 	// OnExit registers a function that releases what the kernel would. It runs while all goroutines are blocked.
 	OnExit func(func() error)
+	// Mount gives the syncs in a folder the latency of the host's disk.
+	Mount func(folder string)
 }
 
 // simulatedProcess is a Program on a simulated host. A kill cannot stop its goroutines. It closes
@@ -65,6 +67,7 @@ func startSimulated(t testing.TB, c Command, exited chan struct{}) *simulatedPro
 		defer p.mu.Unlock()
 		p.onExit = append(p.onExit, f)
 	}}
+	in.Mount = func(folder string) { c.Host.Simulated.Mount(t, folder) }
 	in.Forced, p.force = context.WithCancel(machine.With(context.Background(), p.sockets))
 	in.Terminated, p.terminate = context.WithCancel(in.Forced)
 	program, returned := simulation.Load().program, make(chan struct{})

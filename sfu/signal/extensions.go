@@ -197,8 +197,19 @@ type MessageReceived struct {
 	From     string          `json:"from,omitempty"` // empty: the backend
 	Private  bool            `json:"private"`
 	Position [2]uint64       `json:"position,omitzero"` // a stream and a number in it
+	Order    int64           `json:"order,omitzero"`    // sorts the messages alike for all clients
 	Message  json.RawMessage `json:"message"`
 }
+
+// Caption is an agent's transcription of one segment of speech. A later one with the same ID and Speaker replaces it.
+type Caption struct {
+	ID      string `json:"id"`
+	Speaker string `json:"speaker"`
+	Text    string `json:"text"`
+	Final   bool   `json:"final"`
+}
+
+func (Caption) name() (string, bool) { return "caption", false }
 
 // MessageCursor says which messages a client has, so that it gets the others when it joins again.
 type MessageCursor struct {
@@ -222,6 +233,7 @@ type MessagesMissed struct{}
 type MessageResult struct {
 	Ref   int    `json:"ref"`
 	Error string `json:"error,omitempty"`
+	Order int64  `json:"order,omitzero"` // see MessageReceived
 }
 
 // Errors in a MessageResult.

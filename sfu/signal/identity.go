@@ -11,7 +11,7 @@ type Identity struct {
 	// Subject is the user's ID in the application. No two peers of a room have the same one.
 	Subject    string     `json:"identity,omitempty"`
 	Attributes Attributes `json:"attributes,omitempty"`
-	// Agent marks a program that exchanges PCM over a websocket. It never changes.
+	// Agent marks a program that exchanges PCM over a websocket. It never changes. Clients also get it for LiveKit's agents.
 	Agent bool `json:"agent,omitempty"`
 	// Hidden marks a viewer of whom the other endpoints are not notified. It can only be cleared.
 	Hidden bool `json:"hidden,omitempty"`

@@ -144,6 +144,8 @@ func useComponents(c checked) {
 	c.shows("/room/all", `"problem":`)
 	c.rest("POST /room/all/component", `{"type":"file","options":{"filePath":"missing"}}`, http.StatusNotFound)
 	c.rest("GET /local-recording", "", http.StatusOK)
+	c.rest("GET /stored-stream", "", http.StatusOK)
+	c.rest("GET /report/live", "", http.StatusOK)
 	c.rest("DELETE /room/all", "", http.StatusNoContent)
 }
 
@@ -202,6 +204,7 @@ func useCluster(c checked, other *testkit.Fjord) {
 		return strings.Contains(body, `"node":"b@localhost"`)
 	})
 	c.rest("POST /webhooks/retry", `{"receiver":"https://backend.test"}`, http.StatusOK)
+	c.rest("POST /webhooks/give_up", `{"receiver":"https://backend.test"}`, http.StatusOK)
 	for _, path := range []string{"", "/view", "/ports", "/rooms", "/room", "/history", "/peers", "/nodes/b@localhost/cordon"} {
 		c.rest("GET /cluster"+path, "", http.StatusOK)
 	}

@@ -211,7 +211,7 @@ func TestCallTrouble(t *testing.T) {
 	expired.says("#closed", "This invitation has expired")
 	expired.close()
 
-	_, url = callLink(t, callNode(t, "FJ_CHECK_ORIGIN", "https://app.example", "FJ_SERVER_API_TOKEN", "own"), "", "") // with the known one this page is let in
+	_, url = callLink(t, callNode(t, "FJ_CHECK_ORIGIN", "https://app.example", "FJ_SERVER_API_TOKEN", "a-token-of-our-own"), "", "") // with the known one this page is let in
 	refused := first.visit("Ben", elsewhere.Replace(url), 1280, 800)
 	refused.enter("synthetic")
 	refused.explains("#trouble", "The call cannot be reached", "FJ_CHECK_ORIGIN")

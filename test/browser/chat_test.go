@@ -141,7 +141,7 @@ func TestStoredChatOpens(t *testing.T) {
 	node := callNode(t)
 	v := &visitor{openDashboard(t, node.API+"/call"), "Ana"}
 
-	for format, gap := range map[string][]string{"call-chat-0": nil, "call-chat-1": {gapLine}} {
+	for format, gap := range map[string][]string{"call-chat-0": nil, "call-chat-1": {gapLine}, "call-chat-2": {gapLine}} {
 		sample, err := os.ReadFile("../../testdata/formats/" + format + "/sessionStorage.json")
 		if err != nil {
 			t.Fatal(err)
@@ -156,6 +156,9 @@ func TestStoredChatOpens(t *testing.T) {
 		v.joinChat()
 		v.hasChat(append([]string{"Hello", "Hello, Ben", "We begin"}, gap...)...) // its cursor is older than its new peer
 		v.says("#messages", "only to you")
-		v.says("#messages .announcement", "We begin")
+		v.says("#messages .announcement", "Announcement", "We begin")
+		if draft := v.script(`document.querySelector("#message").value`); (draft == "See you") != (format == "call-chat-2") {
+			t.Errorf("%s has the draft %q", format, draft)
+		}
 	}
 }

@@ -27,7 +27,7 @@ function smallCamera() {
   };
 }
 
-// noteDroppedClicks runs in each page. Our pages stop a click at the document while its button is new in its place, or busy.
+// noteDroppedClicks runs in each page. Our pages stop a click at the document while its button is busy, or is one of a row and new in its place.
 function noteDroppedClicks() {
   addEventListener("click", () => {
     globalThis.clickDropped = true;
@@ -87,6 +87,7 @@ const operations = {
   },
   press: ({ page, key }) => on(page).keyboard.press(key),
   click: (target) => untilTaken(target.page, () => buttonOf(target).click({ timeout })),
+  clickOnce: (target) => buttonOf(target).click({ timeout }),
   async doubleClick(target) { // with a user's pause, in which a response can arrive and move the buttons
     await operations.click(target);
     await pause(150);

@@ -194,6 +194,7 @@ func useDashboard(t *testing.T, browser string) {
 	d.shoot("phone-dark", 390, 844, "dark")
 
 	d.part("rooms")
+	d.says("#rooms", "Worst connection: good")
 	d.moderate()
 	d.click("Invite")
 	d.says("#link-to-call", "/call#")
@@ -243,14 +244,16 @@ func (d *dashboard) retryWebhooks(node *testkit.Fjord) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
 	d.t.Cleanup(receiver.Close)
-	node.MustPostRoom(d.t, `{"webhookUrl":"`+receiver.URL+`/hook"}`)
+	node.MustPostRoom(d.t, `{"roomId":"hooked","webhookUrl":"`+receiver.URL+`/hook"}`)
 	d.part("cluster")
-	d.says("#backlogs", receiver.URL, "1 webhook waiting on ", "Last error", "503")
+	d.says("#backlogs", receiver.URL, "1 webhook waiting on ", "Last error", "503", "Room hooked")
 	before := attempts.Load()
 	d.click("Retry now: " + receiver.URL)
 	d.says("#said", "Retrying 1 webhook to "+receiver.URL)
 	testkit.Within(d.t, dashLimit, "the receiver gets another attempt", func() bool { return attempts.Load() > before })
 	d.shoot("backlog", 390, 844, "light")
+	d.click("Give up: the webhooks of the room hooked that wait for " + receiver.URL)
+	d.says("#said", "Gave up 1 webhook to "+receiver.URL)
 }
 
 // moderate presses the buttons at a peer that sends the test picture.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,18 +55,23 @@ func TestDashboardShowsWhatItDoesNotKnow(t *testing.T) {
 		c.Env["FJ_ROOM_ROUTING"] = "transparent"
 		storeRecordings(t, resources, "Cafe-Q3-Q4")
 		storeRecordings(t, resources, "other")
-		a := c.Node(t, "a@localhost").WaitUp(t)
-		b := c.Node(t, "b@localhost", "FJ_DIST_NODES", "a@localhost", "FJ_RESOURCES_BASE_PATH", resources).WaitUp(t)
+		a := c.Node(t, "a@localhost", "FJ_RESOURCES_BASE_PATH", playableRecording(t)).WaitUp(t)
+		b := c.Node(t, "b@localhost", "FJ_DIST_NODES", "a@localhost", "FJ_RESOURCES_BASE_PATH", resources, "FJ_DRAIN_TIMEOUT", "1").WaitUp(t)
 		testkit.WaitMesh(t, 10*time.Second, a, b)
 
 		v := &visitor{openOn(t, browser, nil, a.API+"/call%23TOKEN"), "the operator"}
 		v.says("main", "This link is damaged", "ask your host")
 		v.look("damaged")
+		v.load(a.API + "/Call#" + strings.Repeat("x", 40))
+		v.until("a link leads to the call", `((a) => a.checkVisibility() && a.href === location.origin + "/call" + location.hash)(document.querySelector("#repaired"))`)
 		v.signInAfterMistakes(a)
 		v.searchRooms()
+		v.turnPage(a)
+		v.playRecording()
 		v.searchReports()
 		v.drainBoth(a, b)
 		v.freeze(a, b)
+		v.deleteWithout(b)
 	})
 }
 
@@ -93,19 +99,17 @@ func (v *visitor) signInAfterMistakes(node *testkit.Fjord) {
 
 func (v *visitor) searchRooms() {
 	v.activate(`#tabs [href="#rooms"]`)
-	v.says("#recordings", "other")
-	v.enterText("#room-name", "Café Q3/Q4")
-	v.activate("#create button")
-	v.says("#said", "Room Cafe-Q3-Q4")
+	for _, said := range []string{"Room Cafe-Q3-Q4", "A room named Cafe-Q3-Q4 exists already. Search for it, or choose another name."} {
+		v.enterText("#room-name", "Café Q3/Q4")
+		v.activate("#create button")
+		if text := v.says("#message", said); strings.Contains(text, "roomId") {
+			v.t.Error(text)
+		}
+	}
 	v.script(`document.querySelector("#message-close").click()`)
 
 	v.enterText("#search", "Café Q3/Q4")
 	v.says("#rooms-count", "1 found")
-	v.until("the recordings of both kinds are filtered", `["#recordings", "#local-recordings"].map((list) => document.querySelector(list).innerText)
-		.every((text) => text.includes("Cafe-Q3-Q4") && !text.includes("other"))`)
-	if title := v.says("#recordings-title"); title != "Stored streams" {
-		v.t.Errorf("another node's streams are under %q", title)
-	}
 	v.look("search")
 
 	v.activate(`[data-key^="invite "]`)
@@ -122,6 +126,66 @@ func (v *visitor) searchRooms() {
 	v.enterText("#search", "")
 }
 
+func (v *visitor) turnPage(node *testkit.Fjord) {
+	for i := range 48 {
+		node.MustPostRoom(v.t, fmt.Sprintf(`{"roomId":"team-weekly-%02d"}`, i))
+	}
+	node.MustPostRoom(v.t, `{"roomId":"weekly"}`)
+	v.enterText("#search", "weekly")
+	v.until("the exact match is first", `document.querySelector("#rooms h3")?.textContent === "weekly"`)
+
+	v.click("Next")
+	v.says("#rooms-pages", "25 to 48 of 49")
+	v.until("the new page begins in view", `((top) => top > 0 && top < innerHeight / 2)(document.querySelector("#rooms").getBoundingClientRect().top)`)
+}
+
+// playableRecording is a data folder with a recording that lacks something.
+func playableRecording(t *testing.T) (resources string) {
+	resources = t.TempDir()
+	for _, sample := range []string{"webm-1", "problem-1"} {
+		files := os.DirFS(filepath.Join(testkit.Root(t), "testdata", "formats", sample))
+		if err := os.CopyFS(filepath.Join(resources, "raw_recordings", "lesson", storedPart), files); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return resources
+}
+
+func (v *visitor) playRecording() {
+	v.activate(`#tabs [href="#recordings"]`)
+	v.says("#local-recordings", "lesson", "15 Jun 2026", "finished, with a problem", "the recording was interrupted")
+	v.says("#streams", "other", "until", "kB", "on b@localhost")
+	v.look("recordings")
+	v.accessible("recordings")
+
+	v.enterText("#recordings-search", "Café Q3/Q4")
+	v.until("the recordings of both kinds are filtered", `["#streams", "#local-recordings"].map((list) => document.querySelector(list).innerText)
+		.every((text) => text.includes("Cafe-Q3-Q4") && !text.includes("other"))`)
+	if title := v.says("#streams-title"); title != "Stored streams" {
+		v.t.Errorf("another node's streams are under %q", title)
+	}
+
+	v.enterText("#recordings-search", "lesson")
+	v.says("#streams", "No room matches")
+	v.activate(`#local-recordings [data-key^="play /local-recording/lesson/"]`)
+	v.until("the file plays", `((video) => video.currentTime > 0 && video.videoWidth > 0 && !video.muted)(document.querySelector("#player-video"))`)
+	v.look("player")
+	v.activate("#player button")
+}
+
+func (v *visitor) deleteWithout(node *testkit.Fjord) {
+	node.Signal(v.t, syscall.SIGTERM)
+	node.WaitExit(v.t, dashLimit)
+	v.activate(`#tabs [href="#cluster"]`)
+	v.says("#verdict", "1 of 2 nodes are up. b@localhost has stopped.")
+	v.says("#problems", "its recordings and stored streams are unavailable")
+
+	v.activate(`#tabs [href="#recordings"]`)
+	v.activate(`#local-recordings [data-key^="delete "]`)
+	v.says("#message.warn", "Deleted on a@localhost. b@localhost does not respond, and may still have a part")
+	v.says("#local-recordings", "Nothing found on the remaining nodes.")
+}
+
 // poorCall gives the page the report of a call with losses, which loopback does not have.
 const poorCall = `void (globalThis.fetch = ((send) => async (url, options) => {
 	const at = new Date().toISOString();
@@ -129,19 +193,23 @@ const poorCall = `void (globalThis.fetch = ((send) => async (url, options) => {
 	quality.longestOutage = { at, durationMs: 10200, direction: "both" };
 	quality.worstTenSeconds = { at, direction: "uplink", loss: 0.4 };
 	quality.userAgent = "livekit-js/2.25.0 Mozilla/5.0 (Linux; Android 10) AppleWebKit/537.36 Chrome/140.0.0.0 Mobile Safari/537.36";
-	const participants = [{ identity: "Ana", quality, connections: [{ peerId: "1", joinedAt: at, leftAt: at, reason: "left" }] }];
-	if (/report.limit=20&search=(Les-son)?$/.test(url)) return Response.json({ data: { rooms: [{ roomId: "Les-son", roomName: "acme:<b>Maths</b>", endedAt: at }], missingNodes: [] } });
-	if (url.endsWith("/Les-son/report")) return Response.json({ data: { calls: [{ startedAt: at, endedAt: at, participants }] } });
+	const rating = { quality: "bad", figure: "jitter", value: 0.16, at };
+	const qualityLimits = { loss: { fair: 0.03, bad: 0.1 }, roundTrip: { fair: 0.25, bad: 0.6 } };
+	const participants = [{ identity: "Ana", quality, rating, connections: [{ peerId: "1", joinedAt: at, leftAt: at, reason: "left" }] }];
+	if (/report.limit=20&search=(Les-son)?$/.test(url)) return Response.json({ data: { rooms: [{ roomId: "Les-son", roomName: "acme:<b>Maths</b>", endedAt: at, quality: "bad" }], missingNodes: [] } });
+	if (url.endsWith("/Les-son/report")) return Response.json({ data: { calls: [{ startedAt: at, endedAt: at, participants }], qualityLimits } });
 	return send(url, options);
 })(fetch))`
 
 func (v *visitor) searchReports() {
 	v.script(poorCall)
 	v.activate(`#tabs [href="#reports"]`)
+	v.says("#reports-rooms", "a bad connection")
 	v.activate("#reports-rooms button")
 	v.until("the report has the focus", `document.activeElement.id === "report-title"`)
 	v.says("#report", "20 %, bad", "300 ms, fair")
-	v.says("#report li", "Ana", "had no connection for 10 s at ", " and lost 40 % of the sent packets in the 10 s from ", ", using Chrome 140 on Android.")
+	v.says("#report li", "Ana", "had no connection for 10 s at ", " and lost 40 % of the sent packets in the 10 s from ",
+		" and had 160 ms of jitter at ", ", using Chrome 140 on Android.")
 	v.look("report")
 
 	v.enterText("#reports-search", "nowhere")
@@ -163,12 +231,13 @@ func (v *visitor) drainBoth(nodes ...*testkit.Fjord) {
 	}
 	all(http.MethodPost, `{"stay":true}`)
 	v.activate(`#tabs [href="#cluster"]`)
-	v.says("#problems", "No node accepts new rooms", "fjord drain --undo")
-	v.activate("#draining summary")
-	v.activate("#drain-commands button")
+	v.says("#problems", "No node accepts new rooms", "fjord drain --undo --node=a@localhost --port=")
+	v.activate(`[data-key="drain b@localhost"] summary`)
+	v.says("#nodes [open]", "fjord drain --stay --wait --node=b@localhost --port="+nodes[1].API[strings.LastIndex(nodes[1].API, ":")+1:])
+	v.activate("#nodes [open] button")
 	v.says("#said", "Copied.")
 	v.look("drained")
-	v.script(`void (document.querySelector("#message-close").click(), document.querySelector("#draining").open = false)`)
+	v.script(`void (document.querySelector("#message-close").click(), document.querySelector("#nodes [open]").open = false)`)
 	all(http.MethodDelete, "")
 }
 
@@ -197,7 +266,8 @@ func (v *visitor) freeze(asked, frozen *testkit.Fjord) {
 	v.look("frozen")
 	v.activate(`#tabs [href="#rooms"]`)
 	v.says("#rooms-missing", "Rooms of b@localhost may be missing")
-	v.says("#recordings-section", "of this node", "not listed")
-	v.says("#local-recordings-section", "Recordings of b@localhost may be missing")
 	v.look("frozenrooms")
+	v.activate(`#tabs [href="#recordings"]`)
+	v.says("#streams-section", "Streams of b@localhost may be missing")
+	v.says("#local-recordings-section", "Recordings of b@localhost may be missing")
 }

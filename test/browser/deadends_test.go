@@ -61,7 +61,7 @@ func TestCallPageNamesTheNextStep(t *testing.T) {
 		ana.listens().pressKey("Host tools")
 
 		vic := ana.visit("Vic", viewerLink, 800, 600).listens()
-		ana.says("#status", "One viewer is watching")
+		ana.says("#status", "1 viewer is watching")
 		vic.pressKey("Leave")
 		vic.says("#lobby-title", "You have left the call")
 		vic.looks("left")

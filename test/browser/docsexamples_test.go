@@ -157,6 +157,9 @@ func (r *reader) prepare(e example) {
 	case e.id == "subscribe_to":
 		component, _ := r.run("add_component", `{"type":"recording","options":{"format":"mp4","subscribeMode":"manual"}}`)
 		r.values["{id}"] = component.ID
+	case strings.Contains(e.path, "{project}"):
+		project, _ := r.run("create_project", fmt.Sprintf(`{"name":%q}`, strings.ReplaceAll(e.id, "_", "-")))
+		r.values["{project}"] = project.ID
 	case e.id == "replace_trunk":
 		trunk, _ := r.run("create_trunk", `{"direction":"inbound","numbers":["1"],"allowedAddresses":["127.0.0.1"]}`)
 		r.values["{id}"] = trunk.ID

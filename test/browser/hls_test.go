@@ -38,7 +38,7 @@ func TestDashboardComponents(t *testing.T) {
 	choose("file", `document.querySelector("#file-path").value = "none.h264"`)
 	d.shoot("component", 390, 844, "light")
 	d.click("Add")
-	d.says("#component-fault", "File not found", "FJ_RESOURCES_BASE_PATH")
+	d.says("#component-fault", "File not found. The file's name is relative", "FJ_RESOURCES_BASE_PATH")
 	d.do("fill", map[string]any{"selector": "#file-path", "text": "bars.h264"}, nil)
 	d.click("Add")
 	d.says("#rooms", "File plays", "bars.h264")
@@ -48,6 +48,10 @@ func TestDashboardComponents(t *testing.T) {
 	choose("hls", `document.querySelector("#hls-keep").checked = true`)
 	d.click("Add")
 	d.says("#rooms", "Stream live", "Watch")
+	choose("hls", "")
+	d.click("Add")
+	d.says("#component-fault", "The room has a stream already.")
+	d.click("Cancel")
 	moves := func(what string) {
 		t.Helper()
 		var frames int
@@ -68,7 +72,9 @@ func TestDashboardComponents(t *testing.T) {
 	d.click("Close")
 	d.agree()
 	d.click("End the room")
-	d.says("#recordings-section", "stage")
-	d.click("Play")
+	d.says("#rooms", "No rooms yet")
+	d.part("recordings")
+	d.says("#streams", "stage")
+	d.click("Play the stream")
 	moves("the recording plays in the page")
 }

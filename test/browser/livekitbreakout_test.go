@@ -9,8 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 )
 
 // lkClass has twelve participants on two nodes. The first six speak, two in each group, because
@@ -143,4 +145,35 @@ func TestLiveKitMovesInARowKeepTheMicrophone(t *testing.T) {
 		if (tracks.length !== 1) throw new Error(to + " lists " + tracks.length + " tracks");
 	}`)
 	teacher.hasExactly([]string{"pupil"}, []lkMedia{voice})
+}
+
+// An SDK that is asked to leave while it resumes joins its old room again.
+func TestLiveKitMoveDuringAResume(t *testing.T) {
+	for _, c := range []struct {
+		with lkClient
+		rtt  float64
+	}{{lkNode, 0}, {lkNode, 400}, {lkChromiumTwo, 0}} {
+		t.Run(fmt.Sprint(c.with, " ", c.rtt, " ms"), func(t *testing.T) {
+			l, backend := startLiveKitBackend(t, lkSetup{nodes: 1, path: netem.Shape{Delay: c.rtt / 2}})
+			backend.use(l.node(0), "class", false)
+			pupil := l.join(t, c.with, "pupil", lkJoin{at: l.node(0)})
+			pupil.microphone()
+
+			from := "class"
+			for _, ms := range []time.Duration{0, 200, 1000, 2000} {
+				to := fmt.Sprintf("after %d ms", ms)
+				backend.run(`while ((await api.getParticipant(%q, "pupil")).tracks.length !== 1) await new Promise((r) => setTimeout(r, 100))`, from)
+				pupil.link.cut()
+				time.Sleep(ms * time.Millisecond)
+
+				began := time.Now()
+				backend.run(`await api.moveParticipant(%q, "pupil", %q)`, from, to)
+				t.Logf("%s, the move takes %v", to, time.Since(began))
+				from = to
+			}
+
+			pupil.never("Disconnected")
+			backend.run(`while ((await api.getParticipant(%q, "pupil")).tracks.length !== 1) await new Promise((r) => setTimeout(r, 100))`, from)
+		})
+	}
 }

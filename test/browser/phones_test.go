@@ -204,7 +204,7 @@ func TestCallPageInLimitedBrowsers(t *testing.T) {
 	cleo.close()
 
 	ben := open("Ben", `delete AbortSignal.timeout;
-		Clipboard.prototype.writeText = () => Promise.reject(new DOMException("denied", "NotAllowedError"));`)
+		Clipboard.prototype.write = Clipboard.prototype.writeText = () => Promise.reject(new DOMException("denied", "NotAllowedError"));`)
 	ben.says("#outdated", "This browser is too old")
 	ben.join("synthetic")
 	ben.click("Copy link")

@@ -55,6 +55,7 @@ type pageMeeting struct {
 	settings map[string]bool
 	messages int
 	lostNode bool
+	mutedAll bool
 }
 
 func newPageMeeting(t *testing.T, cluster *spanlab.Cluster, browser *bridge, seed uint64) *pageMeeting {

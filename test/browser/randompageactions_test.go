@@ -326,6 +326,7 @@ func moderateDevice(m *pageMeeting, p *pageUser) string {
 
 func muteEveryone(m *pageMeeting, _ *pageUser) string {
 	m.host.press("Mute everyone", "host")
+	m.mutedAll = true
 	for _, p := range m.people {
 		if p != m.host && p.peer != "" && !p.isViewer {
 			p.devices[0].silence()
@@ -336,6 +337,7 @@ func muteEveryone(m *pageMeeting, _ *pageUser) string {
 
 func letEveryoneUnmute(m *pageMeeting, _ *pageUser) string {
 	m.host.press("Let everyone unmute", "host")
+	m.mutedAll = false
 	for _, p := range m.people {
 		p.devices[0].mutedByHost = false
 	}
@@ -398,6 +400,7 @@ func removeGuest(m *pageMeeting, p *pageUser) string {
 
 func endCall(m *pageMeeting, _ *pageUser) string {
 	m.host.press("End for everyone", "host")
+	m.mutedAll = false
 	for _, p := range m.people {
 		waits := p.screen == inWaitingRoom
 		p.losePeer()

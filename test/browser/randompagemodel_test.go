@@ -63,7 +63,7 @@ type pageUser struct {
 // enter is the model of a join that succeeds.
 func (m *pageMeeting) enter(p *pageUser) {
 	isNewcomer := p.peer == "" || p.hasNoPass
-	if isNewcomer && p != m.host && !p.isViewer && m.settings["joinMuted"] {
+	if isNewcomer && p != m.host && !p.isViewer && (m.settings["joinMuted"] || m.mutedAll) {
 		p.devices[0].mutedByHost = true
 	}
 

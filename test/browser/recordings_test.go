@@ -34,7 +34,7 @@ func TestDashboardRecordings(t *testing.T) {
 	}
 	d := openDashboard(t, node.API+"/dashboard")
 	d.fill(testkit.Token)
-	d.part("rooms")
+	d.part("recordings")
 	d.says("#local-recordings", "meeting", "Jun 2026", "uploading", "anna.mp4", "25 kB")
 	d.shoot("recordings", 390, 844, "light")
 
@@ -42,7 +42,7 @@ func TestDashboardRecordings(t *testing.T) {
 	if d.do("download", map[string]any{"name": "Download"}, &got); got.Name != "anna.mp4" || got.Text != content {
 		t.Errorf("downloaded %q with %d bytes", got.Name, len(got.Text))
 	}
-	d.click("Play")
+	d.click("Play the stream")
 	d.says("#player-link", "/recording/stage/index.m3u8")
 	d.click("Close")
 

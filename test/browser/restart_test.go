@@ -60,7 +60,7 @@ func callReturns(t *testing.T, path netem.Shape, downtime time.Duration) {
 	ben.says("#status", "The host has muted you")
 	before := peers(t, n, room)
 
-	for _, end := range []func(){func() { n.Stop(t) }, func() { n.Kill(t) }} {
+	for crashes, end := range []func(){func() { n.Stop(t) }, func() { n.Kill(t) }} {
 		end()
 		for _, v := range []*visitor{ana, ben} {
 			v.do("evaluate", map[string]any{"code": `void (connections.length = 0)`}, nil)
@@ -75,6 +75,7 @@ func callReturns(t *testing.T, path netem.Shape, downtime time.Duration) {
 		ana.sees("Ben")
 		ben.sees("Ana")
 		ben.hears("Ana")
+		ben.until("only a crash marks a gap in the chat", fmt.Sprint(`document.querySelectorAll("#messages .gap").length === `, crashes))
 		_, shown, _ := n.Do(http.MethodGet, "/room/"+room, "")
 		if level := ana.level("Ben", levelPeriod); level > 0.001 || !strings.Contains(shown, `"mutedBy":"server"`) || !slices.Equal(peers(t, n, room), before) {
 			t.Errorf("the muted guest has level %f in %s; the peers were %s", level, shown, before)

@@ -40,11 +40,13 @@ func TestRevokedLinksKeepRemovedParticipantsOut(t *testing.T) {
 	ana.click("Participants")
 	ana.click("Remove Cleo")
 	read(ana.dashboard, `document.querySelector("#removal-revoke").click(), ""`)
+	read(ana.dashboard, `document.querySelector("#removal-waiting").click(), ""`) // only the revocation keeps them out
 	ana.accessible("removal")
 	ana.shoot("call-removal", 390, 844, "light")
 	ana.click("Remove")
 	cohost.says("#trouble", "You were removed from this call")
 	ana.click("Remove Gus")
+	read(ana.dashboard, `document.querySelector("#removal-waiting").click(), ""`)
 	ana.click("Remove")
 	for _, removed := range []*visitor{guest, cohost} {
 		removed.says("#trouble", "You were removed from this call")
@@ -62,7 +64,6 @@ func TestRevokedLinksKeepRemovedParticipantsOut(t *testing.T) {
 	dan := arrive("Dan", read(ana.dashboard, "location.href"))
 	ana.click("Participants")
 	ana.click("Remove Dan")
-	read(ana.dashboard, `document.querySelector("#removal-waiting").click(), ""`)
 	ana.click("Remove")
 	dan.says("#trouble", "You were removed from this call")
 	dan.click("Join")

@@ -132,6 +132,7 @@ func TestDevices(t *testing.T) {
 	ben.moves("video[data-source=camera]")
 	ben.until("Ana is heard", `!remote("screen") && arrives(remote("microphone"))`)
 	ana.fails(`call.camera.start("no such camera")`, "device-missing: No matching camera was found. Plug one in")
+	ana.until("the error names its device", `call.camera.start("no such camera").catch((error) => error.source === "camera")`)
 	ben.moves("video[data-source=camera]")
 	ana.quiet()
 }

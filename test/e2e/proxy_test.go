@@ -31,7 +31,7 @@ func TestHealthChecksOfHAProxy(t *testing.T) {
 // may open websockets there, whether TLS ends at the proxy or nobody speaks it.
 func TestOriginsBehindHAProxy(t *testing.T) {
 	_, proxy := testkit.StartBehindHAProxy(t, map[string]string{
-		"FJ_CHECK_ORIGIN": ":conn", "FJ_SERVER_API_TOKEN": "9f2c41d07be3", // with a known one, pages of this machine are let in besides
+		"FJ_CHECK_ORIGIN": ":conn", "FJ_SERVER_API_TOKEN": "9f2c41d07be3a856", // with a known one, pages of this machine are let in besides
 	})
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: proxy.Trust}}}
 	for _, c := range []struct {

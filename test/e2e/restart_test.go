@@ -234,6 +234,10 @@ func TestBadDisks(t *testing.T) {
 	mustMatch(t, "fjord backup", command(t, f, "backup", "copy.db"), `runs in memory`)
 	mustMatch(t, "fjord invite", command(t, f, "invite", "--valid=forever", "plain"), `503.*read-only file system; set FJ_RESOURCES_BASE_PATH`)
 	mustMatch(t, "fjord stream-key", command(t, f, "stream-key", "plain"), `503.*read-only file system`)
+	mustMatch(t, "the rooms of the failed commands", command(t, f, "api", "GET", "/room"), `"data": ?\[\]`)
+	mustMatch(t, "a room", command(t, f, "api", "POST", "/room", `{"roomId":"open"}`), `"open"`)
+	mustMatch(t, "a lock", command(t, f, "api", "PATCH", "/room/open/meeting", `{"locked":true}`), `503`)
+	mustMatch(t, "the refused lock", command(t, f, "api", "GET", "/room/open/meeting"), `"locked": ?false`)
 	for path, body := range map[string]string{
 		"/room":            `{"persistent":true}`,
 		"/telephony/trunk": `{"direction":"inbound","numbers":["+15550100"],"allowedAddresses":["192.0.2.0/24"]}`,

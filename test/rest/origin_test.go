@@ -25,11 +25,11 @@ func TestStrangePages(t *testing.T) {
 	for name, env := range map[string]map[string]string{
 		"development mode":   {"FJ_CHECK_ORIGIN": "app.test", "FJ_PORT": strconv.Itoa(ports[0]), "FJ_METRICS_PORT": strconv.Itoa(ports[1])},
 		"the known token":    {"FJ_CHECK_ORIGIN": "app.test"},
-		"a token of its own": {"FJ_SERVER_API_TOKEN": "sesame", "FJ_CHECK_ORIGIN": "app.test"},
+		"a token of its own": {"FJ_SERVER_API_TOKEN": "sesame-of-the-api", "FJ_CHECK_ORIGIN": "app.test"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := testkit.StartFjord(t, testkit.FjordOptions{Env: env, Bare: name == "development mode"}).WaitUp(t)
-			known := env["FJ_SERVER_API_TOKEN"] != "sesame"
+			known := env["FJ_SERVER_API_TOKEN"] != "sesame-of-the-api"
 			for origin, welcome := range map[string]bool{
 				"": true, listed: true, "http://localhost:5173": true, "http://127.0.0.2:5173": true, "http://[::1]:5173": true, "http://10.0.2.2:5173": true,
 				strange: !known, "null": !known,

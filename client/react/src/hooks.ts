@@ -1,5 +1,5 @@
 "use client";
-import type { ConnectConfig, CreateConfig, FishjamClient, ReceivedMessage, Untyped } from "@fjord-media/client";
+import type { Caption, ConnectConfig, CreateConfig, FishjamClient, MessageEvents, ReceivedMessage, Untyped } from "@fjord-media/client";
 import {
   createContext,
   createElement,
@@ -87,12 +87,12 @@ export function create<P = Untyped, T = Untyped>(config?: CreateConfig<P, T>) {
     return useAttachment(useStore().call, trackId);
   }
 
-  function useMessages(listener: (message: ReceivedMessage) => void): void {
+  function useEvent<E extends keyof MessageEvents<P, T>>(event: E, listener: MessageEvents<P, T>[E]): void {
     const client = useClient();
     useEffect(() => {
-      client.on("message", listener);
-      return () => void client.off("message", listener);
-    }, [client, listener]);
+      client.on(event, listener);
+      return () => void client.off(event, listener);
+    }, [client, event, listener]);
   }
 
   return {
@@ -104,7 +104,8 @@ export function create<P = Untyped, T = Untyped>(config?: CreateConfig<P, T>) {
     useSetupMedia,
     useReconnection,
     useTrackRef,
-    useMessages,
+    useMessages: (listener: (message: ReceivedMessage) => void) => useEvent("message", listener),
+    useCaptions: (listener: (caption: Caption) => void) => useEvent("caption", listener),
     useStatus: () => useSelector((s) => s.status),
     useTracks: () => useSelector((s) => s.tracks),
     useCamera: () => useSelector((s) => s.devices.camera),

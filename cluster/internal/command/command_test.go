@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
@@ -280,6 +281,30 @@ func TestEveryErrorCrosses(t *testing.T) {
 		if want, _ := errors.AsType[*room.InputError](cause); !reflect.DeepEqual(got, want) {
 			t.Errorf("%v arrives with %+v", cause, got)
 		}
+	}
+}
+
+func TestReasonCrosses(t *testing.T) {
+	for _, declared := range roomerr.All() {
+		for want, sent := range map[string]error{"": declared, "the disk: is full": reason.Errorf(declared, "the disk: is full")} {
+			o := &owner{err: fmt.Errorf("room r: %w", sent)}
+			err := o.client().Delete(t.Context(), "r")
+			if got := reason.For(err, declared); got != want {
+				t.Errorf("%v arrives with the reason %q", o.err, got)
+			}
+		}
+	}
+}
+
+// A response may lack fields, or have some that a node does not know.
+func TestResponseWithoutReasonKeepsItsText(t *testing.T) {
+	declared := roomerr.ByCode("unsupported_file_type")
+	text := "room r: " + declared.Text + ": it is Vorbis"
+	response := fmt.Sprintf(`{"Error":{"Text":%q,"Causes":[{"Code":%q,"Status":400,"Text":%q,"Later":"x"}]}}`, text, declared.Code, declared.Text)
+
+	err := responding(response, nil).Delete(t.Context(), "r")
+	if got := reason.For(err, declared); !errors.Is(err, declared) || err.Error() != text || got != "" {
+		t.Errorf("%q arrives as %v, with the reason %q", text, err, got)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
@@ -163,7 +164,7 @@ func (d *decoder) setFields(v reflect.Value, object map[string]any) error {
 
 func (d *decoder) setDynamic(v reflect.Value, tree any) error {
 	if d.values++; d.strict && (d.values > room.MaxRequestValues || d.depth > room.MaxRequestDepth) {
-		return fmt.Errorf("%w: a request may have at most %d values, nested at most %d deep", room.ErrTooLarge, room.MaxRequestValues, room.MaxRequestDepth)
+		return reason.Errorf(room.ErrTooLarge, "a request may have at most %d values, nested at most %d deep", room.MaxRequestValues, room.MaxRequestDepth)
 	}
 	t, tree, err := dynamicType(tree)
 	if t == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomerr"
 )
@@ -15,11 +16,12 @@ type failure struct {
 	Input  *room.InputError
 }
 
-// cause is a roomerr.Error. Only a node that does not know the code reads the other fields.
+// cause is a roomerr.Error. Only a node that does not know the code reads Status and Text.
 type cause struct {
 	Code   string
 	Status int
 	Text   string
+	Reason string // see reason.For
 }
 
 func failureOf(err error) *failure {
@@ -29,7 +31,7 @@ func failureOf(err error) *failure {
 		err = errors.Join(err, room.ErrUnreachable) // the client's own request has not ended, so it can retry
 	}
 	for _, e := range roomerr.In(err) {
-		f.Causes = append(f.Causes, cause{e.Code, e.Status, e.Text})
+		f.Causes = append(f.Causes, cause{e.Code, e.Status, e.Text, reason.For(err, e)})
 	}
 	return f
 }
@@ -44,7 +46,11 @@ func (f *failure) refusal() error {
 				declared.Status = c.Status
 			}
 		}
-		r.causes = append(r.causes, declared)
+		if c.Reason != "" {
+			r.causes = append(r.causes, reason.Errorf(declared, "%s", c.Reason))
+		} else {
+			r.causes = append(r.causes, declared)
+		}
 	}
 	if f.Input != nil {
 		r.causes = append(r.causes, f.Input)

@@ -5,12 +5,14 @@ import (
 	"context"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // The arguments of the commands that are not actions.
 type (
 	removal      struct{ Peer, Reason string }
 	absentee     struct{ Name string }
+	ofProject    struct{ Project project.ID }
 	target       struct{ Component string }
 	dialing      struct{ Component, PhoneNumber string }
 	tones        struct{ Component, Digits string }
@@ -32,6 +34,9 @@ var (
 	})
 	listRooms = define("list", func(ctx context.Context, rooms room.Operations, _ room.ID, _ none) ([]room.Room, error) {
 		return rooms.List(ctx)
+	})
+	listProject = define("list_project", func(ctx context.Context, rooms room.Operations, _ room.ID, a ofProject) ([]room.Room, error) {
+		return rooms.List(project.Only(ctx, a.Project))
 	})
 	deleteRoom = defineChange("delete", func(ctx context.Context, rooms room.Operations, id room.ID, _ none) error {
 		return rooms.Delete(ctx, id)
@@ -87,6 +92,9 @@ func (c Client) Life(ctx context.Context, id room.ID) (int64, error) {
 
 // List implements room.Operations.
 func (c Client) List(ctx context.Context) ([]room.Room, error) {
+	if of, _ := project.OnlyIn(ctx); of != "" {
+		return listProject(ctx, c, "", ofProject{of})
+	}
 	return listRooms(ctx, c, "", none{})
 }
 

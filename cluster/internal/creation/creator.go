@@ -6,6 +6,7 @@
 package creation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Deadlines of a creation on a LAN, by default. Whatever members do, Create answers within
@@ -84,6 +86,7 @@ type Options struct {
 	Recreate   func(context.Context, room.Config) (room.Created, error) // for a restored room of any node
 	Announced  func()                                                   // waits until the other nodes are notified of a new room
 	ReportLost func(room.ID)                                            // sends the webhook of a lost room that is about to get a successor
+	Reserve    room.Reserve
 	Group      *run.Group
 	Log        *slog.Logger
 	Trouble    *logx.Repeats
@@ -137,6 +140,13 @@ func (r *Creator) createNew(ctx context.Context, cfg room.Config, token tokenChe
 	if cfg.RoomID != "" && r.Local.Has(cfg.RoomID) {
 		return r.existing(ctx, cfg)
 	}
+
+	release, err := r.Reserve.Call(ctx, string(cmp.Or(cfg.RoomID, room.NewIDIn(ctx))))
+	if err != nil {
+		return room.Created{}, err
+	}
+	defer release()
+
 	if len(asked) == 0 {
 		return r.createAlone(ctx, cfg, token)
 	}
@@ -188,7 +198,7 @@ func (r *Creator) CreateHere(ctx context.Context, cfg room.Config, custom bool) 
 // createCounted is CreateHere for a creation that the balancer has counted.
 func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom bool) (room.Created, error) {
 	if cfg.RoomID == "" {
-		cfg.RoomID = r.newID(r.Self)
+		cfg.RoomID = r.newID(ctx, r.Self)
 	}
 	created, err := r.Local.Create(ctx, cfg)
 	if errors.Is(err, room.ErrUnconfirmed) && !custom { // no client learns its id
@@ -205,9 +215,9 @@ func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom boo
 }
 
 // newID is a server-made id for a room on a node.
-func (r *Creator) newID(node string) room.ID {
-	if r.Locator.NamesOwner() {
-		return fishjam.RoutedID(node)
+func (r *Creator) newID(ctx context.Context, node string) room.ID {
+	if of, _ := project.OnlyIn(ctx); r.Locator.NamesOwner() {
+		return room.ID(of.Prefix()) + fishjam.RoutedID(node)
 	}
-	return room.NewID()
+	return room.NewIDIn(ctx)
 }

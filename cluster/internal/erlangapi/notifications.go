@@ -89,7 +89,7 @@ func describe(e room.Event) (kind etf.Atom, details etf.Map) {
 	case room.CallStateChanged:
 		return "call_state_changed", append(fishjam.CallStatusTerm(e.CallStatus), entry(keyComponentID, e.Component))
 	case room.RecordingFinished:
-		return "recording_finished", recordingDetails(e.Recording)
+		return "recording_finished", append(recordingDetails(e.Recording), fishjam.ExtentTerm(e)...)
 	case room.RecordingFailed:
 		return "recording_failed", append(recordingDetails(e.Recording), entry("reason", e.Reason), entry("retrying", e.Retrying))
 	}

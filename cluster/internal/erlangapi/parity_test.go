@@ -52,7 +52,7 @@ func TestParity(t *testing.T) {
 	}
 	tracks := []room.Track{{}}
 	peer := room.Peer{Tracks: tracks, Subscriptions: &room.Subscriptions{}}
-	checkKeys(t, "room", byName["get_room"].Result, wire(t, roomTerm(room.Room{Peers: []room.Peer{peer}})))
+	checkKeys(t, "room", byName["get_room"].Result, wire(t, roomTerm(room.Room{Peers: []room.Peer{peer}}, room.WebhookDefaults{})))
 }
 
 func checkOptions(t *testing.T, path string, s *operations.Schema, read func(etf.Term) error) {

@@ -90,7 +90,7 @@ type locatedRoom struct {
 	Node etf.Atom
 }
 
-func roomTerm(r room.Room) roomResult {
+func roomTerm(r room.Room, webhooks room.WebhookDefaults) roomResult {
 	c := r.Config
 	return roomResult{
 		ID: r.ID,
@@ -98,7 +98,7 @@ func roomTerm(r room.Room) roomResult {
 			RoomID:                  r.ID,
 			MaxPeers:                c.MaxPeers,
 			VideoCodec:              c.VideoCodec,
-			WebhookURL:              c.WebhookURL,
+			WebhookURL:              webhooks.InUse(r),
 			PeerlessPurgeTimeout:    c.PeerlessPurgeTimeout,
 			PeerDisconnectedTimeout: c.PeerDisconnectedTimeout,
 			Persistent:              c.Persistent,

@@ -48,7 +48,7 @@ func TestRoomTerm(t *testing.T) {
 		components => [#{id => <<"c">>, type => hls, properties => #{low_latency => true, target_window_duration => nil},
 			tracks => [#{id => <<"v">>, type => nil, metadata => nil, muted_by => nil, speaking => false}]}]}`)
 
-	if got := wire(t, locatedRoom{roomTerm(richRoom()), "f@h"}); !etf.Equal(got, want) {
+	if got := wire(t, locatedRoom{roomTerm(richRoom(), room.WebhookDefaults{}), "f@h"}); !etf.Equal(got, want) {
 		t.Error(etf.String(got))
 	}
 }

@@ -43,7 +43,7 @@ func schemasFile(t *testing.T, c *operations.Catalog, byName map[string]operatio
 	}
 	peer := room.Peer{Type: cfg.Type, Status: room.Disconnected, Permissions: cfg.Permissions, Identity: cfg.Identity, Subscriptions: cfg.Subscriptions}
 	for _, e := range (etf.Map{
-		entry("room", wire(t, roomTerm(room.Room{}))), entry("peer", wire(t, peerTerm(peer))),
+		entry("room", wire(t, roomTerm(room.Room{}, room.WebhookDefaults{}))), entry("peer", wire(t, peerTerm(peer))),
 		entry("report", objectTerm(c.Events["peer_report"].Property("report"), map[string]any{"quality": map[string]any{}})),
 		entry("limits", etf.Map{entry("attributes", room.MaxAttributes), entry("message", room.MaxMessage)}),
 	}) {

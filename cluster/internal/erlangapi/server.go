@@ -41,6 +41,7 @@ type Admission struct {
 type Server struct {
 	node          *node.Node
 	rooms         Rooms
+	webhooks      room.WebhookDefaults
 	subscriptions *subscriptions
 	log           *slog.Logger
 	runner        atomic.Pointer[operations.Runner] // empty before Derive
@@ -57,12 +58,12 @@ func withoutOptions(f function) function {
 }
 
 // Serve makes the functions callable. Subscriptions run in group.
-func Serve(n *node.Node, rooms Rooms, group *run.Group, log *slog.Logger) *Server {
+func Serve(n *node.Node, rooms Rooms, webhooks room.WebhookDefaults, group *run.Group, log *slog.Logger) *Server {
 	spawn := func(cb node.Callbacks) (process, error) {
 		cb.Message = func(m node.Message) { n.Client().Refuse(m.Term) } // a subscription only sends
 		return n.Spawn("", cb)
 	}
-	s := &Server{node: n, rooms: rooms, subscriptions: newSubscriptions(spawn, group, log), log: log}
+	s := &Server{node: n, rooms: rooms, webhooks: webhooks, subscriptions: newSubscriptions(spawn, group, log), log: log}
 	s.runner.Store(&operations.Runner{})
 	for _, f := range s.functions() {
 		s.handle(fishjam.ModuleAPI, f)
@@ -133,7 +134,7 @@ func (s *Server) createRoom(ctx context.Context, args []etf.Term) (etf.Term, err
 	if err != nil {
 		return nil, err
 	}
-	return etf.Marshal(createdRoom{roomResult: roomTerm(created.Room), Address: created.Address, Warning: room.RegionWarning(s.rooms, cfg.Region)})
+	return etf.Marshal(createdRoom{roomResult: roomTerm(created.Room, s.webhooks), Address: created.Address, Warning: room.RegionWarning(s.rooms, cfg.Region)})
 }
 
 func (s *Server) listRooms(ctx context.Context, _ []etf.Term) (etf.Term, error) {
@@ -147,7 +148,7 @@ func (s *Server) listRooms(ctx context.Context, _ []etf.Term) (etf.Term, error) 
 	for _, name := range slices.Sorted(maps.Keys(byNode)) {
 		for _, r := range byNode[name] {
 			if !listed[r.ID] { // two nodes list a room that moves meanwhile
-				list, listed[r.ID] = append(list, locatedRoom{roomTerm(r), etf.Atom(name)}), true
+				list, listed[r.ID] = append(list, locatedRoom{roomTerm(r, s.webhooks), etf.Atom(name)}), true
 			}
 		}
 	}
@@ -163,7 +164,7 @@ func (s *Server) getRoom(ctx context.Context, args []etf.Term) (etf.Term, error)
 	if err != nil {
 		return nil, err
 	}
-	return etf.Marshal(locatedRoom{roomTerm(r), etf.Atom(owner)})
+	return etf.Marshal(locatedRoom{roomTerm(r, s.webhooks), etf.Atom(owner)})
 }
 
 func (s *Server) deleteRoom(ctx context.Context, args []etf.Term) (etf.Term, error) {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -35,7 +36,7 @@ func wire(t *testing.T, x etf.Term) etf.Term {
 
 func TestSpellingsOfOptions(t *testing.T) {
 	want := room.Config{RoomID: "r", MaxPeers: new(2), VideoCodec: new("vp8")}
-	returned, _ := wire(t, roomTerm(room.Room{ID: "r", Config: want})).(etf.Map).Get(etf.Atom("config"))
+	returned, _ := wire(t, roomTerm(room.Room{ID: "r", Config: want}, room.WebhookDefaults{})).(etf.Map).Get(etf.Atom("config"))
 	for _, options := range []etf.Term{
 		term(t, `#{room_id => <<"r">>, max_peers => 2, video_codec => vp8, webhook_url => nil}`),
 		term(t, `#{<<"room_id">> => <<"r">>, <<"maxPeers">> => 2, videoCodec => <<"vp8">>}`),
@@ -149,6 +150,7 @@ func TestNotifications(t *testing.T) {
 		{room.CallStateChanged{ID: "r", Component: "c", State: "ended", PhoneNumber: "1", Reason: "busy", SIPStatus: 486},
 			"call_state_changed", component + `state => ended, phone_number => <<"1">>, reason => busy, sip_status => 486, detail => nil, `},
 		{room.RecordingFinished{Recording: recording}, "recording_finished", recorded},
+		{room.RecordingFinished{Recording: recording, Duration: time.Minute, Size: 5 << 30}, "recording_finished", recorded + "duration_ms => 60000, size => 5368709120, "},
 		{room.RecordingFailed{Recording: recording, Reason: "x"}, "recording_failed", recorded + `reason => <<"x">>, retrying => false, `},
 	} {
 		want := term(t, "{fjord, "+c.kind+", #{"+c.details+`room_id => <<"r">>, node => f@h}}`)

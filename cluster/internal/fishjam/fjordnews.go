@@ -14,7 +14,7 @@ const (
 	atomTold    = etf.Atom("told")    // {told, Node, Ids}: Listener.WebhooksSent
 	atomLost    = etf.Atom("lost")    // {lost, Node, Ids}: Listener.RoomsLost
 	atomMoved   = etf.Atom("moved")   // {moved, Node, Ids}: Listener.RoomsMoved
-	atomLeaves  = etf.Atom("leaves")  // {leaves, Node, []}
+	atomLeaves  = etf.Atom("leaves")  // {leaves, Node, true | false}
 	atomForget  = etf.Atom("forget")  // {forget, Node, []}
 	atomReports = etf.Atom("reports") // {reports, Node, true | false}
 
@@ -46,7 +46,9 @@ func (s *PubSub) TellRoomsMoved(receivers []string, owner string, ids []room.ID)
 }
 
 // TellLeaves says that this node stops: Listener.Leaves.
-func (s *PubSub) TellLeaves() { s.tell(etf.Tuple{atomLeaves, etf.Atom(s.node.Name()), etf.List{}}) }
+func (s *PubSub) TellLeaves(forGood bool) {
+	s.tell(etf.Tuple{atomLeaves, etf.Atom(s.node.Name()), etf.Bool(forGood)})
+}
 
 // TellForget is for Listener.Forget.
 func (s *PubSub) TellForget(node string) { s.tell(etf.Tuple{atomForget, etf.Atom(node), etf.List{}}) }
@@ -85,7 +87,7 @@ func receiveFjord(l Listener, from string, t etf.Term) {
 	case isAtom(tuple[0], atomMoved) && about:
 		l.RoomsMoved(string(name), ids)
 	case isAtom(tuple[0], atomLeaves):
-		l.Leaves(from)
+		l.Leaves(from, isAtom(tuple[2], etf.True))
 	case isAtom(tuple[0], atomForget) && isName:
 		l.Forget(string(name))
 	case isAtom(tuple[0], atomReports):

@@ -45,8 +45,8 @@ type Listener interface {
 	RoomsLost(node string, ids []room.ID)
 	// RoomsMoved says that spanning rooms have a new owner node.
 	RoomsMoved(owner string, ids []room.ID)
-	// Leaves says that a node stops in order.
-	Leaves(from string)
+	// Leaves says that a node shuts down gracefully. With forGood, its disk will not return.
+	Leaves(from string, forGood bool)
 	// Forget says that somebody has dismissed a lost node.
 	Forget(node string)
 	// Reports says whether somebody there wants metrics reports.

@@ -2,13 +2,13 @@ package fishjam
 
 import (
 	"errors"
-	"fmt"
 	"math/big"
 	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
 )
@@ -51,7 +51,7 @@ func (r *requestReader) invalid() error {
 
 func (r *requestReader) read(t etf.Term, depth int) (any, error) {
 	if r.values++; r.values > room.MaxRequestValues || depth > room.MaxRequestDepth {
-		return nil, fmt.Errorf("%w: %s may have at most %d values, nested at most %d deep", room.ErrTooLarge, r.name, room.MaxRequestValues, room.MaxRequestDepth)
+		return nil, reason.Errorf(room.ErrTooLarge, "%s may have at most %d values, nested at most %d deep", r.name, room.MaxRequestValues, room.MaxRequestDepth)
 	}
 	switch t := t.(type) {
 	case etf.Atom, int64, *big.Int, float64:
@@ -103,7 +103,7 @@ func isoTime(m etf.Map) (string, bool) {
 
 func (r *requestReader) text(b []byte) (string, error) {
 	if r.bytes += len(b); r.bytes > room.MaxRequestBytes {
-		return "", fmt.Errorf("%w: %s may have at most %d bytes", room.ErrTooLarge, r.name, room.MaxRequestBytes)
+		return "", reason.Errorf(room.ErrTooLarge, "%s may have at most %d bytes", r.name, room.MaxRequestBytes)
 	}
 	if !utf8.Valid(b) {
 		return "", r.invalid()

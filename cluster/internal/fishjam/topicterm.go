@@ -2,6 +2,7 @@ package fishjam
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/node/etf"
@@ -22,7 +23,7 @@ const (
 func topicTerm(e room.Event) etf.Term {
 	switch e := e.(type) {
 	case room.RecordingFinished:
-		return etf.Tuple{atomRecordingFinished, recordingMap(e.Recording)}
+		return etf.Tuple{atomRecordingFinished, append(recordingMap(e.Recording), ExtentTerm(e)...)}
 	case room.RecordingFailed:
 		return etf.Tuple{atomRecordingFailed, append(recordingMap(e.Recording), etf.Map{
 			{Key: etf.Atom("reason"), Value: []byte(e.Reason)},
@@ -56,6 +57,17 @@ func recordingMap(r room.Recording) etf.Map {
 	return m
 }
 
+// ExtentTerm has the duration and the size of a recording, if they are known.
+func ExtentTerm(e room.RecordingFinished) (m etf.Map) {
+	if ms := e.Duration.Milliseconds(); ms > 0 {
+		m = append(m, etf.M(etf.Atom("duration_ms"), ms)...)
+	}
+	if e.Size > 0 {
+		m = append(m, etf.M(etf.Atom("size"), e.Size)...)
+	}
+	return m
+}
+
 func parseTopicEvent(t etf.Term) (room.Event, error) {
 	tuple, ok := t.(etf.Tuple)
 	if !ok || len(tuple) != 2 {
@@ -77,7 +89,9 @@ func parseTopicEvent(t etf.Term) (room.Event, error) {
 		status, err := parseCallStatus(m)
 		return room.CallStateChanged{ID: r.ID, Component: r.Component, CallStatus: status}, err
 	case isAtom(tuple[0], atomRecordingFinished):
-		return room.RecordingFinished{Recording: r}, nil
+		ms, _ := etf.AsInt(field(m, "duration_ms"))
+		size, _ := etf.AsInt(field(m, "size"))
+		return room.RecordingFinished{Recording: r, Duration: time.Duration(ms) * time.Millisecond, Size: size}, nil
 	case isAtom(tuple[0], atomRecordingFailed):
 		retrying, _ := termJSON(field(m, "retrying")).(bool)
 		return room.RecordingFailed{Recording: r, Reason: text("reason"), Retrying: retrying}, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Refusing is the number of forwarded tracks that a member which takes no rooms
@@ -54,6 +55,7 @@ type Options struct {
 	// CannotStore is the room.ErrNotStored of a room that no disk would keep. It may be nil.
 	CannotStore func() error
 	Resources   func() placement.Resources
+	Reserve     room.Reserve
 
 	// SpanningPeers names the peers that a drain waits for. It is nil unless rooms span nodes.
 	SpanningPeers func(note func(kind string, id room.ID))
@@ -62,6 +64,7 @@ type Options struct {
 	OwnCalls                    func(note func(kind string, id room.ID))
 	Unreachable                 func() bool
 	Revoke                      func(ctx context.Context, id room.ID, until int64)
+	Revocable                   func(room.ID) bool
 	Decide                      func(context.Context, admit.Decided)
 	WebhookURL, Address, Region string
 }
@@ -127,8 +130,8 @@ func (c *Rooms) Holds(id room.ID) bool {
 // REST and of other nodes both pass here.
 func (c *Rooms) complete(cfg room.Config) (room.Config, error) {
 	cfg.Region = ""
-	if cfg.WebhookURL == nil && c.WebhookURL != "" {
-		cfg.WebhookURL, cfg.DefaultWebhook = new(c.WebhookURL), true // REST shows the copy
+	if cfg.WebhookURL == nil && c.WebhookURL != "" && project.Of(cfg.RoomID) == "" {
+		cfg.WebhookURL, cfg.DefaultWebhook = new(c.WebhookURL), true
 	}
 
 	err := cfg.Validate()
@@ -150,8 +153,15 @@ func (c *Rooms) Create(ctx context.Context, cfg room.Config) (room.Created, erro
 		return room.Created{Room: existing, Address: c.Address}, err
 	}
 	if cfg.RoomID == "" {
-		cfg.RoomID = room.NewID()
+		cfg.RoomID = room.NewIDIn(ctx)
 	}
+
+	release, err := c.Reserve.Call(ctx, string(cfg.RoomID))
+	if err != nil {
+		return room.Created{}, err
+	}
+	defer release()
+
 	if !c.reserve(cfg.RoomID) {
 		return room.Created{}, fmt.Errorf("create room %s: the node is full: %w", cfg.RoomID, room.ErrDraining)
 	}

@@ -60,7 +60,7 @@ func (c *Rooms) RemovePeer(ctx context.Context, id room.ID, peer, reason string)
 }
 
 func (c *Rooms) tokenTimes(ctx context.Context, id room.ID, peer string) (room.TokenTimes, bool) {
-	if c.Revoke == nil {
+	if c.Revoke == nil || (c.Revocable != nil && !c.Revocable(id)) {
 		return room.TokenTimes{}, false
 	}
 	times, err := c.TokenTimes(ctx, id, peer)

@@ -127,7 +127,7 @@ func (c *Client) probeFjord(ctx context.Context, name string) bool {
 // warnIfApplication follows the last probe, so that a media server has had time to start.
 func (c *Client) warnIfApplication(name string) {
 	for _, m := range c.members.Status(time.Now()) {
-		if m.Node == name && m.NoServer {
+		if m.Node == name && m.NoServer && !c.members.Get(name).Spans {
 			c.log.Warn("this node is visible to a BEAM node that is not a media server, so libraries that distribute work over Node.list() "+
 				"count it: set FJ_DIST_HIDDEN_FROM_BEAM=true on all Fjord nodes, unless they share rooms with Fishjam nodes", "node", name)
 		}
@@ -162,6 +162,14 @@ func (c *Client) ServerKind(ctx context.Context, name string) string {
 // Ping is called each second. It pings one Fjord node in turn, so that an idle node's traffic
 // does not grow with the cluster, and all of them while a response is outstanding.
 func (c *Client) Ping(turn int) {
+	// Heartbeats prove a Fjord node, also if each probe has met its start or a network partition.
+	for _, x := range c.members.List(func(x *Node) bool { return x.Responsive && !x.Fjord }) {
+		c.group.GoOwned("probe", nil, func(ctx context.Context) error {
+			c.Probe(ctx, x.Node)
+			return nil
+		})
+	}
+
 	names := slices.DeleteFunc(c.members.AllFjord(), c.members.Replicates)
 	if len(names) > 0 && c.pings.Load() == 0 {
 		names = names[turn%len(names):][:1]

@@ -117,9 +117,9 @@ func (t *Table) silence(n *Node) {
 }
 
 // Leave records that a node has announced its shutdown.
-func (t *Table) Leave(name string) {
+func (t *Table) Leave(name string, forGood bool) {
 	if n := t.connected(name); n != nil {
-		n.Leaving = true
+		n.Leaving, n.ForGood = true, forGood
 	}
 }
 

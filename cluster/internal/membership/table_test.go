@@ -116,7 +116,7 @@ func (w *world) step(random *rand.Rand) {
 	case step == "stop" && w.connected:
 		w.announced = true
 		w.Stop(name)
-		w.Leave(name)
+		w.Leave(name, false)
 	case step == "dial":
 		w.DialFailed(name, !w.running || w.now.Sub(w.forgottenAt) < EPMDWait, w.now)
 	case step == "restart EPMD" && w.now.Sub(w.forgottenAt) > time.Minute:
@@ -157,7 +157,7 @@ func TestStates(t *testing.T) {
 		{func() { table.Disconnect(name, now) }, Suspect},
 		{func() { pass(DefaultGrace) }, Dead},
 		{func() { table.Connect(name, 1, now) }, Probing},
-		{func() { table.Leave(name); table.Disconnect(name, now) }, Left},
+		{func() { table.Leave(name, false); table.Disconnect(name, now) }, Left},
 	} {
 		if tt.do(); table.nodes[name].State() != tt.want {
 			t.Fatalf("step %d: state %d, want %d", i, table.nodes[name].State(), tt.want)

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 
 	"github.com/fjord-media/fjord/node"
@@ -38,7 +39,16 @@ func (l linkLog) disconnected(name string, reason error, hidden bool) {
 	if hidden {
 		level = slog.LevelInfo
 	}
-	l.log.Log(context.Background(), level, l.prefix()+"disconnected from "+node.InspectName(name)+": "+reasonOf(reason).about(name))
+	l.log.Log(context.Background(), level, l.prefix()+"disconnected from "+node.InspectName(name)+": "+linkEnd(name, reason))
+}
+
+// linkEnd says why a link has ended.
+func linkEnd(name string, reason error) string {
+	text := reasonOf(reason).about(name)
+	if errors.Is(reason, node.ErrIdle) {
+		text += ". Unless it has stopped, set FJ_DIST_NET_TICKTIME to its value"
+	}
+	return text
 }
 
 // otherName logs that a name is another one of a node.
@@ -52,7 +62,7 @@ func (l linkLog) substituted(name, other string) {
 
 // unsteady logs that links to a node keep ending soon after they came up.
 func (l linkLog) unsteady(name string, reason error, ended int) {
-	l.log.Warn(l.prefix()+"links with "+node.InspectName(name)+" keep ending soon after they came up: "+reasonOf(reason).about(name)+
+	l.log.Warn(l.prefix()+"links with "+node.InspectName(name)+" keep ending soon after they came up: "+linkEnd(name, reason)+
 		". Another machine may have this node's FJ_DIST_NODE_NAME: fjord check on the other node then prints both addresses"+
 		". BEAM nodes with libcluster's DNS strategy also disconnect a node that DNS does not name, such as a pod that is not ready. This is logged once an hour", "links", ended)
 }

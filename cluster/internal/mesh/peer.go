@@ -36,6 +36,10 @@ type PeerStatus struct {
 	// Missing says that the node should be linked: it is wanted, or was lost as a
 	// media server, and has neither left in order nor been dismissed (Forget).
 	Missing bool
+	// Stopped says that the node has shut down gracefully, that its disk will return, and that no operator has dismissed it.
+	Stopped bool
+	// Awaited says that the node is Missing, or is Stopped and would be Missing after a crash.
+	Awaited bool
 	// Delisted says that the node is gone: it is not connected, and DNS no longer lists it.
 	Delisted bool
 	Left     bool   // it shut down gracefully
@@ -93,6 +97,8 @@ type peer struct {
 	met        bool   // it was linked
 	server     bool   // it was a media server when its link was lost
 	dismissed  bool   // nobody misses it
+	forGood    bool   // it has left, and its disk will not return
+	replaced   bool   // see Reconciler.replaceStopped
 	gone       bool   // its port mapper does not know it
 	answeredBy string // the node that answered last when another one did; see otherName
 	otherSaid  bool   // it was logged that the name is another one of that node
@@ -103,7 +109,7 @@ type peer struct {
 
 // relevant says whether the peer is still to be linked, or shown.
 func (p *peer) relevant(now time.Time) bool {
-	return p.sought(now) || p.server && !p.Left && !p.dismissed && !p.Delisted
+	return p.sought(now) || p.stopped() || (p.server && !p.Left && !p.dismissed && !p.Delisted)
 }
 
 // sought says whether the peer is still to be linked. Shells and other nodes that
@@ -144,10 +150,15 @@ func (p *peer) undecided(now time.Time) bool {
 	return !p.met && p.answeredBy == "" && (p.Attempts == 0 || silent || errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, node.ErrCookieMismatch))
 }
 
-// missing is PeerStatus.Missing. A node that no strategy has named for a while does
-// not count: a pod that has crashed never returns under its name.
-func (p *peer) missing(now time.Time) bool {
-	return p.State != Up && !p.Left && !p.dismissed && !p.Delisted && (p.Wanted || p.server && p.recent(now))
+// expected reports whether the node should be connected, unless it has left. A node that no strategy has
+// named for a while does not count: a pod that has crashed never returns under its name.
+func (p *peer) expected(now time.Time) bool {
+	return p.State != Up && !p.dismissed && !p.Delisted && (p.Wanted || (p.server && p.recent(now)))
+}
+
+// stopped is PeerStatus.Stopped.
+func (p *peer) stopped() bool {
+	return p.Left && !p.forGood && !p.dismissed && (p.Wanted || !p.replaced)
 }
 
 // delisted is PeerStatus.Delisted. A node that only other nodes have reported so far may be newer

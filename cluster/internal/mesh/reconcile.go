@@ -83,6 +83,8 @@ type (
 		Reason error
 		Server bool // it was a media server
 		Left   bool // it had said that it would leave
+		// ForGood says that it has left, and that its disk will not return.
+		ForGood bool
 		// Application says that it was known not to be a media server.
 		Application bool
 	}
@@ -175,14 +177,37 @@ func (r *Reconciler) linkUp(name string, now time.Time) {
 		return // it has gone again; linkDown follows
 	}
 	p := r.peer(name, now)
+	if !p.met || p.replaced {
+		r.replaceStopped(name)
+	}
+
 	p.set(Up, now)
 	r.endSubstitution(p)
 	p.Dialled, p.Hidden = l.Dialled, l.Hidden
 	p.visited = !l.Hidden || r.options.HiddenFromBEAM && !l.PeerHidden
 	p.Attempts, p.early, p.Reason, p.Next = 0, 0, Reason{}, time.Time{}
 	p.Left, p.dismissed, p.gone, p.answeredBy = false, false, false, ""
-	p.lastSeen, p.met = now, true
+	p.lastSeen, p.met, p.replaced = now, true, false
 	p.nextAsk, p.newLink = now, p.asking
+}
+
+// replaceStopped takes a newcomer for the node that stopped last. That applies only to the nodes of DNS, which
+// are named after their addresses, so that a container returns with its disk under another name.
+func (r *Reconciler) replaceStopped(newcomer string) {
+	if !r.options.Targets.covers(newcomer) {
+		return
+	}
+
+	var last *peer
+	for _, p := range r.peers {
+		isCandidate := p.stopped() && !p.replaced && r.options.Targets.covers(p.Node)
+		if isCandidate && (last == nil || p.Since.After(last.Since)) {
+			last = p
+		}
+	}
+	if last != nil {
+		last.replaced = true
+	}
 }
 
 func (r *Reconciler) linkDown(m LinkDown, now time.Time) {
@@ -192,7 +217,7 @@ func (r *Reconciler) linkDown(m LinkDown, now time.Time) {
 	p := r.peer(m.Node, now)
 	p.set(Down, now)
 	p.Reason = reasonOf(m.Reason)
-	p.server, p.Left = m.Server, m.Left
+	p.server, p.Left, p.forGood = m.Server, m.Left, m.ForGood
 	p.guest = !m.Server && (m.Application || r.options.NoConnectAll)
 	if p.guest {
 		r.depart(p, now)
@@ -330,6 +355,8 @@ func (r *Reconciler) setTimer(now time.Time) {
 			t = p.nextAsk
 		case p.State != Up && p.State != Dialling && r.count[quick] < dialMax && p.sought(now) && !r.dialling(p.Node):
 			t = p.Next
+		case p.Stopped && p.Awaited && !p.sought(now):
+			t = run.SilentSince(p.lastSeen).Add(forgetAfter)
 		}
 		if !p.met && p.awaitedUntil.After(now) && (t.IsZero() || p.awaitedUntil.Before(t)) {
 			t = p.awaitedUntil
@@ -360,7 +387,8 @@ func (r *Reconciler) publish(now time.Time) {
 		if r.isOtherName(p) || p.substituted {
 			continue
 		}
-		p.Missing = p.missing(now)
+		p.Missing, p.Stopped = p.expected(now) && !p.Left, p.stopped()
+		p.Awaited = p.Missing || (p.Stopped && p.expected(now))
 		list = append(list, p.PeerStatus)
 	}
 	r.options.Status.Store(&list)

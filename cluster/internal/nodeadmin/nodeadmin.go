@@ -301,6 +301,7 @@ func ExcusingRemoved(peers []mesh.PeerStatus, isRemoved func(name string) bool) 
 	for i, p := range peers {
 		if removed(p) {
 			peers[i].Left, peers[i].Missing, peers[i].Wanted = true, false, false
+			peers[i].Stopped, peers[i].Awaited = false, false
 		}
 	}
 	return peers

@@ -127,6 +127,25 @@ func TestGuaranteesWithDisks(t *testing.T) {
 	})
 }
 
+// A connection that a stop has cut counts from the next start, and not from each later one, whichever disk returns.
+func TestNoDiskKeepsACutPeerAsConnected(t *testing.T) {
+	s := newSimWithDisks(t, 3)
+	_ = s.nodes[0].Create(room.Config{RoomID: "r", Persistent: true})
+	_, _ = s.nodes[0].AddPeer("r", "p", room.PeerConfig{})
+	s.nodes[0].connect("r", "p")
+	s.run(2)
+	s.restartAll(time.Minute)
+	s.run(2 * 60)
+
+	s.now = s.now.Add(2 * time.Hour)
+	for i, n := range s.nodes {
+		n.simDisk().flush()
+		if away := s.boot(i, n.simDisk().backup()).rooms["r"].Passes().Away("p", s.now); len(away) > 0 {
+			t.Errorf("the disk of node %d renews the pass: %+v", i, away)
+		}
+	}
+}
+
 // bootAll starts all nodes in a random order. Each may be ready before the next one starts.
 func (h *history) bootAll(disks []*simDisk, order []int) {
 	for i := range h.nodes {
@@ -185,7 +204,7 @@ func (h *history) oldDiskFirst(i int) {
 }
 
 func rooms(n *simNode) string {
-	ids := n.Select(func(room.ID, Node) bool { return true })
+	ids := n.Select("", func(room.ID, Node) bool { return true })
 	slices.Sort(ids)
 	return strings.Trim(fmt.Sprint(ids), "[]")
 }

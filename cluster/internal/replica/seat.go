@@ -12,7 +12,8 @@ import (
 // Connected says that a peer has joined the media of this node. generation is the Stamp of when
 // its websocket came: of two connections the later one counts. A peer that still counts as connected
 // keeps its tracks. They are returned: the caller removes those that it does not publish again.
-func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling, hosted bool) (kept []Track) {
+// One that only plays keeps none, because the end of a meeting would spare it as an encoder.
+func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling room.Signaling, hosted, plays bool) (kept []Track) {
 	r.clock.Witness(generation.Time)
 	s := r.rooms[id]
 	if s == nil || s.Entry(peer) == nil {
@@ -24,6 +25,10 @@ func (r *Replica) Connected(id room.ID, peer string, generation Stamp, signaling
 	}
 	delete(s.interrupted, peer)
 	before.Metadata = s.Entry(peer).Presence.Metadata
+	if plays {
+		before.Tracks = nil
+	}
+
 	next := before.Next(generation, r.self, signaling, r.world.Now())
 	next.Hosted = hosted
 	s.seated[peer] = next

@@ -5,14 +5,16 @@ import (
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // shared is what a Replica and its two parts all use. It refers to none of them.
 type shared struct {
-	self  Node
-	world World
-	clock roomrecord.Clock
-	rooms map[room.ID]*state
+	self      Node
+	world     World
+	clock     roomrecord.Clock
+	rooms     map[room.ID]*state
+	byProject project.Index[room.ID, *state]
 	schedule
 	disk       roomrecord.Disk // nil: none
 	otherDisks bool            // see RelyOnOtherDisks
@@ -40,6 +42,7 @@ func (r *shared) expiryTime() time.Time { return r.world.Now().Add(-r.lag()) }
 func (r *shared) add(s *state) {
 	s.position = len(r.order)
 	r.rooms[s.ID], r.order = s, append(r.order, s)
+	r.byProject.Put(s.ID, s)
 	r.wake(s, time.Time{})
 }
 
@@ -49,4 +52,5 @@ func (r *shared) remove(s *state) {
 	r.order[s.position].position = s.position
 	r.order[last], r.order, s.position = nil, r.order[:last], -1
 	delete(r.rooms, s.ID)
+	r.byProject.Delete(s.ID)
 }

@@ -123,7 +123,7 @@ func (n *simNode) TookOver(room.ID, Node) {
 }
 
 func (n *simNode) Hosted() (rooms []room.Room) {
-	for _, id := range n.Owned() {
+	for _, id := range n.Owned("") {
 		r, _ := n.Get(id)
 		rooms = append(rooms, r)
 	}
@@ -209,7 +209,7 @@ func (n *simNode) Notify(x Notification) {
 func (n *simNode) connect(id room.ID, peer string) {
 	if _, err := n.Peer(id, peer); err == nil {
 		n.sockets[[2]string{string(id), peer}] = true
-		n.Connected(id, peer, n.Stamp(), room.SignalingWebSocket, false)
+		n.Connected(id, peer, n.Stamp(), room.SignalingWebSocket, false, false)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Get reads a room. room.ErrNotFound.
@@ -46,13 +47,18 @@ func (r *Replica) Away(id room.ID, name string) []admit.Absentee {
 }
 
 // Owned lists the rooms that this node owns.
-func (r *Replica) Owned() []room.ID {
-	return r.Select(func(_ room.ID, owner Node) bool { return owner == r.self })
+func (r *Replica) Owned(of project.ID) []room.ID {
+	return r.Select(of, func(_ room.ID, owner Node) bool { return owner == r.self })
 }
 
-// Select lists the matching rooms.
-func (r *Replica) Select(want func(id room.ID, owner Node) bool) (ids []room.ID) {
-	for _, s := range r.order {
+// Select lists the matching rooms of a project. "" stands for all rooms.
+func (r *Replica) Select(of project.ID, want func(id room.ID, owner Node) bool) (ids []room.ID) {
+	rooms := slices.Values(r.order)
+	if of != "" {
+		rooms = maps.Values(r.byProject.Of(of))
+	}
+
+	for s := range rooms {
 		if s.Visible() && want(s.ID, s.Home.Value) {
 			ids = append(ids, s.ID)
 		}

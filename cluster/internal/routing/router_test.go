@@ -52,7 +52,7 @@ func TestWhichFailingMemberFailsAList(t *testing.T) {
 		view.Answered("other@h")
 		view.RecordProbe("other@h", c.dialect, c.fjord)
 		if c.leaving {
-			view.Update(func(t *membership.Table, _ time.Time) { t.Leave("other@h") })
+			view.Update(func(t *membership.Table, _ time.Time) { t.Leave("other@h", false) })
 		}
 
 		if _, err := r.listOthers(t.Context(), c.mode); !errors.Is(err, c.want) {

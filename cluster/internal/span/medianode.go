@@ -167,7 +167,7 @@ func (s *mediaNode) expect(p *part, connected map[string]bool) {
 		if reason != "" {
 			s.opts.Relay.SetLeaveReason(string(p.id), peer, string(reason))
 		}
-		if last := record.Presence.Metadata; reason == room.Left && !last.IsZero() {
+		if last := record.Presence.Metadata; reason.IsLeave() && !last.IsZero() {
 			s.opts.Relay.SetLastMetadata(string(p.id), peer, last.Text)
 		}
 	}
@@ -192,7 +192,7 @@ func (s *mediaNode) reconcile(ctx context.Context, p *part) error {
 		return errPartEnded
 	}
 	if p.life.Compare(w.Deleted) <= 0 {
-		_ = local.Delete(ctx, p.id) // if it is there
+		s.deleteLocal(ctx, p.id)
 	}
 	s.expect(p, w.connected)
 	for _, peer := range w.gone {
@@ -258,10 +258,15 @@ func (s *mediaNode) putPeer(ctx context.Context, p *part, peer plannedPeer) erro
 	return s.opts.Local.PutPeer(ctx, p.id, peer.ID, want.config, want.muted)
 }
 
+// deleteLocal first ends the exchange of media, or a component that is ending would get those of the id's next room.
+func (s *mediaNode) deleteLocal(ctx context.Context, id room.ID) {
+	s.opts.Relay.Share(string(id), nil)
+	_ = s.opts.Local.Delete(ctx, id) // if it is there
+}
+
 func (s *mediaNode) dissolve(ctx context.Context, p *part) {
 	p.components.reset()
-	s.opts.Relay.Share(string(p.id), nil)
-	_ = s.opts.Local.Delete(ctx, p.id) // if it is there
+	s.deleteLocal(ctx, p.id)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !p.scheduled && len(p.joining)+len(p.connections)+p.requests == 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/fjord-media/fjord/cluster/internal/replica"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/roomactor"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // republishWait is how long a peer that has changed its connection keeps the tracks that it has not
@@ -17,7 +18,8 @@ const republishWait = 5 * time.Second
 // connected records a peer's new connection. If the peer still counted as connected, it keeps its
 // tracks, so that REST and notifications show no change. s.mu is held.
 func (s *mediaNode) connected(id room.ID, peer string, c *connection) {
-	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling(), c.client.Local != nil)
+	plays := c.client.OneOffer != nil && !admit.TicketOf(c.PeerSink).Publishes
+	kept := s.replica.Connected(id, peer, c.generation, c.client.Signaling(), c.client.Local != nil, plays)
 	c.recorded = true
 	if c.interrupted {
 		s.replica.Interrupt(id, peer, time.Now())

@@ -33,6 +33,7 @@ type joining struct {
 	ResumeGrace time.Duration      `json:",omitzero"`
 	ClientAddr  netip.Addr         `json:",omitzero"`
 	Details     room.ClientDetails `json:",omitzero"`
+	SignedBy    string             `json:",omitzero"`
 
 	// For a client that keeps its websocket, and so its TURN servers, when its media node changes.
 	Standbys   []string      `json:",omitzero"`
@@ -45,12 +46,12 @@ type joining struct {
 func newJoining(id room.ID, peer string, client room.Client) joining {
 	return joining{
 		Room: id, Peer: peer, ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace,
-		ClientAddr: client.Addr, Details: client.Details,
+		ClientAddr: client.Addr, Details: client.Details, SignedBy: client.SignedBy,
 	}
 }
 
 func (j joining) client() room.Client {
-	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace, Addr: j.ClientAddr, Details: j.Details}
+	return room.Client{Dialect: j.Dialect, ID: j.ClientID, Agent: j.Agent, ResumeGrace: j.ResumeGrace, Addr: j.ClientAddr, Details: j.Details, SignedBy: j.SignedBy}
 }
 
 // joinMedia joins a websocket, of this node or another, to the media of this one.

@@ -24,6 +24,21 @@ const (
 // without media pings less often, so only its heartbeats show that it runs.
 const silenceLimit = 700 * time.Millisecond
 
+// outageSilence is below a second, after which an interruption of a relay link has lost media.
+const outageSilence = 850 * time.Millisecond
+
+// noteOutages needs both signs: an idle relay link is often silent, and heartbeats are late on a busy node. s.mu is held.
+func (s *mediaNode) noteOutages(now time.Time) {
+	for _, m := range s.members.byName {
+		if now.Sub(m.heardAt) <= outageSilence || run.JustWoke(time.Second) {
+			continue
+		}
+		if link, _ := relayLinkTo(m.node, s.opts.Relay.Trunks()); link.Silence > outageSilence {
+			m.outageAt = now
+		}
+	}
+}
+
 // watchRelayLinks is called with s.mu held.
 func (s *mediaNode) watchRelayLinks(now time.Time) {
 	ms, trunks := s.members, s.opts.Relay.Trunks()

@@ -17,7 +17,7 @@ import (
 // It precedes AwaitCopies. Another node ends its rooms only after that has announced this node's stop,
 // and by then they are persistent there too.
 func (s *Service) Retain(ctx context.Context, until time.Time) error {
-	ids := locked(s.shared, func() []room.ID { return s.replica.Select(func(room.ID, replica.Node) bool { return true }) })
+	ids := locked(s.shared, func() []room.ID { return s.replica.Select("", func(room.ID, replica.Node) bool { return true }) })
 	for batch := range slices.Chunk(ids, listBatch) {
 		s.update(func() {
 			for _, id := range batch {

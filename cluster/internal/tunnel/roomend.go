@@ -135,5 +135,5 @@ func (e *roomEnd) Ticket() admit.Ticket { return e.opening.Ticket }
 
 // Client implements room.ClientSink.
 func (e *roomEnd) Client() room.Client {
-	return room.Client{Dialect: e.Dialect, ID: e.ClientID, Agent: e.Agent, ResumeGrace: e.ResumeGrace, Addr: e.ClientAddr, Details: e.Details}
+	return room.Client{Dialect: e.Dialect, ID: e.ClientID, Agent: e.Agent, ResumeGrace: e.ResumeGrace, Addr: e.ClientAddr, Details: e.Details, SignedBy: e.SignedBy}
 }

@@ -39,7 +39,7 @@ func (s *Service) Join(ctx context.Context, node string, id room.ID, peer string
 	open := opening{
 		From: s.options.Self, Room: id, Peer: peer, Ticket: admit.TicketOf(sink),
 		ClientID: client.ID, Dialect: client.Dialect, Agent: client.Agent, ResumeGrace: client.ResumeGrace, ClientAddr: client.Addr,
-		Details: client.Details,
+		Details: client.Details, SignedBy: client.SignedBy,
 	}
 	r, err := s.ask(ctx, node, message{ID: e.id, Open: &open})
 	for _, known := range refusals {

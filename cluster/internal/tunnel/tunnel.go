@@ -62,6 +62,7 @@ type opening struct {
 	ResumeGrace time.Duration      `json:",omitzero"`
 	ClientAddr  netip.Addr         `json:",omitzero"`
 	Details     room.ClientDetails `json:",omitzero"`
+	SignedBy    string             `json:",omitzero"`
 	Agent       bool               `json:",omitzero"`
 	Ticket      admit.Ticket       `json:",omitzero"`
 }
@@ -77,7 +78,7 @@ type response struct {
 }
 
 var refusals = []error{
-	room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType, room.ErrTokenRevoked,
+	room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerConnected, room.ErrPeerType, room.ErrTokenRevoked, room.ErrProjectPeers,
 	admit.ErrNoSession, admit.ErrLocked, admit.ErrWaiting, admit.ErrDenied, admit.ErrWaitingRoomFull,
 }
 

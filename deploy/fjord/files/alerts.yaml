@@ -102,3 +102,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left. Below FJ_MIN_FREE_DISK, no recording starts."
+      # Every node reports the problems of the whole cluster, so these two fire once for each kind. A missing node has its own alert.
+      - alert: FjordCheckFails
+        expr: max by (job, namespace, kind) (fjord_problems{severity="error",kind!="missing_node"}) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "fjord check reports an error of the kind {{ $labels.kind }}, and names its fix."
+      - alert: FjordCheckWarns
+        expr: max by (job, namespace, kind) (fjord_problems{severity="warning"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "fjord check has warned of a problem of the kind {{ $labels.kind }} for 15 minutes, and names its fix."

@@ -1,52 +1,56 @@
 // @ts-check
 // The call page: it switches between the lobby and the call, and draws the one that is shown.
+import { drawTitle, startAppearance } from "./appearance.js";
 import { drawAudio } from "./audio.js";
-import { drawChat, resumeChat, startChat } from "./chat.js";
+import { drawCaptions, startCaptions } from "./captions.js";
+import { drawChat, forgetChat, resumeChat, startChat } from "./chat.js";
 import { startConnectionIndicator } from "./connection.js";
-import { drawControls, startControls } from "./controls.js";
+import { drawControls, hintAtMute, startControls } from "./controls.js";
 import { guardClicks } from "./dom.js";
-import { byId, setText } from "./elements.js";
+import { byId } from "./elements.js";
 import { explain } from "./errors.js";
 import { firstInfo } from "./first.js";
 import { FjordError } from "./fjord.js";
+import { obeySite, tellSite } from "./frame.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
-import { dropRole, info, invited, loadInfo, request, roomName } from "./invitation.js";
-import { drawLobby, showLeft, startLobby } from "./lobby.js";
+import { dropRole, info, invited, loadInfo, request } from "./invitation.js";
+import { startLanguageMenu } from "./languagemenu.js";
+import { drawLobby, giveUpJoining, showLeft, startLobby } from "./lobby.js";
+import { followMeeting, onMeetingEnd } from "./meeting.js";
+import { forgetName } from "./name.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
 import { confirmRemoval, drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
 import { drawRecordings, hasNewRecording, noteJoin, refreshRecordings, startRecordings } from "./recordings.js";
-import { call, endReason, watchMeeting } from "./session.js";
+import { call, endReason, hasLeft, leave, watchMeeting } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
+import { sentences, t } from "./texts.js";
 import { startWakeLock } from "./wakelock.js";
 
 const INFO_PERIOD_MS = 3000;
 
 let over = false; // the room has ended, or the invitation has expired
+let hasUnsent = false; // the guest has left before the server confirmed a message
 
 /** @param {"about" | "closed" | "lobby" | "call"} shown */
 function show(shown) {
   for (const screen of document.querySelectorAll("main")) screen.hidden = screen.id !== shown;
 }
 
-function drawTitle() {
-  const name = roomName() || "Call";
-  document.title = waitingCount() ? `(${waitingCount()} waiting) ${name}` : name;
-  setText(byId("room"), name);
-}
-
 function draw() {
   const present = byId("call").hidden ? [] : attendees();
-  drawTitle();
+  followMeeting();
+  drawTitle(waitingCount());
   drawLobby();
   drawPicker();
   drawStage(present);
   drawAudio();
   drawParticipants(present);
   drawChat();
+  drawCaptions(present);
   drawControls();
   drawHost(present);
   drawRecordings();
@@ -66,27 +70,62 @@ async function refreshInfo() {
   draw();
 }
 
-function joined() {
-  over = false;
+function joined(onlyListens = false) {
+  over = hasUnsent = false;
   noteJoin();
   show("call");
   showHint("");
+  if (!onlyListens) hintAtMute();
   draw();
-  byId("microphone").focus();
+  byId(call.hidden ? "hand" : "microphone").focus();
+  tellSite("joined");
+}
+
+function leaveCall() {
+  hasUnsent = forgetChat();
+  forgetName();
+  leave();
+}
+
+/** A site may only hide the frame, so the devices stop too. */
+function leaveForSite() {
+  if (byId("call").hidden) {
+    giveUpJoining();
+    tellSite("left", { reason: "left" });
+  } else leaveCall();
+
+  for (const device of [call.camera, call.microphone]) device.stop();
+}
+
+function hasEnded() {
+  const { code, reason } = endReason() ?? {};
+  return code === "room-ended" || reason === "meeting-ended";
 }
 
 function explainLeaving() {
   const reason = endReason();
-  showLeft(reason ? explain(reason) : "", hasNewRecording() ? "The recording is listed below." : "");
+  showLeft(reason ? explain(reason) : "", sentences(hasUnsent && t("leftUnsent"), hasNewRecording() && t("recordingListed")));
+  if (hasEnded()) forgetName();
+}
+
+/** A site may remove the frame at the first message, which would cancel the request that gives up the pass. */
+async function tellLeaving() {
+  const [ended, reason] = [hasEnded(), endReason()];
+  await hasLeft();
+
+  if (ended) tellSite("ended");
+  tellSite("left", { reason: ended ? "ended" : reason ? (reason.code ?? "unreachable") : "left" });
 }
 
 /** A participant who was cut off at the end of the call has missed that reason. */
 async function refreshReason() {
-  const known = endReason();
+  const [known, wasEnded] = [endReason(), hasEnded()];
   await refreshInfo();
 
   const isUntouched = call.state.status === "disconnected" && !byId("lobby").hidden;
-  if (isUntouched && known && endReason() !== known) explainLeaving();
+  if (!isUntouched || !known || wasEnded || !hasEnded()) return;
+  explainLeaving();
+  tellSite("ended");
 }
 
 function left() {
@@ -97,6 +136,7 @@ function left() {
   show("lobby");
   draw();
   byId("enter").focus();
+  void tellLeaving();
   void refreshReason();
   refreshRecordings();
 }
@@ -110,16 +150,21 @@ async function start() {
     return show("closed");
   }
   show("lobby");
+  startAppearance();
   startLobby(joined);
-  startControls();
+  startLanguageMenu();
+  startControls(leaveCall);
   startPanels(draw);
+  onMeetingEnd(() => call.state.status === "disconnected" && forgetName());
   startChat();
+  startCaptions();
   watchMeeting(resumeChat);
   startConnectionIndicator(draw);
   startShortcuts();
   startHost(draw, confirmRemoval);
-  startRecordings();
+  startRecordings(draw);
   startWakeLock();
+  obeySite(leaveForSite);
   byId("show-participants").addEventListener("click", refreshInfo);
   setInterval(refreshInfo, INFO_PERIOD_MS);
   call.on("changed", draw).on("disconnected", left);

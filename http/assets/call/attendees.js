@@ -1,7 +1,9 @@
 // @ts-check
 // The participants, as the stage and the list show them.
 import { ownLevel } from "./connection.js";
+import { NO_NAME } from "./invitation.js";
 import { call, self } from "./session.js";
+import { t } from "./texts.js";
 
 /** @typedef {import("./fjord.js").TrackContext<unknown, unknown>} Track */
 
@@ -13,6 +15,7 @@ import { call, self } from "./session.js";
  * @property {boolean} verified the backend has set the name
  * @property {boolean} own
  * @property {boolean} component
+ * @property {boolean} agent a program, which may listen
  * @property {boolean} phone it cannot have video
  * @property {boolean} speaking
  * @property {boolean} muted
@@ -25,7 +28,10 @@ import { call, self } from "./session.js";
  */
 
 /** @type {Record<string, string>} */
-const componentNames = { rtsp: "Camera", file: "File", sip: "Phone" };
+const componentNames = { rtsp: t("camera"), file: t("file"), sip: t("phone") };
+
+/** The page's own labels, which no chosen name may imitate. */
+const labels = [t("you"), t("yourScreen"), t("announcement")].map((label) => label.toUpperCase());
 
 /**
  * Metadata is any JSON value that a peer chooses.
@@ -34,7 +40,7 @@ const componentNames = { rtsp: "Camera", file: "File", sip: "Phone" };
  */
 const field = (metadata, name) => /** @type {Record<string, unknown> | null | undefined} */ (metadata)?.[name];
 
-/** @typedef {import("./fjord.js").WithIdentity & {type: string, metadata?: unknown}} Named */
+/** @typedef {import("./fjord.js").WithIdentity & {type: string, metadata?: unknown, agent?: boolean}} Named */
 
 /** @param {unknown} name */
 const shorten = (name) => (typeof name !== "string" ? "" : name.length <= 60 ? name.trim() : [...name.trim()].slice(0, 60).join(""));
@@ -65,10 +71,20 @@ let anyVerified = false;
 export function namesOf(endpoint) {
   const verified = verifiedName(endpoint);
   if (verified) return { name: verified, plainName: verified, verified: true };
-  const plainName = shorten(field(endpoint?.metadata, "name")) || componentNames[endpoint?.type ?? ""] || "Guest";
-  const prefixed = anyVerified && !isPhone(endpoint) && !componentNames[endpoint?.type ?? ""] && plainName !== "Guest";
-  return { name: prefixed ? `Guest: ${plainName}` : plainName, plainName, verified: false };
+
+  const chosen = shorten(field(endpoint?.metadata, "name"));
+  const kind = endpoint?.agent ? t("agent") : componentNames[endpoint?.type ?? ""];
+  if (!chosen || chosen === NO_NAME) return { name: kind ?? t("guest"), plainName: kind ?? t("guest"), verified: false };
+
+  const needsPrefix = !isPhone(endpoint) && !kind && (anyVerified || labels.includes(chosen.normalize("NFKC").toUpperCase()));
+  return { name: needsPrefix ? t("guestNamed", { name: chosen }) : chosen, plainName: chosen, verified: false };
 }
+
+/**
+ * The name of someone in a host's lists.
+ * @param {{name?: string, identity?: string}} entry
+ */
+export const listedName = ({ name, identity }) => (name !== NO_NAME && name) || identity || t("guest");
 
 /**
  * Publishers on Fishjam's SDKs mark a muted track in its metadata.
@@ -82,13 +98,13 @@ export const isLive = (track) => Boolean(track && !track.mutedBy && field(track.
  * @returns {Attendee}
  */
 function attendeeOf(other) {
-  const { id, type, metadata, speaking, microphone, camera, screen, screenAudio, tracks } = other;
+  const { id, type, agent, metadata, speaking, microphone, camera, screen, screenAudio, tracks } = other;
   const { name, plainName, verified } = namesOf(other);
   const [raised, reported] = [field(metadata, "hand"), field(metadata, "connection")];
   const hand = typeof raised === "number" ? raised : 0;
   const connection = reported === "fair" || reported === "bad" ? reported : "unknown";
   const [component, phone, muted] = [type !== "webrtc", isPhone(other), !isLive(microphone)];
-  return { id, name, plainName, verified, own: false, component, phone, speaking, muted, hand, connection, camera, screen, screenAudio, tracks };
+  return { id, name, plainName, verified, own: false, component, agent, phone, speaking, muted, hand, connection, camera, screen, screenAudio, tracks };
 }
 
 /** @returns {Attendee[]} This participant comes first. */
@@ -100,7 +116,7 @@ export function attendees() {
   const speaking = call.getSpeakers().includes(id);
   const muted = !isLive(tracks.get(call.microphone.trackId));
   return [
-    { ...own, id, ...namesOf(local), own: true, component: false, phone: false, speaking, muted, hand: self.hand ?? 0, connection: ownLevel },
+    { ...own, id, ...namesOf(local), own: true, component: false, agent: false, phone: false, speaking, muted, hand: self.hand ?? 0, connection: ownLevel },
     ...others.map(attendeeOf),
   ];
 }

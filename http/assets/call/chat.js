@@ -2,18 +2,22 @@
 // The chat. A message is {chat: text, id, name}; the backend's announcements are plain strings.
 import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { chatKey, hasEndedSince, info } from "./invitation.js";
+import { chatKey, info } from "./invitation.js";
 import { withLinks } from "./links.js";
+import { followMeeting, hasMeetingEnded, onMeetingEnd, restoreMeeting } from "./meeting.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { FjordError } from "./fjord.js";
-import { call, isInOwnMeeting, joinedAt, messageCursor, voidCursor } from "./session.js";
+import { allSinceEntering, call, isInOwnMeeting, joinedAt, messageCursor, self, voidCursor } from "./session.js";
 import { tabStorage } from "./storage.js";
+import { format, locale, sentences, t } from "./texts.js";
 
 /**
  * @typedef {object} Details
  * @property {number} at
  * @property {string} [id] chosen by the sender, so that it can repeat the message
+ * @property {number} [order] its place among the room's messages, which is the same for everyone
+ * @property {string} [from] the sender's peer
  * @property {string} [className]
  * @property {string} [remark]
  * @property {boolean} [verified]
@@ -27,7 +31,12 @@ const MAX_ID_LENGTH = 64;
 const RETRY_MS = 1000;
 const STALE_MS = 2 * 60 * 1000; // a later visit may be another meeting
 
-const allSinceEntering = { since: 0, last: [] };
+// A stored line is the same in every language: its class and these remarks stand for texts.
+const [PRIVATE, UNSURE] = [" · only to you", " · may not have been sent"];
+/** @type {Record<string, string | undefined>} */
+const remarks = { [PRIVATE]: t("onlyToYou"), [UNSURE]: t("maybeUnsent") };
+/** @type {Record<string, string | undefined>} */
+const senders = { own: t("you"), announcement: t("announcement") };
 
 const log = byId("messages");
 const input = find("message", HTMLTextAreaElement);
@@ -37,8 +46,6 @@ let following = true; // the log keeps its end in view
 let sending = false;
 /** @type {Line[]} What the log shows. The tab keeps it across a reload. */
 const lines = [];
-/** @type {number | undefined} That of /call/info, for the meeting to which the lines belong. */
-let lastEnd;
 
 function follow() {
   if (following) log.scrollTop = log.scrollHeight;
@@ -57,8 +64,23 @@ function startFollowing() {
 
 /** @param {Line} line */
 function drawRemark({ details: { at, remark = "", pending }, row }) {
-  const time = new Date(at).toLocaleTimeString([], { timeStyle: "short" });
-  row.querySelector(".remark")?.replaceChildren(` ${time}${pending ? " · sending…" : remark}`);
+  const time = new Date(at).toLocaleTimeString(locale, { timeStyle: "short" });
+  const note = pending ? t("sending") : remarks[remark];
+  row.querySelector(".remark")?.replaceChildren(note ? ` ${time} · ${note}` : ` ${time}`);
+}
+
+/**
+ * Puts a line into the server's order. One without an order follows the last, and pending ones come after all.
+ * @param {Line} line
+ */
+function place(line) {
+  if (lines.includes(line)) lines.splice(lines.indexOf(line), 1);
+
+  const { order = Infinity, id = "", pending } = line.details;
+  const isLater = (/** @type {Details} */ other) => other.pending || (other.order ?? 0) > order || (other.order === order && (other.id ?? "") > id);
+  const next = pending ? undefined : lines.find(({ details }) => isLater(details));
+  lines.splice(next ? lines.indexOf(next) : lines.length, 0, line);
+  log.insertBefore(line.row, next?.row ?? null);
 }
 
 /**
@@ -67,43 +89,60 @@ function drawRemark({ details: { at, remark = "", pending }, row }) {
  * @param {Details} details
  */
 function add(sender, text, details) {
-  const heading = make("small", {}, details.verified ? makeBadge() : "", make("bdi", {}, sender), make("span", { className: "remark" }));
-  const row = make("p", { className: details.className ?? "" }, heading, make("span", { className: "text", dir: "auto" }, ...withLinks(text)));
+  const { className = "", verified } = details;
+  const heading = make("small", {}, verified ? makeBadge() : "", make("bdi", {}, senders[className] ?? sender), make("span", { className: "remark" }));
+  const content = className === "gap" ? [t("chatGap")] : withLinks(text);
+  const row = make("p", { className }, heading, make("span", { className: "text", dir: "auto" }, ...content));
   const line = { sender, text, details, row };
   drawRemark(line);
 
-  lines.push(line);
-  log.append(row);
+  place(line);
   if (lines.length > MAX_MESSAGES) lines.shift()?.row.remove();
   drawChat();
   follow();
 }
 
+/**
+ * @param {Line} line
+ * @param {number} [order]
+ */
+function reorder(line, order) {
+  if (order === undefined || !lines.includes(line)) return;
+  line.details.order = order;
+  place(line);
+  follow();
+}
+
 /** @param {import("./fjord.js").ReceivedMessage} received */
-function receive({ from, message, private: onlyToUs }) {
-  const details = { at: Date.now(), remark: onlyToUs ? " · only to you" : "" };
+function receive({ from, message, order, private: onlyToUs }) {
+  const details = { at: Date.now(), order, remark: onlyToUs ? PRIVATE : "" };
   if (!from) {
     if (typeof message !== "string") return;
     unread++;
-    add("Announcement", message, { ...details, className: "announcement" });
-    showHint(`Host: ${message}`);
+    add("", message, { ...details, className: "announcement" });
+    showHint(t("hostSays", { text: message }));
     return;
   }
 
   const { chat: text, id: given, name } = /** @type {{chat?: unknown, id?: unknown, name?: unknown}} */ (message ?? {});
   if (typeof text !== "string" || !text.trim()) return; // another application's message
   const id = typeof given === "string" && given.length <= MAX_ID_LENGTH ? given : undefined;
-  if (id && lines.some((line) => line.details.id === id)) return;
+  const known = id && lines.find((line) => line.details.id === id);
+  if (known) return known.details.from === from ? reorder(known, order) : undefined; // its sender knows only the last order
 
   // The roster has neither viewers nor those who have left.
   const { name: sender, verified } = namesOf(call.getRemotePeers()[from] ?? { type: "webrtc", metadata: { name } });
   unread++;
-  add(sender, text, { ...details, id, verified });
-  if (byId("chat").hidden) showHint(`Message from ${sender}: ${[...text].length > 80 ? `${[...text].slice(0, 80).join("")}…` : text}`);
+  add(sender, text, { ...details, id, from, verified });
+
+  const isUnread = () => Boolean(byId("chat").hidden);
+  const beginning = [...text].length > 80 ? `${[...text].slice(0, 80).join("")}…` : text;
+  if (isUnread()) showHint(t("messageFrom", { name: sender, text: beginning }), isUnread);
 }
 
 function markGap() {
-  if (lines.at(-1)?.details.className !== "gap") add("", "Some messages may be missing here.", { at: Date.now(), className: "gap" });
+  const last = lines.filter(({ details }) => !details.pending).at(-1);
+  if (last?.details.className !== "gap") add("", "", { at: Date.now(), className: "gap" });
 }
 
 /** @param {Line} line */
@@ -121,7 +160,7 @@ function takeBack(line, error) {
   if (lines.includes(line)) lines.splice(lines.indexOf(line), 1);
   line.row.remove();
   input.value = `${line.text}\n${input.value}`.trim();
-  failure = `Not sent. ${explain(error)}`;
+  failure = sentences(t("notSent"), explain(error));
   drawChat();
 }
 
@@ -132,8 +171,9 @@ async function sendPending() {
 
   sending = true;
   try {
-    await call.sendMessage({ chat: line.text, id: line.details.id, name: namesOf(call.getLocalEndpoint()).plainName });
+    const { order } = await call.sendMessage({ chat: line.text, id: line.details.id, name: info.name ?? self.name });
     settle(line);
+    reorder(line, order);
   } catch (error) {
     const passes = error instanceof FjordError && ["not-connected", "too-many-messages"].includes(error.code);
     if (passes) await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
@@ -144,12 +184,8 @@ async function sendPending() {
 }
 
 /** The next meeting may have other participants, also in this tab, so neither it nor they get the chat of the last. */
-function followMeeting() {
-  const hasEnded = hasEndedSince(lastEnd);
-  if (hasEnded || lastEnd === undefined) lastEnd = info.lastEnd;
-  if (!hasEnded) return;
-
-  const hasJoined = call.state.status === "connected"; // before this page knew of the end
+function dropMeeting() {
+  const hasJoined = call.state.status === "connected" && !hasMeetingEnded(); // the next one, before this page knew of the end
   const isCurrent = (/** @type {Line} */ { details }) => hasJoined && details.at >= joinedAt;
   lines.splice(0, Infinity, ...lines.filter(isCurrent));
   log.replaceChildren(...lines.map(({ row }) => row));
@@ -160,19 +196,23 @@ function followMeeting() {
   store(allSinceEntering);
 }
 
-/** The tab's next user must not read it. The cursor stays, so that the server does not send it again. */
+/**
+ * The tab's next user must not read it. The cursor stays, so that the server does not send it again.
+ * @returns whether a message was still unconfirmed
+ */
 export function forgetChat() {
+  const hasUnsent = lines.some(({ details }) => details.pending);
   lines.length = 0;
   log.replaceChildren();
   [unread, failure, input.value] = [0, "", ""];
   store(messageCursor());
+  return hasUnsent;
 }
 
 /** Continues with what a reload, an outage or the last visit has left pending. */
 export function resumeChat() {
-  followMeeting();
   const stale = lines.filter(({ details }) => details.pending && details.at < joinedAt - STALE_MS);
-  for (const line of stale) settle(line, " · may not have been sent");
+  for (const line of stale) settle(line, UNSURE);
   void sendPending();
 }
 
@@ -183,47 +223,48 @@ function send() {
   input.value = failure = "";
   following = true;
   const id = crypto.getRandomValues(new Uint32Array(3)).join("-"); // randomUUID needs HTTPS
-  add("You", text, { at: Date.now(), id, className: "own", pending: true });
+  add("", text, { at: Date.now(), id, className: "own", pending: true });
   void sendPending();
 }
 
 export function drawChat() {
-  followMeeting();
   const button = byId("show-chat");
   const allowed = call.permissions.sendMessages;
   if (!byId("chat").hidden) unread = 0;
   else if (unread) following = true;
-  setButton(button, "chat", "Chat");
-  button.ariaLabel = "Chat";
-  button.ariaDescription = unread ? `${unread} unread` : null;
-  if (unread) button.dataset.count = String(unread);
+  setButton(button, "chat", t("chat"));
+  button.ariaLabel = t("chat");
+  button.ariaDescription = unread ? t("unread", { count: unread }) : null;
+  if (unread) button.dataset.count = format(unread);
   else delete button.dataset.count;
   byId("chat-form").hidden = !allowed;
-  const idle = log.children.length ? "" : "Those who join later do not see your messages.";
-  setText(byId("chat-note"), allowed ? failure || idle : "Your link does not allow sending messages.");
+  const idle = log.children.length ? "" : t("chatIdle");
+  setText(byId("chat-note"), allowed ? failure || idle : t("chatForbidden"));
 }
 
 /**
- * The format is call-chat-1 of docs/develop/formats.md.
+ * The format is call-chat-2 of docs/develop/formats.md.
  * @param {import("./fjord.js").SavedMessageCursor} [cursor]
  */
 function store(cursor) {
+  const lastEnd = followMeeting();
   const messages = lines.map(({ sender, text, details }) => [sender, text, details]);
-  tabStorage.set(chatKey, JSON.stringify({ messages, cursor, lastEnd }));
+  tabStorage.set(chatKey, JSON.stringify({ messages, cursor, lastEnd, draft: input.value }));
 }
 
 function restore() {
   const stored = JSON.parse(tabStorage.get(chatKey) ?? "[]");
   const messages = Array.isArray(stored) ? stored : stored.messages; // call-chat-0 is only the list
-  lastEnd = stored.lastEnd;
-  for (const [sender, text, details] of hasEndedSince(lastEnd) ? [] : messages) add(sender, text, details);
-  followMeeting();
+  for (const [sender, text, details] of messages) add(sender, text, details);
+  input.value = stored.draft ?? "";
+  restoreMeeting(stored.lastEnd);
 
   // This tab may take over the peer of a closed one, so it asks for all messages since that entered.
   if (!messages.length && !stored.cursor) store(allSinceEntering);
 }
 
 export function startChat() {
+  onMeetingEnd(dropMeeting);
   restore();
   addEventListener("pagehide", () => store(messageCursor()));
 
@@ -232,7 +273,9 @@ export function startChat() {
   byId("chat-form").onsubmit = (event) => {
     event.preventDefault();
     send();
+    input.focus();
   };
+  byId("chat-form").querySelector("button")?.addEventListener("mousedown", (event) => event.preventDefault()); // a phone would close its keyboard
   input.onkeydown = (event) => {
     // Safari ends a composition before its Enter, which then has only this key code.
     const composing = event.isComposing || event.keyCode === 229;

@@ -2,15 +2,18 @@
 // The quality of this participant's connection, and its report to the others.
 import { byId, setSymbol } from "./elements.js";
 import { call, self } from "./session.js";
+import { locale, t } from "./texts.js";
 
 const PERIOD_MS = 3000;
-const labels = { good: "Connection: good", fair: "Connection: fair", bad: "Connection: poor", unknown: "Connection: not measured yet" };
+const labels = { good: t("connectionGood"), fair: t("connectionFair"), bad: t("connectionBad"), unknown: t("connectionUnknown") };
 
 /** @typedef {import("./fjord.js").Quality["level"]} Level */
 
 /** @type {Level} */
 export let ownLevel = "unknown";
 let repeats = 0;
+
+const rateOf = (kbps = 0) => kbps.toLocaleString(locale, { style: "unit", unit: "kilobit-per-second", maximumFractionDigits: 0 });
 
 /**
  * @param {HTMLElement} element
@@ -46,7 +49,7 @@ export function startConnectionIndicator(changed) {
     const quality = await call.getQuality().catch(() => undefined); // the connection was replaced meanwhile
     if (!quality) return;
     draw(quality.level);
-    byId("connection").title = quality.text;
+    byId("connection").title = `${labels[quality.level]} ↑ ${rateOf(quality.sendKbps)} ↓ ${rateOf(quality.receiveKbps)}`;
     report();
   }, PERIOD_MS);
 }

@@ -1,22 +1,22 @@
 // @ts-check
 // The buttons of a call.
-import { forgetChat } from "./chat.js";
 import { drawDeviceButtons, isOn, sendsTest, silence, turn } from "./devices.js";
-import { copy, onPress } from "./dom.js";
+import { onPress } from "./dom.js";
 import { byId, setButton, setText, setUnavailable } from "./elements.js";
-import { explain } from "./errors.js";
-import { deadLinkText, guestLink, info, loadInfo, personal, record, requireValidLink } from "./invitation.js";
+import { explain, explainCode } from "./errors.js";
+import { info, loadInfo, personal, record, shownInvitation } from "./invitation.js";
 import { makeSpeechDetector } from "./level.js";
-import { attempt, hasComponent, showHint } from "./notices.js";
+import { attempt, mutedText, showHint } from "./notices.js";
 import { openPicker } from "./picker.js";
-import { refreshAdvice, refreshRecordings } from "./recordings.js";
-import { call, leave, self, setHand } from "./session.js";
+import { isRecording, loadRecordings, refreshAdvice } from "./recordings.js";
+import { call, hasWebRTC, self, setHand } from "./session.js";
+import { copyLink, deadLinkText } from "./sharing.js";
+import { Refusal, t } from "./texts.js";
 
 /** @typedef {import("./fjord.js").Device} Device */
 
 /** @type {Set<Device>} */
 const mutedByHost = new Set();
-const allowedAgain = { microphone: "unmute", camera: "start your video", screen: "share your screen" };
 
 /** The host can only allow a device again. Making it live stays this participant's decision. */
 function followHost() {
@@ -26,13 +26,13 @@ function followHost() {
     if (device.mutedBy === "server") {
       mutedByHost.add(device);
       if (isOn(device)) silence(device);
-    } else if (mutedByHost.delete(device)) showHint(`You can ${allowedAgain[device.source]} now.`);
+    } else if (mutedByHost.delete(device)) showHint(t(`allowed-${device.source}`), () => !isOn(device) && device.mutedBy !== "server");
   }
 }
 
 /** @param {Device} device */
 function refuseIfMuted(device) {
-  if (device.mutedBy === "server") throw new Error(`The host has turned off your ${device.source}. Raise your hand to ask for it.`);
+  if (device.mutedBy === "server") throw new Refusal(mutedText(device));
 }
 
 /** @param {Device} device */
@@ -51,23 +51,28 @@ async function toggleScreen() {
 }
 
 async function toggleRecording() {
-  const starts = !hasComponent("recording");
+  const starts = !isRecording();
   if (starts && !info.recordable) await loadInfo(); // the operator may have followed the advice
-  if (starts && !info.recordable) return showHint(info.recordingAdvice ?? "This call cannot be recorded. Ask the operator to turn on recording.");
+  if (starts && !info.recordable) return showHint(explainCode(info.recordingAdviceCode ?? "not-recordable"));
   await record(starts);
-  refreshRecordings();
+  await loadRecordings();
   if (starts) await refreshAdvice();
-  showHint(starts ? (info.recordingAdvice ?? "") : "The recording has stopped. Its download will appear in the host tools.");
+  showHint(starts ? explainCode(info.recordingAdviceCode) : t("recordingStopped"));
 }
 
-async function copyLink() {
-  // Safari copies only before the first await. An expired link may be the host's own.
-  if (!info.expired) await copy(guestLink(), byId("call"));
-  await requireValidLink();
-  showHint(`The link is copied. Anyone who opens it joins this call${info.host ? " as a guest" : ""}.`);
+async function copyGuestLink() {
+  await copyLink(shownInvitation);
+  showHint(info.host ? t("copiedForGuests") : t("copied"));
 }
 
-const detectSpeech = makeSpeechDetector(() => showHint("You are muted, so the others do not hear you. Press “Unmute” to speak."));
+/** A microphone that is remembered as off is not opened, so no speech can show that it is. */
+export function hintAtMute() {
+  const { microphone } = call;
+  const isClosed = () => !isOn(microphone) && microphone.mutedBy !== "server" && microphone.permitted && !microphone.error;
+  if (hasWebRTC && !call.hidden && !microphone.stream && isClosed()) showHint(t("joinedMuted"), isClosed);
+}
+
+const detectSpeech = makeSpeechDetector(() => showHint(t("speakingMuted"), () => call.microphone.muted));
 
 /** A host's mute has its own notice. */
 function followMicrophone() {
@@ -80,42 +85,43 @@ export function drawControls() {
   followHost();
   followMicrophone();
   drawDeviceButtons(byId("microphone"), byId("camera"));
-  const [sharing, raised, recording] = [Boolean(call.screen.stream), Boolean(self.hand), hasComponent("recording")];
-  setButton(byId("screen"), "screen", sharing ? "Stop sharing" : "Share screen", sharing);
-  setButton(byId("hand"), "hand", raised ? "Lower hand" : "Raise hand", raised);
-  setButton(byId("record"), "record", recording ? "Stop recording" : "Record", recording);
+  const [sharing, raised, recording] = [Boolean(call.screen.stream), Boolean(self.hand), isRecording()];
+  setButton(byId("screen"), "screen", sharing ? t("stopSharing") : t("shareScreen"), sharing);
+  setButton(byId("hand"), "hand", raised ? t("lowerHand") : t("raiseHand"), raised);
+  setButton(byId("record"), "record", recording ? t("stopRecording") : info.recordsAudioOnly ? t("recordAudio") : t("record"), recording);
   byId("record").hidden = !info.host;
   setUnavailable(byId("copy"), deadLinkText());
-  const interrupted = interruptedDevices().map(({ source }) => source);
-  byId("resume-devices").hidden = !interrupted.length;
-  setText(byId("resume-devices"), `Resume ${interrupted.join(" and ")}`);
+  byId("microphone").hidden = byId("camera").hidden = call.hidden;
+  byId("screen").hidden = call.hidden || !navigator.mediaDevices?.getDisplayMedia; // phones have none
+
+  const [interrupted, second] = interruptedDevices();
+  byId("resume-devices").hidden = !interrupted;
+  setText(byId("resume-devices"), t(second ? "resume-both" : interrupted === call.camera ? "resume-camera" : "resume-microphone"));
 }
 
-export function startControls() {
+/** @param {() => void} leave */
+export function startControls(leave) {
   const actions = {
     microphone: () => toggle(call.microphone),
     camera: () => toggle(call.camera),
     "resume-devices": () => Promise.all(interruptedDevices().map((device) => turn(device, true))),
     screen: toggleScreen,
     hand: () => setHand(!self.hand),
-    copy: copyLink,
+    copy: copyGuestLink,
     "show-settings": openPicker,
-    leave: () => {
-      forgetChat();
-      leave();
-    },
+    leave,
   };
   for (const [id, action] of Object.entries(actions)) byId(id).onclick = () => attempt(action);
   onPress(byId("record"), () => attempt(toggleRecording));
-  call.on("handLowered", () => showHint("The host has lowered your hand."));
-  call.on("promoted", () => showHint("The host has made you a participant. You can unmute and start your video."));
+  call.on("handLowered", () => showHint(t("handLowered"), () => !self.hand));
+  call.on("promoted", () => showHint(t("promoted")));
   byId("copy").hidden = personal;
-  setButton(byId("copy"), "link", "Copy link");
-  setButton(byId("show-settings"), "settings", "Devices");
-  setButton(byId("leave"), "leave", "Leave");
-  byId("screen").hidden = !navigator.mediaDevices?.getDisplayMedia; // phones have none
+  setButton(byId("copy"), "link", t("copyLink"));
+  setButton(byId("show-settings"), "settings", t("devices"));
+  setButton(byId("leave"), "leave", t("leave"));
   // The server may refuse a track after the join, and a device may fail while it runs.
   for (const device of [call.microphone, call.camera]) {
-    device.on("changed", () => device.error && !device.stream && call.state.status === "connected" && showHint(explain(device.error)));
+    const hasFailed = () => Boolean(device.error && !device.stream && !device.starting);
+    device.on("changed", () => hasFailed() && call.state.status === "connected" && showHint(explain(device.error), hasFailed));
   }
 }

@@ -4,6 +4,7 @@ import { setButton } from "./elements.js";
 import { testPattern, testTone } from "./media.js";
 import { call, self } from "./session.js";
 import { browserStorage } from "./storage.js";
+import { t } from "./texts.js";
 
 /** @typedef {import("./fjord.js").Device} Device */
 
@@ -91,8 +92,8 @@ export function restoreDevices() {
  * @param {HTMLElement} camera
  */
 export function drawDeviceButtons(microphone, camera) {
-  if (isOn(call.microphone)) setButton(microphone, "microphone", "Mute");
-  else setButton(microphone, "microphoneOff", "Unmute", true);
-  if (isOn(call.camera)) setButton(camera, "camera", "Stop video");
-  else setButton(camera, "cameraOff", "Start video", true);
+  if (isOn(call.microphone)) setButton(microphone, "microphone", t("mute"));
+  else setButton(microphone, "microphoneOff", t("unmute"), true);
+  if (isOn(call.camera)) setButton(camera, "camera", t("stopVideo"));
+  else setButton(camera, "cameraOff", t("startVideo"), true);
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Typed access to the page's elements. Text is always set as text, never as markup.
 import { isBusy } from "./dom.js";
+import { t } from "./texts.js";
 
 const slash = "M3 3l18 18";
 const microphone = "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5 11a7 7 0 0 0 14 0M12 18v3";
@@ -19,6 +20,7 @@ const icons = {
   link: "M10 14a4 4 0 0 0 6 0l3-3a4 4 0 0 0-6-6l-1 1M14 10a4 4 0 0 0-6 0l-3 3a4 4 0 0 0 6 6l1-1",
   people: "M6 8a3 3 0 1 0 6 0a3 3 0 1 0-6 0M3 20v-1a5 5 0 0 1 5-5h2a5 5 0 0 1 5 5v1M16 5a3 3 0 0 1 0 6M18 14.5a5 5 0 0 1 3 4.5v1",
   chat: "M4 4h16v12H9l-5 4z",
+  captions: "M3 5h18v14H3zM10.5 10a2.5 2.5 0 1 0 0 4M17.5 10a2.5 2.5 0 1 0 0 4",
   grid: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
   speaker: "M3 5h12v14H3zM19 5h2v4h-2zM19 15h2v4h-2z",
   pin: "M8 3h8M10 3v6l-4 5h12l-4-5V3M12 14v7",
@@ -126,7 +128,7 @@ export function setUnavailable(button, reason) {
 /** The mark of a name that the backend has set. It has a background, which no character of a name can imitate. */
 export function makeBadge() {
   const badge = make("span", { role: "img", className: "verified" });
-  setSymbol(badge, "verified", "verified");
+  setSymbol(badge, "verified", t("verified"));
   return badge;
 }
 

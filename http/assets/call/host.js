@@ -1,18 +1,22 @@
 // @ts-check
 // The host's panel: settings, muting everyone, the waiting room, raised hands, viewers and the end of the call.
+import { listedName } from "./attendees.js";
 import { chime } from "./audio.js";
 import { confirmed } from "./confirm.js";
-import { copy, matcher, onPress } from "./dom.js";
+import { matcher, onPress, scrollUnasked } from "./dom.js";
 import { arrange, byId, find, make, makeBadge, setButton, setText, setUnavailable } from "./elements.js";
 import { explain } from "./errors.js";
-import { deadLinkText, info, renewed, request, requireValidLink, revokeLinks } from "./invitation.js";
+import { info, renewed, request, revokeLinks } from "./invitation.js";
 import { confirmNextGuest } from "./nextguest.js";
 import { attempt, setViewers, showHint } from "./notices.js";
 import { refreshRecordings } from "./recordings.js";
 import { call } from "./session.js";
+import { copyLink, deadLinkText } from "./sharing.js";
+import { format, Refusal, sentences, t } from "./texts.js";
 
-/** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number, host?: boolean, pass?: string, leftAt?: string | null}} Entry */
-/** @typedef {{text: string, label: string, path?: string}} Action In `label` and `path`, % stands for the name and the id. Removal has no path. */
+/** @typedef {{id: string, name?: string, identity?: string, verified?: boolean, hand?: boolean | number, host?: boolean, viewer?: boolean, pass?: string, leftAt?: string | null}} Entry */
+/** @typedef {import("./texts.js").Key} Key */
+/** @typedef {{text: Key, label: Key, path?: string, forViewers?: boolean}} Action In `path`, % stands for the id. Removal has no path. */
 
 const POLL_MS = 2000;
 const MAX_ROWS = 50; // of each list
@@ -40,28 +44,28 @@ export const mutedSources = (peerId) => meeting.muted?.[peerId] ?? [];
 
 /** @param {string} text why the lists are outdated, or "" */
 function setTrouble(text) {
-  if (text && text !== byId("host-trouble").textContent) showHint(text);
+  if (text && text !== byId("host-trouble").textContent) showHint(text, () => byId("host-trouble").textContent === text);
   setText(byId("host-trouble"), text);
 }
 
 async function refresh() {
   const own = ++requests;
   let trouble = "";
-  const load = (/** @type {string} */ path, /** @type {string} */ who) =>
+  const load = (/** @type {string} */ path, /** @type {Key} */ outdated) =>
     request(path).catch((error) => {
-      trouble ||= `The host tools cannot show who is ${who}. ${explain(error)}`;
+      trouble ||= sentences(t(outdated), explain(error));
     });
   /** @type {[typeof meeting | undefined, Entry[] | undefined]} */
-  const [next, nextAway] = await Promise.all([load("meeting", "waiting"), byId("host").hidden ? [] : load("away", "away")]);
+  const [next, nextAway] = await Promise.all([load("meeting", "waitingOutdated"), byId("host").hidden ? [] : load("away", "awayOutdated")]);
   if (own !== requests || changing || byId("call").hidden) return;
   setTrouble(trouble);
   const known = new Set([...meeting.waiting, ...meeting.viewers.filter(({ hand }) => hand)].map(({ id }) => id));
   meeting = next ?? meeting;
   away = nextAway ?? away;
   if (meeting.waiting.some(({ id }) => !known.has(id))) {
-    showHint(byId("host").hidden ? "A guest is waiting. Open the host tools to admit them." : "A guest is waiting.");
+    showHint(byId("host").hidden ? t("guestWaitsOpenTools") : t("guestWaits"), () => meeting.waiting.length > 0);
     chime();
-  } else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint("A viewer has raised a hand.");
+  } else if (meeting.viewers.some(({ id, hand }) => hand && !known.has(id))) showHint(t("viewerRaisedHand"), () => meeting.viewers.some(({ hand }) => hand));
   for (const name of settings) find(`host-${name}`, HTMLInputElement).checked = Boolean(meeting[name]);
   setViewers(meeting.viewers.length);
   drawLists();
@@ -85,9 +89,10 @@ async function admit(path) {
  * @param {Entry} entry
  * @param {Action[]} actions
  */
-function makeRow({ id, name, identity, verified, host }, actions) {
-  const who = name || identity || "Guest";
-  const buttons = actions.map(({ text, label, path }) => {
+function makeRow({ id, name, identity, verified, host, viewer }, actions) {
+  const who = listedName({ name, identity });
+  const offered = actions.filter(({ forViewers }) => viewer || !forViewers);
+  const buttons = offered.map(({ text, label, path }) => {
     const press = () => {
       byId("host-title").focus({ preventScroll: true }); // the row is about to go
       if (!path) return confirmRemoval({ id, name: who, verified: Boolean(identity || verified) }).then(refresh);
@@ -95,9 +100,11 @@ function makeRow({ id, name, identity, verified, host }, actions) {
       const own = path.replace("%", encodeURIComponent(id));
       return path.endsWith("/admit") ? attempt(() => admit(own)) : change(own);
     };
-    return onPress(make("button", { type: "button", ariaLabel: label.replace("%", () => who) }, text), press);
+    return onPress(make("button", { type: "button", ariaLabel: t(label, { name: who }) }, t(text)), press);
   });
-  return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, host ? `${who} (host)` : who), ...buttons);
+
+  const role = host || viewer ? make("span", { className: "role" }, host ? t("host") : t("viewer")) : "";
+  return make("li", {}, identity || verified ? makeBadge() : "", make("bdi", {}, who), role, ...buttons);
 }
 
 /**
@@ -108,18 +115,23 @@ function makeList(name, ...actions) {
   /** @type {Map<string, HTMLElement>} */
   let rows = new Map();
   return (/** @type {Entry[]} */ entries, total = entries.length) => {
-    const key = (/** @type {Entry} */ entry) => `${entry.id} ${entry.name}`;
+    const key = (/** @type {Entry} */ entry) => `${entry.id} ${entry.viewer} ${entry.name}`;
     rows = new Map(entries.slice(0, MAX_ROWS).map((entry) => [key(entry), rows.get(key(entry)) ?? makeRow(entry, actions)]));
     arrange(byId(`${name}-list`), [...rows.values()]);
-    setText(byId(`${name}-count`), rows.size < total ? `(${rows.size} of ${total})` : `(${total})`);
+    setText(byId(`${name}-count`), rows.size < total ? t("shownOfTotal", { shown: rows.size, total }) : `(${format(total)})`);
     byId(`host-${name}`).hidden = !total;
   };
 }
 
-const drawWaiting = makeList("waiting", { text: "Admit", label: "Admit %", path: "waiting/%/admit" }, { text: "Deny", label: "Deny %", path: "waiting/%/deny" });
-const drawHands = makeList("hands", { text: "Lower", label: "Lower the hand of %", path: "peer/%/lower_hand" });
-const drawViewers = makeList("viewers", { text: "Promote", label: "Promote %", path: "peer/%/promote" }, { text: "Remove", label: "Remove %" });
-const drawAway = makeList("away", { text: "Remove", label: "Remove %" });
+/** @type {Action} */
+const promote = { text: "promote", label: "promoteName", path: "peer/%/promote" };
+/** @type {Action} */
+const remove = { text: "remove", label: "removeName" };
+
+const drawWaiting = makeList("waiting", { text: "admit", label: "admitName", path: "waiting/%/admit" }, { text: "deny", label: "denyName", path: "waiting/%/deny" });
+const drawHands = makeList("hands", { ...promote, forViewers: true }, { text: "lower", label: "lowerName", path: "peer/%/lower_hand" });
+const drawViewers = makeList("viewers", promote, remove);
+const drawAway = makeList("away", remove);
 
 /** A link that has only expired can still revoke the others. */
 function drawLinks() {
@@ -132,22 +144,22 @@ function drawLinks() {
 function drawLists() {
   const { waiting, viewers } = meeting;
   const button = byId("show-host");
-  if (waiting.length) button.dataset.count = String(waiting.length);
+  if (waiting.length) button.dataset.count = format(waiting.length);
   else delete button.dataset.count;
-  button.ariaDescription = waiting.length ? `${waiting.length} waiting` : null;
-  setText(byId("restricted"), meeting.locked ? "Locked" : meeting.waitingRoom ? "Waiting room" : "");
+  button.ariaDescription = waiting.length ? t("waitingCount", { count: waiting.length }) : null;
+  setText(byId("restricted"), meeting.locked ? t("locked") : meeting.waitingRoom ? t("waitingRoom") : "");
   if (byId("host").hidden) return;
   drawLinks();
   const found = viewers.filter(({ name = "" }) => name.toLowerCase().includes(search.value.trim().toLowerCase()));
   const wasEmpty = byId("host-waiting").hidden;
   drawWaiting(waiting);
-  if (wasEmpty && waiting.length) byId("host").scrollTop = 0;
-  drawHands([...raised, ...viewers.filter(({ hand }) => hand)]);
+  if (wasEmpty && waiting.length) scrollUnasked(byId("host"), 0);
+  drawHands([...raised, ...viewers.filter(({ hand }) => hand).map((entry) => ({ ...entry, viewer: true }))]);
   drawViewers(found.sort((a, b) => Number(b.hand ?? 0) - Number(a.hand ?? 0)), viewers.length);
 
   const matches = matcher(awaySearch.value);
   awaySearch.hidden = away.length <= MAX_ROWS && !awaySearch.value;
-  drawAway(away.filter(({ name, identity }) => matches(name || identity || "Guest")), away.length);
+  drawAway(away.filter((entry) => matches(listedName(entry))), away.length);
 }
 
 /** @param {import("./attendees.js").Attendee[]} attendees */
@@ -161,31 +173,28 @@ export function drawHost(attendees) {
 }
 
 async function copyViewerLink() {
-  if (info.viewerInvitation) await copy(new URL(`#${info.viewerInvitation}`, location.href).href, byId("call"));
-  await requireValidLink();
-  showHint("The link is copied. Anyone who opens it can watch without being seen.");
+  await copyLink(() => info.viewerInvitation);
+  showHint(t("copiedForViewers"));
 }
 
 export async function replaceLinks() {
   const replaced = await revokeLinks();
   byId("host-link").hidden = !replaced;
-  const next = "“Copy link” gives the new one for guests. Save your own too, with “Copy the new host link” in the host tools.";
-  showHint(`The earlier links no longer work. ${replaced ? next : "Yours had expired, so ask the operator for new ones."}`);
+  showHint(replaced ? t("linksReplaced") : t("linksNotReplaced"));
 }
 
 async function confirmRevocation() {
-  if (info.revoked) throw new Error(deadLinkText());
-  if (await confirmed("Revoke", "Revoke all links to this call, and make new ones? Those who are connected stay.")) await replaceLinks();
+  if (info.revoked) throw new Refusal(deadLinkText());
+  if (await confirmed(t("revoke"), t("revokeQuestion"))) await replaceLinks();
 }
 
 async function copyHostLink() {
-  if (!info.expired) await copy(new URL(`#${renewed()}`, location.href).href, byId("call"));
-  await requireValidLink();
-  showHint("The link is copied. Anyone who opens it is a host.");
+  await copyLink(renewed);
+  showHint(t("copiedForHosts"));
 }
 
 async function endForEveryone() {
-  if (!(await confirmed("End the call", "End the call for everyone? Your recording and live streams stop. The links stay valid."))) return;
+  if (!(await confirmed(t("endCall"), t("endQuestion")))) return;
   await request("end");
   refreshRecordings();
 }
@@ -197,21 +206,21 @@ async function poll() {
 
 /**
  * @param {() => void} redraw
- * @param {typeof confirmRemoval} remove
+ * @param {typeof confirmRemoval} confirm
  */
-export function startHost(redraw, remove) {
+export function startHost(redraw, confirm) {
   if (!info.host) return;
   changed = redraw;
-  confirmRemoval = remove;
-  const button = Object.assign(byId("show-host"), { hidden: false, ariaLabel: "Host tools" });
-  setButton(button, "host", "Host tools");
+  confirmRemoval = confirm;
+  const button = Object.assign(byId("show-host"), { hidden: false, ariaLabel: t("hostTools") });
+  setButton(button, "host", t("hostTools"));
   button.addEventListener("click", refresh);
   for (const name of settings) {
     const box = find(`host-${name}`, HTMLInputElement);
     box.onchange = () => change(`settings?${name}=${box.checked}`);
   }
-  onPress(byId("mute-all"), () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, "Everyone else is muted."));
-  onPress(byId("unmute-all"), () => change("unmute_microphones", "Participants can unmute now."));
+  onPress(byId("mute-all"), () => change(`mute_all?except=${call.getLocalEndpoint()?.id}`, t("mutedAll")));
+  onPress(byId("unmute-all"), () => change("unmute_microphones", t("unmutedAll")));
   onPress(byId("admit-all"), () => {
     byId("host-title").focus();
     return attempt(() => admit("admit_all"));

@@ -1,5 +1,6 @@
 // @ts-check
 // The invitation or join token in this page's link, and the requests that it authorizes.
+// It runs before the texts have arrived, so its errors have codes.
 import { here } from "./api.js";
 import { post } from "./node.js";
 import { browserStorage, tabStorage } from "./storage.js";
@@ -22,12 +23,18 @@ import { chatKeyOf, dropLastPeer, findVisit, forgetRoom, hostInvitationOf, remem
  * @property {string[]} [hosts] ids of peers
  * @property {boolean} [locked]
  * @property {boolean} [waitingRoom]
- * @property {string} [recordingAdvice]
+ * @property {string} [recordingAdviceCode]
+ * @property {boolean} [recordsAudioOnly]
+ * @property {string[]} [frameOrigins] as in frame-ancestors
+ * @property {{title?: string, logo?: string, accent?: {light: string, dark: string}}} [appearance]
  */
 
 /** @typedef {import("./visits.js").Peer} Peer */
 
 const TOKEN_MS = 24 * 60 * 60 * 1000; // for which a peer token can start a session
+
+/** What others receive for a guest without a name. Each page shows it in its own language. */
+export const NO_NAME = "Guest";
 
 // Mail and chat programs add punctuation and spaces to the end of a link.
 const linked = /^#(?:%20|%3C)*(ey[\w=-]+\.[\w=-]+\.[\w-]+|[\w-]*)/.exec(location.hash)?.[1] ?? "";
@@ -90,7 +97,8 @@ function requestPeer(name = "") {
   });
 }
 
-export const guestLink = () => new URL(`#${shown}`, location.href).href;
+/** The guests' invitation, as far as this page knows it. */
+export const shownInvitation = () => shown;
 
 /** The page has replaced a host's link in the address bar. */
 export const hidesHostLink = () => shown !== invitation;
@@ -119,7 +127,7 @@ export async function loadInfo() {
   // Hosts copy the address bar and share their screens, so it shows the guests' link. They also bookmark it.
   if (info.guestInvitation && shown !== info.guestInvitation) {
     shown = info.guestInvitation;
-    history.replaceState(null, "", guestLink());
+    history.replaceState(null, "", new URL(`#${shown}`, location.href));
   }
 
   if (hidesHostLink() && !ownVisit()?.guestLinks.includes(shown)) keep({ guestLinks: [shown] });
@@ -131,12 +139,6 @@ export function dropRole() {
   info = { ...info, host: false };
 }
 
-/**
- * Whether the last response shows that a host has ended the call since an earlier one.
- * @param {number} [lastEnd] of that earlier one
- */
-export const hasEndedSince = (lastEnd) => (info.lastEnd ?? 0) > (lastEnd ?? Infinity);
-
 /** Resolves to whether the host has got new links. */
 export async function revokeLinks() {
   const { hostInvitation } = await request("revoke_invitations");
@@ -145,21 +147,10 @@ export async function revokeLinks() {
   return Boolean(hostInvitation);
 }
 
-/** Why this page's link admits no further guest, or "". */
-export function deadLinkText() {
-  if (!info.expired) return "";
-  if (info.revoked) return "The link to this call was revoked, so new guests cannot join with it. Ask a host or the operator for the new one.";
-  return "The link to this call has expired, so new guests cannot join with it. The operator can make a new one.";
-}
+let release = () => {};
 
-/** Rejects if the link that the page has offered for copying admits no further guest. */
-export async function requireValidLink() {
-  await loadInfo().catch((error) => error.status === 410 && Promise.reject(error));
-  if (info.expired) throw new Error(deadLinkText());
-}
-
-/** A room's id is its name, unless the server has generated it. */
-export const roomName = () => (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/.test(info.room) ? `Room ${info.room.slice(0, 8)}` : info.room);
+/** Lets another tab take over this tab's peer. */
+export const releasePeer = () => release();
 
 /**
  * Holds a lock while this tab is open, and resolves to false if a tab has it already. Without HTTPS there
@@ -171,7 +162,10 @@ const claim = ({ peer }) =>
   new Promise((resolve) => {
     const held = navigator.locks?.request(`call ${peer.id}`, { ifAvailable: true }, (lock) => {
       resolve(Boolean(lock));
-      return lock && new Promise(() => {});
+      if (!lock) return undefined;
+
+      release(); // of the last guest's peer
+      return new Promise((done) => (release = () => done(undefined)));
     });
     Promise.resolve(held).catch(() => {}).then(() => resolve(true));
   });
@@ -179,34 +173,56 @@ const claim = ({ peer }) =>
 /** @param {Peer} peer */
 function use(peer) {
   void claim(peer);
-  keep({ peer });
+  keep({ peer: { ...peer, leftAs: undefined, leftMuted: undefined } });
   return { token: peer.token, url: [peer.peer_websocket_url, here("/")] }; // the node's own address first
 }
 
 export const newCredentials = async (name = "") => use({ ...(await requestPeer(name)), issued: Date.now() });
 
-/** A tab keeps its peer across reloads, and takes over that of a closed tab, which passes the lock and the waiting room. */
+/**
+ * "Leave" empties the name's field, which alone must not lift a host's mute.
+ * @param {string} name
+ * @param {Partial<Peer>} peer
+ */
+const isNextGuest = (name, { leftAs = name, leftMuted } = {}) => !info.host && leftAs !== name && !(leftMuted && name === NO_NAME);
+
+/**
+ * A tab keeps its peer across reloads, and takes over that of a closed tab, which passes the lock and the waiting room.
+ * @returns {Promise<{token: string, url: string[], isNextGuest?: boolean}>}
+ */
 export async function credentials(name = "") {
   if (personal) return { token: invitation, url: [here("/")] };
   const [own, last] = [ownPeer(), lastPeer()];
+
+  // A token has its guest's name, which hosts see. An expired link or a lock leaves only that token.
+  const fresh = isNextGuest(name, own ?? last) && (await newCredentials(name).catch(() => undefined));
+  if (fresh) return { ...fresh, isNextGuest: true };
+
   if (own) return use(own);
   if (last && (await claim(last))) return use(last);
 
   return newCredentials(name).catch((error) => {
     const isLockedOut = last && error.status === 423;
-    throw isLockedOut ? new Error("This call is locked, and another tab of this browser has your place in it. Close that tab, and then join here.") : error;
+    throw isLockedOut ? Object.assign(error, { code: "other-tab", status: undefined }) : error;
   });
 }
 
-export function forgetPeer() {
-  if (ownPeer()) keep({ peer: undefined });
+export const hasPeer = () => Boolean(ownPeer());
+
+/**
+ * @param {string} leftAs the name under which the visit has ended
+ * @param {boolean} leftMuted by a host
+ */
+export function noteDeparture(leftAs, leftMuted) {
+  const peer = ownPeer();
+  if (peer) keep({ peer: { leftAs, leftMuted, ...peer } });
 }
 
 /** The token has the guest's name, so the next attempt gets a new one. A beacon outlasts the tab. */
 export function stopWaiting() {
   const body = JSON.stringify({ invitation, token: ownPeer()?.token });
   navigator.sendBeacon(here("/call/stop_waiting"), new Blob([body], { type: "application/json" }));
-  forgetPeer();
+  if (ownPeer()) keep({ peer: undefined });
 }
 
 /** @param {string} peerId */

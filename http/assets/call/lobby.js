@@ -1,32 +1,35 @@
 // @ts-check
 // The screen before a call: name, preview and the ways to join.
+import { lobbyName } from "./appearance.js";
 import { drawDeviceButtons, isOn, mirrorsCamera, restoreDevices, turn } from "./devices.js";
 import { onPress } from "./dom.js";
 import { byId, find, setText } from "./elements.js";
 import { explain } from "./errors.js";
-import { forgetHostLink, hidesHostLink, info, loadInfo, personal, roomName, stopWaiting } from "./invitation.js";
-import { call, hasWebRTC, join, self } from "./session.js";
-import { browserStorage } from "./storage.js";
+import { forgetHostLink, hidesHostLink, info, loadInfo, stopWaiting } from "./invitation.js";
+import { readName, startName, storeName } from "./name.js";
+import { usesText } from "./notices.js";
+import { call, hasWebRTC, join } from "./session.js";
+import { sentences, t } from "./texts.js";
 
-const name = find("name", HTMLInputElement);
 const preview = find("preview", HTMLVideoElement);
 const buttons = { enter: find("enter", HTMLButtonElement), listen: find("listen", HTMLButtonElement) };
-let title = "Join the call";
+let title = t("lobbyTitle");
 let refusedByLock = false; // the message says so
+let joining = new AbortController();
 
 const usesDevices = () => hasWebRTC && !info.viewer;
 
 function drawWaiting() {
   const [waiting, stop] = [Boolean(call.state.waiting), byId("stop-waiting")];
   const hasBegun = waiting && stop.hidden;
-  setText(byId("lobby-title"), waiting ? "In the waiting room" : title);
+  setText(byId("lobby-title"), waiting ? t("inWaitingRoom") : title);
   buttons.listen.hidden = waiting || !usesDevices();
   stop.hidden = !waiting;
   byId("lobby-restricted").hidden = waiting;
-  if (hasBegun) stop.focus(); // "Join" is disabled, and has lost the focus
+  if (hasBegun) stop.focus(); // t("join") is disabled, and has lost the focus
 
-  if (buttons.enter.disabled) setText(buttons.enter, waiting ? "Waiting…" : "Connecting…");
-  if (waiting) setText(byId("trouble"), `${call.state.text} Keep this page open.`);
+  if (buttons.enter.disabled) setText(buttons.enter, waiting ? t("waiting") : t("connecting"));
+  if (waiting) setText(byId("trouble"), sentences(t("waitingForHost"), t("keepOpen")));
 }
 
 export function drawLobby() {
@@ -34,16 +37,16 @@ export function drawLobby() {
   preview.hidden = !call.camera.stream;
   preview.classList.toggle("mirrored", mirrorsCamera());
   byId("preview-off").hidden = !preview.hidden;
-  setText(byId("preview-off"), call.camera.starting ? "Starting your camera…" : "Your video is off");
-  setText(byId("lobby-room"), roomName() + (info.host ? " · You are a host" : info.viewer ? " · You are a viewer" : ""));
+  setText(byId("preview-off"), call.camera.starting ? t("cameraStarting") : t("videoOff"));
+  setText(byId("lobby-room"), [lobbyName(), info.host ? t("youAreHost") : info.viewer && t("youAreViewer")].filter(Boolean).join(" · "));
   byId("forget-host").hidden = !hidesHostLink();
-  setText(byId("lobby-restricted"), info.locked ? "This call is locked: new guests cannot join." : info.waitingRoom ? "New guests wait until a host admits them." : "");
+  setText(byId("lobby-restricted"), info.locked ? t("lobbyLocked") : info.waitingRoom ? t("lobbyWaitingRoom") : "");
   byId("lobby-media").hidden = byId("lobby-devices").hidden = !usesDevices();
   drawWaiting();
-  if (refusedByLock && !info.locked) setLobbyMessage("The call is no longer locked. Press “Join”.", false);
-  const uses = [info.recording && "recorded", info.streaming && "streamed"].filter(Boolean).join(" and ");
+  if (refusedByLock && !info.locked) setLobbyMessage(t("unlocked"), false);
+  const uses = usesText(info.recording, info.streaming);
   byId("lobby-notice").hidden = !uses;
-  setText(byId("lobby-notice"), `This call is being ${uses}.`);
+  setText(byId("lobby-notice"), uses);
 }
 
 /**
@@ -60,9 +63,9 @@ function setLobbyMessage(text, bad) {
  * @param {string} more
  */
 export function showLeft(reason, more) {
-  title = reason ? "No longer in the call" : "You have left the call";
-  const next = info.locked && !info.host ? "You can close this tab." : "Press “Join” to return, or close this tab.";
-  setLobbyMessage(`${reason || next} ${more}`.trim(), false);
+  title = reason ? t("noLongerInCall") : t("youHaveLeft");
+  const next = info.locked && !info.host ? t("closeTab") : t("returnOrClose");
+  setLobbyMessage(sentences(reason || next, more), false);
 }
 
 /** @param {unknown} error of a join */
@@ -81,38 +84,42 @@ function giveUpWaiting() {
   stopWaiting();
 }
 
-/** @param {boolean} waiting */
-function setWaiting(waiting) {
-  buttons.enter.disabled = buttons.listen.disabled = waiting;
-  buttons.enter.textContent = waiting ? "Connecting…" : "Join";
+/** Stops a join at any of its steps. */
+export function giveUpJoining() {
+  joining.abort();
+  if (call.state.waiting) giveUpWaiting();
+  else call.disconnect();
 }
 
-/** @param {() => void} joined */
+/** @param {boolean} waiting */
+function setWaiting(waiting) {
+  buttons.enter.disabled = buttons.listen.disabled = find("language", HTMLSelectElement).disabled = waiting;
+  buttons.enter.textContent = waiting ? t("connecting") : t("join");
+}
+
+/** @param {(onlyListens: boolean) => void} joined */
 export function startLobby(joined) {
-  const readName = () => (self.name = name.value.trim() || "Guest");
   const enter = async (/** @type {boolean} */ onlyListen) => {
-    if (!personal) browserStorage.set("call name", name.value);
+    storeName();
+    joining = new AbortController();
     for (const device of onlyListen ? [call.camera, call.microphone] : []) {
       void turn(device, false);
       device.stop();
     }
-    title = "Join the call";
+    title = t("lobbyTitle");
     void call.startAudio(); // iOS allows audio only from a tap
     setLobbyMessage("", false);
     setWaiting(true);
     try {
-      await join(readName());
-      joined();
+      await join(readName(), joining.signal);
+      joined(onlyListen);
     } catch (error) {
       void showRefusal(error);
     }
     setWaiting(false);
     if (!byId("lobby").hidden) buttons.enter.focus();
   };
-  name.value = info.name ?? browserStorage.get("call name") ?? "";
-  name.readOnly = personal;
-  name.oninput = readName;
-  readName();
+  startName();
   byId("join").onsubmit = (event) => {
     event.preventDefault();
     void enter(false);

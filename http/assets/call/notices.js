@@ -5,13 +5,16 @@ import { byId, setText } from "./elements.js";
 import { explain, noWebRTC } from "./errors.js";
 import { info, personal } from "./invitation.js";
 import { call } from "./session.js";
+import { listOf, sentences, t } from "./texts.js";
 
 const HINT_MS = 6000;
 const MAX_NEWS = 10; // a screen reader would otherwise read each page of the roster
 const SMALL_CALL = 8; // participants; in a larger call, each arrival would disturb
-const hostActions = { microphone: "muted you", camera: "stopped your video", screen: "hidden your screen" };
+
+const always = () => true;
 
 let hint = "";
+let hintHolds = always;
 /** @type {number | undefined} */
 let hintTimer;
 let alone = false;
@@ -22,22 +25,27 @@ let arrivalTimer;
 /** @type {Map<string, import("./attendees.js").Attendee>} */
 let before = new Map();
 
+/** @param {import("./fjord.js").Device} device that a host has muted */
+export const mutedText = ({ source }) => t(info.host ? `hostMuted-${source}` : `muted-${source}`);
+
 /** What the host or the system has decided about this participant, if anything. */
 function restriction() {
-  if (!call.permissions.subscribe) return "The host does not let you see and hear the others. Raise your hand to ask for it.";
-  if (call.hidden) return "You are a viewer. Raise your hand to ask to speak.";
+  if (!call.permissions.subscribe) return t("notSubscribed");
+  if (call.hidden) return t("viewerNotice");
   for (const device of [call.microphone, call.camera, call.screen]) {
-    if (device.mutedBy === "server") return `The host has ${hostActions[device.source]}. Raise your hand to ask them to undo that.`;
-    if (!device.permitted && device !== call.screen) return `The host does not let you use your ${device.source}. Raise your hand to ask for it.`;
-    if (device.interrupted) return `Your system has paused your ${device.source}.`;
+    const { source } = device;
+    if (device.mutedBy === "server") return mutedText(device);
+    if (source === "screen") continue;
+    if (!device.permitted) return t(`forbidden-${source}`);
+    if (device.interrupted) return t(`paused-${source}`);
   }
   return "";
 }
 
 /** Only hosts know of viewers, so the text does not say that a participant is alone. */
 function aloneText() {
-  if (viewers) return `No other participant is here. ${viewers === 1 ? "One viewer is" : `${viewers} viewers are`} watching.`;
-  return `No other participant is here. ${personal || info.expired ? "Keep this page open until they join." : "Copy the link to invite others."}`;
+  const advice = personal || info.expired ? t("keepOpenForOthers") : t("inviteOthers");
+  return sentences(t("alone"), viewers ? t("viewersWatch", { count: viewers }) : advice);
 }
 
 /** @param {number} count */
@@ -51,15 +59,17 @@ export function setViewers(count) {
  */
 function announceArrival(names) {
   chime();
-  setText(byId("arrival"), `${new Intl.ListFormat("en").format(names)} ${names.length > 1 ? "have" : "has"} joined.`);
+  setText(byId("arrival"), t("arrived", { names: listOf(names), count: names.length }));
   clearTimeout(arrivalTimer);
   arrivalTimer = setTimeout(setText, HINT_MS, byId("arrival"), "");
 }
 
 function drawStatus() {
-  const { status, error, waiting, text } = call.state;
+  if (!hintHolds()) hint = "";
+
+  const { status, error, waiting } = call.state;
   const lasting = error?.code === "unsupported" && !hint ? noWebRTC : "";
-  const outage = waiting ? text : "Connection lost. Reconnecting…";
+  const outage = waiting ? t("waitingForHost") : t("reconnecting");
   const trouble = status !== "reconnecting" ? lasting : error ? explain(error) : outage;
   setText(byId("status"), trouble || hint || restriction() || (alone ? aloneText() : ""));
   byId("status").className = trouble ? "bad" : hint.includes(location.origin) ? "selectable" : ""; // a link that could not be copied
@@ -68,9 +78,10 @@ function drawStatus() {
 /**
  * Shows a text for a few seconds.
  * @param {string} text
+ * @param {() => boolean} holds ends it sooner, when its cause has gone
  */
-export function showHint(text) {
-  hint = text;
+export function showHint(text, holds = always) {
+  [hint, hintHolds] = [text, holds];
   clearTimeout(hintTimer);
   if (text) hintTimer = setTimeout(showHint, HINT_MS + 40 * Math.min(text.length, 250), "");
   drawStatus();
@@ -85,8 +96,14 @@ export async function attempt(action) {
   try {
     await action();
   } catch (error) {
-    showHint(explain(error));
+    const failed = [call.microphone, call.camera, call.screen].find((device) => device.error === error);
+    showHint(explain(error), () => !failed || failed.error === error);
   }
+}
+
+export function usesText(isRecorded = false, isStreamed = false) {
+  if (isRecorded) return isStreamed ? t("recordedAndStreamed") : t("recorded");
+  return isStreamed ? t("streamed") : "";
 }
 
 /** @param {string} type */
@@ -95,11 +112,9 @@ export const hasComponent = (type) => Object.values(call.getRemoteComponents()).
 /** @param {import("./attendees.js").Attendee[]} attendees */
 export function drawNotices(attendees) {
   const now = new Map(attendees.filter(({ own }) => !own).map((attendee) => [attendee.id, attendee]));
-  const news = [...before.values()].filter(({ id }) => !now.has(id)).map(({ name }) => `${name} has left.`);
-  for (const { id, name, hand } of now.values()) {
-    if (!before.has(id)) news.push(`${name} is here.`);
-    else if (hand && !before.get(id)?.hand) showHint(`${name} has raised a hand.`);
-  }
+  const news = [...before.values()].filter(({ id }) => !now.has(id)).map(({ name }) => t("hasLeft", { name }));
+  for (const { id, name } of now.values()) if (!before.has(id)) news.push(t("isHere", { name }));
+  const raised = [...now.values()].find(({ id, hand }) => hand && before.get(id)?.hand === 0);
 
   const isInCall = attendees.length > 0 && call.state.status === "connected";
   const arrived = [...now.values()].filter(({ id, component }) => !before.has(id) && !component).map(({ name }) => name);
@@ -107,11 +122,12 @@ export function drawNotices(attendees) {
   wasInCall = isInCall;
 
   before = now;
+  if (raised) showHint(t("raisedHand", { name: raised.name }), () => Boolean(before.get(raised.id)?.hand));
   alone = !now.size;
-  if (news.length) byId("news").textContent = news.length > MAX_NEWS ? `Participants: ${attendees.length}.` : news.join(" ");
-  const uses = [hasComponent("recording") && "recorded", ["hls", "rtmp"].some(hasComponent) && "streamed"].filter(Boolean).join(" and ");
+  if (news.length) byId("news").textContent = news.length > MAX_NEWS ? t("participantCount", { total: attendees.length }) : news.join(" ");
+  const uses = usesText(hasComponent("recording"), ["hls", "rtmp"].some(hasComponent));
   // Full screen would hide a new notice.
-  if (uses && !byId("recorded").textContent?.endsWith(uses) && document.fullscreenElement) void document.exitFullscreen();
-  setText(byId("recorded"), uses && `This call is being ${uses}`);
+  if (uses && uses !== byId("recorded").textContent && document.fullscreenElement) void document.exitFullscreen();
+  setText(byId("recorded"), uses);
   drawStatus();
 }

@@ -2,6 +2,7 @@
 // Divides the tiles of a large meeting into pages. The first page has those who spoke last.
 import { byId, find, setSymbol, setText } from "./elements.js";
 import { PAGE_SIZE } from "./session.js";
+import { t } from "./texts.js";
 
 /** @typedef {import("./tiles.js").View} View */
 
@@ -38,7 +39,7 @@ export function currentPage(views, fitting, main) {
   const count = Math.ceil(views.length / size);
   page = Math.max(0, Math.min(page, count - 1));
   byId("pages").hidden = count < 2;
-  setText(byId("page-number"), `Page ${page + 1} of ${count}`);
+  setText(byId("page-number"), count ? t("pageNumber", { page: page + 1, total: count }) : "");
   // A disabled button would lose the focus.
   previous.ariaDisabled = String(page === 0);
   next.ariaDisabled = String(page >= count - 1);
@@ -56,8 +57,8 @@ export function startPages(draw) {
     page += step;
     draw();
   };
-  setSymbol(previous, "previous", "Previous page");
-  setSymbol(next, "next", "Next page");
+  setSymbol(previous, "previous", t("previousPage"));
+  setSymbol(next, "next", t("nextPage"));
   narrow.onchange = draw;
   previous.onclick = turn(-1);
   next.onclick = turn(1);

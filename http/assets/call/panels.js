@@ -1,6 +1,7 @@
 // @ts-check
 // Opens and closes the side panels, one at a time.
 import { byId, make, setSymbol } from "./elements.js";
+import { t } from "./texts.js";
 
 /** @typedef {"participants" | "chat" | "host"} Panel */
 
@@ -32,7 +33,7 @@ export function startPanels(changed) {
       button.focus();
     };
     const closer = make("button", { type: "button", className: "close", onclick: close });
-    setSymbol(closer, "remove", "Close the panel");
+    setSymbol(closer, "remove", t("closePanel"));
     byId(`${name}-title`).after(closer);
     panel.onkeydown = ({ key, isComposing }) => {
       if (key === "Escape" && !isComposing) close();

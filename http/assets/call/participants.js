@@ -10,6 +10,7 @@ import { attempt } from "./notices.js";
 import { isLive } from "./attendees.js";
 import { VisibleRows } from "./rows.js";
 import { call, PAGE_SIZE } from "./session.js";
+import { around, format, Refusal, sentences, t } from "./texts.js";
 
 /** @typedef {import("./attendees.js").Attendee} Attendee */
 
@@ -21,7 +22,7 @@ export async function confirmRemoval({ id, name, verified }) {
   revoke.disabled = Boolean(info.revoked);
   byId("removal-links").hidden = verified; // the backend has let them in, not a link
   byId("removal-note").hidden = verified || !revoke.disabled;
-  const removes = await confirmed("Remove", "Remove ", make("bdi", {}, name), " from the call?");
+  const removes = await confirmed(t("remove"), ...around("removeQuestion", make("bdi", {}, name)));
   byId("removal-options").hidden = true;
   if (!removes) return;
   byId("participants-title").focus(); // the row is about to go
@@ -32,7 +33,7 @@ export async function confirmRemoval({ id, name, verified }) {
       if (revoke.checked) await replaceLinks();
     } catch (error) {
       void loadInfo().catch(() => {}); // another host may have revoked this one's link
-      throw new Error(`${name} is removed, but can return with a link. ${explain(error)}`);
+      throw new Refusal(sentences(t("removedButCanReturn", { name }), explain(error)));
     } finally {
       await removePeer(id);
     }
@@ -66,7 +67,7 @@ function drawMuteButton(button, { id, own, component, tracks, screen, screenAudi
  */
 function drawVolume(slider, attendee) {
   slider.hidden = attendee.own || !call.permissions.subscribe;
-  slider.ariaLabel = slider.title = `Volume of ${attendee.name}`;
+  slider.ariaLabel = slider.title = t("volumeOf", { name: attendee.name });
   slider.value = String(Math.round(100 * call.getVolume(attendee)));
   slider.ariaValueText = `${slider.value}%`;
   slider.oninput = () => call.setVolume(attendee, slider.valueAsNumber / 100);
@@ -76,28 +77,29 @@ function makeRow() {
   const symbol = (/** @type {string} */ className) => make("span", { role: "img", className });
   const button = () => make("button", { type: "button" });
   const [badge, name, hand, muted] = [makeBadge(), make("bdi"), symbol("hand"), symbol("muted")];
-  const [you, audio, video, screen, remove] = [make("span", { className: "dim" }, " (you)"), button(), button(), button(), button()];
-  const host = make("span", { className: "role" }, "Host");
+  const [you, audio, video, screen, remove] = [make("span", { className: "dim" }, ` ${t("ownRow")}`), button(), button(), button(), button()];
+  const role = make("span", { className: "role" });
   const volume = make("input", { type: "range", min: "0", max: "100", step: "5" });
-  const person = make("span", { className: "person" }, badge, make("span", { className: "name" }, name, you), host, volume);
-  setSymbol(hand, "hand", "hand raised");
-  setSymbol(muted, "microphoneOff", "muted");
+  const person = make("span", { className: "person" }, badge, make("span", { className: "name" }, name, you), role, volume);
+  setSymbol(hand, "hand", t("handRaised"));
+  setSymbol(muted, "microphoneOff", t("muted"));
   return {
     item: make("li", {}, person, hand, muted, screen, audio, video, remove),
     /** @param {Attendee} attendee */
     draw(attendee) {
       setText(name, attendee.name);
-      const who = attendee.name;
-      drawMuteButton(audio, attendee, "microphone", { mute: ["microphone", `Mute ${who}`], allow: ["microphoneOff", `Let ${who} unmute`] });
-      drawMuteButton(video, attendee, "camera", { mute: ["camera", `Stop video of ${who}`], allow: ["cameraOff", `Let ${who} start video`] });
-      drawMuteButton(screen, attendee, "screen", { mute: ["screen", `Hide screen of ${who}`], allow: ["screen", `Let ${who} share a screen`] });
+      const who = { name: attendee.name };
+      drawMuteButton(audio, attendee, "microphone", { mute: ["microphone", t("muteName", who)], allow: ["microphoneOff", t("unmuteName", who)] });
+      drawMuteButton(video, attendee, "camera", { mute: ["camera", t("stopVideoName", who)], allow: ["cameraOff", t("startVideoName", who)] });
+      drawMuteButton(screen, attendee, "screen", { mute: ["screen", t("hideScreenName", who)], allow: ["screen", t("shareScreenName", who)] });
       if (attendee.phone) video.hidden = screen.hidden = true;
-      setSymbol(remove, "remove", `Remove ${attendee.name}`);
+      setSymbol(remove, "remove", t("removeName", who));
       onPress(remove, () => confirmRemoval(attendee));
       remove.hidden = !info.host || attendee.own || attendee.component;
       badge.hidden = !attendee.verified;
       drawVolume(volume, attendee);
-      host.hidden = !info.hosts?.includes(attendee.id);
+      setText(role, attendee.agent ? t("agent") : t("host"));
+      role.hidden = !attendee.agent && !info.hosts?.includes(attendee.id);
       you.hidden = !attendee.own;
       hand.hidden = !attendee.hand;
       muted.hidden = !attendee.muted || attendee.component || !audio.hidden;
@@ -117,7 +119,7 @@ function drawList() {
   const matches = matcher(search.value);
   const found = listed.filter(({ name }) => matches(name));
   rows.draw(found.sort((a, b) => rank(a) - rank(b)));
-  setText(byId("participants-found"), !search.value.trim() ? "" : found.length ? `${found.length} found` : "No participant matches.");
+  setText(byId("participants-found"), !search.value.trim() ? "" : found.length ? t("found", { count: found.length }) : t("noneFound"));
 }
 
 search.oninput = () => {
@@ -132,7 +134,7 @@ export function drawParticipants(attendees) {
   listed = hidden && attendees.length > PAGE_SIZE ? [] : attendees;
   drawList();
   const button = byId("show-participants");
-  setButton(button, "people", "Participants");
-  button.ariaLabel = "Participants";
-  button.dataset.count = button.ariaDescription = String(attendees.length);
+  setButton(button, "people", t("participants"));
+  button.ariaLabel = t("participants");
+  button.dataset.count = button.ariaDescription = attendees.length ? format(attendees.length) : "0"; // the lobby does not wait for Intl
 }

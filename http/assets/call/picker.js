@@ -2,19 +2,20 @@
 // The device picker, which is in the lobby before the call and in a dialog during it.
 import { choose, chosenId, sendsTest, TEST } from "./devices.js";
 import { byId, find, make, setText } from "./elements.js";
-import { explainAll, noWebRTC } from "./errors.js";
+import { explain, explainDevices, noWebRTC } from "./errors.js";
 import { listDevices } from "./fjord.js";
 import { showLevel } from "./level.js";
 import { call, hasWebRTC } from "./session.js";
 import { browserStorage } from "./storage.js";
+import { sentences, t } from "./texts.js";
 
 const picker = byId("devices");
 const trouble = byId("device-trouble");
 const dialog = find("settings", HTMLDialogElement);
 const speaker = find("choose-speaker", HTMLSelectElement);
 const inputs = [
-  { device: call.microphone, select: find("choose-microphone", HTMLSelectElement), test: "Test tone" },
-  { device: call.camera, select: find("choose-camera", HTMLSelectElement), test: "Test pattern" },
+  { device: call.microphone, select: find("choose-microphone", HTMLSelectElement), test: t("testTone") },
+  { device: call.camera, select: find("choose-camera", HTMLSelectElement), test: t("testPattern") },
 ];
 
 /** @type {unknown} */
@@ -35,7 +36,7 @@ const canChooseSpeaker = call.setSpeaker("").then(
 function fill(select, devices, preferred, ...more) {
   const named = devices.filter(({ deviceId, label }) => deviceId && label);
   const options = named.map(({ deviceId, label }) => make("option", { value: deviceId }, label));
-  select.replaceChildren(...(options.length ? options : [make("option", { value: "" }, "Default")]), ...more);
+  select.replaceChildren(...(options.length ? options : [make("option", { value: "" }, t("defaultDevice"))]), ...more);
   const current = preferred.find((id) => [...select.options].some(({ value }) => id && value === id));
   if (current) select.value = current;
 }
@@ -68,8 +69,8 @@ export function drawPicker() {
     (inLobby ? byId("lobby-notice") : place).before(trouble); // in the lobby, the lists may be below the screen's edge
   }
   showLevel((inLobby || dialog.open) && !call.microphone.muted ? call.microphone.track : null);
-  const errors = [call.microphone.error, call.camera.error, speakerError].filter(Boolean);
-  setText(trouble, hasWebRTC ? explainAll(errors) : noWebRTC);
+  const errors = sentences(explainDevices(call.microphone.error, call.camera.error), speakerError ? explain(speakerError) : "");
+  setText(trouble, hasWebRTC ? errors : noWebRTC);
   const open = inputs.map(({ device }) => device.deviceId).join();
   if (open !== listedFor) void list();
   listedFor = open;

@@ -2,17 +2,17 @@
 // A host's recordings, with their downloads. The list is in the host's panel during the call, and otherwise in the lobby.
 import { onPress } from "./dom.js";
 import { arrange, byId, make, setText } from "./elements.js";
-import { explain } from "./errors.js";
+import { explain, explainCode } from "./errors.js";
 import { info, loadInfo, request } from "./invitation.js";
 import { atNode } from "./node.js";
 import { hasComponent, showHint } from "./notices.js";
 import { call } from "./session.js";
+import { hasText, locale, sentences, t } from "./texts.js";
 
-/** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problem?: string, warning?: string}} Recording */
+/** @typedef {{id: string, startedAt: string, state: "recording" | "processing" | "finished", problemCode?: string, problemDetail?: string, warningCode?: string, warningDetail?: string}} Recording */
 /** @typedef {{files: {name: string, path: string, size: number}[], unavailableParts: number}} Files */
 
 const POLL_MS = 2000;
-const states = { recording: "is running", processing: "is being prepared…", finished: "" };
 
 /** @type {Recording[] | undefined} */
 let recordings;
@@ -23,17 +23,32 @@ let outdated = true;
 let oldId = ""; // of the newest recording that had finished when the page was loaded
 let earlierId = ""; // likewise, at the last join
 let dismissed = "";
+let redraw = drawRecordings;
 
 const inCall = () => !byId("call").hidden;
 
 /** @param {number} bytes */
 function size(bytes) {
   const power = Math.min(3, Math.max(1, Math.floor(Math.log10(bytes || 1) / 3)));
-  return `${Math.max(0.1, bytes / 1000 ** power).toLocaleString([], { maximumFractionDigits: 1 })} ${["kB", "MB", "GB"][power - 1]}`;
+  const unit = ["kilobyte", "megabyte", "gigabyte"][power - 1];
+  return Math.max(0.1, bytes / 1000 ** power).toLocaleString(locale, { style: "unit", unit, maximumFractionDigits: 1 });
 }
 
+/** The detail is the server's technical cause, for the operator. */
+function describe(code = "", detail = "") {
+  const key = `recording-${code}`;
+  return code && t(hasText(key) ? key : "recording-has-problem", { detail });
+}
+
+/** @param {Recording} [recording] */
+const problemOf = (recording) => describe(recording?.problemCode, recording?.problemDetail);
+
 /** @param {Recording} recording */
-function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = false) {
+const warningOf = ({ warningCode, warningDetail }) => describe(warningCode, warningDetail);
+
+/** @param {Recording} recording */
+function makeRow(recording, newest = false) {
+  const { id, startedAt, state } = recording;
   const [downloads, failure] = [make("div"), make("p", { className: "bad", role: "alert" })];
   /** @param {(found: Files) => void} use A path expires, so each click requests new ones. */
   const withFiles = async (use) => {
@@ -45,18 +60,18 @@ function makeRow({ id, startedAt, state, problem = "", warning = "" }, newest = 
     const buttons = files.map(({ name, path, size: bytes }) => {
       const unsigned = (/** @type {string} */ signed) => signed.replace(/[^/]+(?=\/[^/]+$)/, "");
       const download = () => withFiles((now) => make("a", { href: atNode(now.files.find((f) => unsigned(f.path) === unsigned(path))?.path ?? path, { isRecording: true }), download: "" }).click());
-      return make("div", { className: "file" }, onPress(make("button", { type: "button" }, `Download ${name}`), download), size(bytes));
+      return make("div", { className: "file" }, onPress(make("button", { type: "button" }, t("download", { name })), download), size(bytes));
     });
     const meeting = /^meeting\.(mp4|ogg)$/.test(files[0]?.name ?? "") ? buttons.splice(0, 1) : [];
     meeting[0]?.firstElementChild?.classList.add("primary");
-    downloads.replaceChildren(...meeting, ...(meeting.length && buttons.length ? [make("details", {}, make("summary", {}, "Files of each participant"), ...buttons)] : buttons));
-    if (unavailableParts) failure.textContent = "A part of this recording is on a server that is down.";
-    else if (!files.length) failure.textContent = "This recording has no files, or they were deleted.";
+    downloads.replaceChildren(...meeting, ...(meeting.length && buttons.length ? [make("details", {}, make("summary", {}, t("filesOfEach")), ...buttons)] : buttons));
+    if (unavailableParts) failure.textContent = t("partUnavailable");
+    else if (!files.length) failure.textContent = t("noFiles");
   };
-  if (state === "finished") downloads.append(onPress(make("button", { type: "button" }, "Show the files"), () => withFiles(show)));
+  if (state === "finished") downloads.append(onPress(make("button", { type: "button" }, t("showFiles")), () => withFiles(show)));
   if (state === "finished" && newest) void withFiles(show);
-  const time = new Date(startedAt).toLocaleString([], { dateStyle: "medium", timeStyle: "short" });
-  return make("li", {}, make("p", {}, `Recording of ${time} ${states[state]}`), make("p", { className: "bad" }, `${problem} ${warning}`.trim()), downloads, failure);
+  const time = new Date(startedAt).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
+  return make("li", {}, make("p", {}, t(`recordingOf-${state}`, { time })), make("p", { className: "bad" }, sentences(problemOf(recording), warningOf(recording))), downloads, failure);
 }
 
 /** A recording has run since the page was loaded. */
@@ -69,7 +84,7 @@ export function noteJoin() {
 
 /** The message about a recording that has ended without a host's request. */
 function alertText() {
-  const [{ id = "", problem = "" } = {}] = recordings ?? [];
+  const [id, problem] = [recordings?.[0]?.id ?? "", problemOf(recordings?.[0])];
   return id === oldId || `${id} ${problem}` === dismissed ? "" : problem;
 }
 
@@ -77,7 +92,7 @@ export function drawRecordings() {
   if (!info.host) return;
   const [section, place] = [byId("recordings"), byId(inCall() ? "host-recordings" : "lobby")];
   if (section.parentElement !== place) place.append(section);
-  const advice = inCall() ? (info.recordingAdvice ?? "") : "";
+  const advice = inCall() ? explainCode(info.recordingAdviceCode) : "";
   section.hidden = !rows.size && !advice && !trouble;
   setText(byId("recording-advice"), advice);
   setText(byId("recordings-trouble"), trouble);
@@ -96,25 +111,31 @@ function update(list) {
   }));
   arrange(byId("recording-list"), [...rows.values()]);
   const isNew = recordings && !before.has(JSON.stringify(newest));
-  if (isNew && newest?.state === "finished" && !newest.problem) showHint(`The recording is ready. Download it in the host tools. ${newest.warning ?? ""}`.trim());
+  if (isNew && newest?.state === "finished" && !newest.problemCode) showHint(sentences(t("recordingReady"), warningOf(newest)));
   recordings = list;
 }
 
-async function poll() {
-  const running = inCall() ? hasComponent("recording") : Boolean(info.recording);
-  if ((outdated || running) && (inCall() || !document.hidden)) {
-    try {
-      update(await request("recordings"));
-      [trouble, outdated] = ["", running || Boolean(recordings?.some(({ state }) => state !== "finished"))];
-    } catch (error) {
-      trouble = `The list of recordings may be outdated. ${explain(error)}`;
-      const { status } = /** @type {Error & {status?: number}} */ (error);
-      outdated = true;
-      // The room or the session has ended.
-      if (!inCall() && (status === 410 || status === 404)) [outdated, info.recording] = [false, false];
-    }
-    drawRecordings();
+/** Whether a host's recording runs. That of the backend is not theirs to stop. */
+export const isRecording = () => Boolean(recordings?.some(({ id }) => id in call.getRemoteComponents()));
+
+const isRecorded = () => (inCall() ? hasComponent("recording") : Boolean(info.recording));
+
+export async function loadRecordings() {
+  try {
+    update(await request("recordings"));
+    [trouble, outdated] = ["", isRecorded() || Boolean(recordings?.some(({ state }) => state !== "finished"))];
+  } catch (error) {
+    trouble = sentences(t("recordingsOutdated"), explain(error));
+    const { status } = /** @type {Error & {status?: number}} */ (error);
+    outdated = true;
+    // The room or the session has ended.
+    if (!inCall() && (status === 410 || status === 404)) [outdated, info.recording] = [false, false];
   }
+  redraw();
+}
+
+async function poll() {
+  if ((outdated || isRecorded()) && (inCall() || !document.hidden)) await loadRecordings();
   setTimeout(poll, POLL_MS);
 }
 
@@ -125,13 +146,15 @@ export function refreshRecordings() {
 
 /** The operator may have followed the advice since the page was loaded. */
 export async function refreshAdvice() {
-  if (!info.recordingAdvice) return;
+  if (!info.recordingAdviceCode) return;
   await loadInfo().catch(() => {}); // the next connection or recording retries
-  drawRecordings();
+  redraw();
 }
 
-export function startRecordings() {
+/** @param {() => void} draw the page, whose button depends on the list */
+export function startRecordings(draw) {
   if (!info.host) return;
+  redraw = draw;
   call.on("stateChanged", ({ status }) => {
     if (status === "connected") void refreshAdvice();
   });

@@ -1,18 +1,17 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
-import { Call } from "./fjord.js";
-import { endedText } from "./errors.js";
-import { chatKey, credentials, forgetPeer, hasEndedSince, info, loadInfo, newCredentials, personal, request } from "./invitation.js";
+import { Call, FjordError } from "./fjord.js";
+import { chatKey, credentials, loadInfo, newCredentials, personal, releasePeer, request } from "./invitation.js";
+import { chooseMeeting, enterMeeting, hasEntered, hasMeetingEnded } from "./meeting.js";
 import { followWebsocket } from "./node.js";
 import { tabStorage } from "./storage.js";
 
-/** @type {unknown} Why the server has issued no new token. */
+/** @typedef {import("./errors.js").Failure} Failure */
+
+/** @type {Failure | undefined} Why the server has issued no new token. */
 let refusal;
 
-/** @type {number | undefined} The `lastEnd` of the meeting that this participant has joined. */
-let joinedMeeting;
-
-/** This connection is known to lead to that meeting, and not to the room's next one. */
+/** This connection is known to lead to the meeting that the user has entered, and not to the room's next one. */
 export let isInOwnMeeting = false;
 
 /** When the user last pressed "Join". */
@@ -33,13 +32,13 @@ async function renewToken() {
   if (personal) return null; // only the backend can sign another
   try {
     // Only the user may enter the room's next meeting.
-    if (joinedMeeting !== undefined) await loadInfoIfValid();
-    if (hasEndedSince(joinedMeeting)) return null;
+    if (hasEntered()) await loadInfoIfValid();
+    if (hasMeetingEnded()) return null;
     return await newCredentials(self.name);
   } catch (error) {
     const { status = 500 } = /** @type {{status?: number}} */ (error);
     if (status >= 500 && call.state.status !== "connecting") throw error; // the client asks again later
-    refusal = error;
+    refusal = /** @type {Failure} */ (error);
     return null;
   }
 }
@@ -57,6 +56,8 @@ followWebsocket(call);
 /** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };
 
+export const allSinceEntering = { since: 0, last: [] };
+
 /** The chat stores it with its messages, so a reload neither loses nor repeats one. */
 export const messageCursor = () => (cursorIsVoid ? undefined : call.getMessageCursor()) ?? JSON.parse(tabStorage.get(chatKey) ?? "null")?.cursor;
 
@@ -65,15 +66,20 @@ export function voidCursor() {
   cursorIsVoid = true;
 }
 
-/** @param {string} name */
-export async function join(name) {
-  [refusal, joinedMeeting, joinedAt] = [undefined, undefined, Date.now()];
+/**
+ * @param {string} name
+ * @param {AbortSignal} signal stops the join until the client has begun it
+ */
+export async function join(name, signal) {
+  [refusal, joinedAt] = [undefined, Date.now()];
+  chooseMeeting();
   Object.assign(self, { name, hand: undefined, connection: undefined });
   await leaving; // or it could void the pass of this join
-  const { url, token } = await credentials(name);
+  const { url, token, isNextGuest } = await credentials(name);
+  if (signal.aborted) throw new FjordError("not-connected", "The join was given up.");
 
   try {
-    await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: messageCursor() });
+    await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: isNextGuest ? allSinceEntering : messageCursor() });
   } catch (error) {
     throw refusal ?? error;
   }
@@ -84,6 +90,9 @@ export function leave() {
   leaving = request("leave").catch(() => {}); // the pass then lapses by itself
   call.leave();
 }
+
+/** Settles once the server knows of the last `leave`. */
+export const hasLeft = () => leaving;
 
 /**
  * A token can outlast its meeting, so a client that has missed the end may reconnect to the next one. It then leaves.
@@ -100,8 +109,7 @@ export function watchMeeting(confirmed) {
     if (connection !== connections) return;
     if (!loaded) return void setTimeout(check, RETRY_MS, connection);
 
-    joinedMeeting ??= info.lastEnd;
-    if (hasEndedSince(joinedMeeting)) return call.leave();
+    if (!enterMeeting()) return call.leave();
     isInOwnMeeting = true;
     confirmed();
   };
@@ -115,8 +123,8 @@ export function watchMeeting(confirmed) {
   });
 }
 
-/** Why the call has ended; undefined if this participant has left. */
-export const endReason = () => (hasEndedSince(joinedMeeting) ? endedText() : (refusal ?? call.state.error));
+/** @returns {Failure | undefined} Why the call has ended; undefined if this participant has left. */
+export const endReason = () => (hasMeetingEnded() ? { code: "removed", reason: "meeting-ended" } : (refusal ?? call.state.error));
 
 /** @param {boolean} raised */
 export function setHand(raised) {
@@ -126,5 +134,5 @@ export function setHand(raised) {
 
 call.on("handLowered", () => (self.hand = undefined));
 call.on("promoted", () => self.hand && setHand(false));
-// The server would deny this token for an hour. Any other stays: a host downloads with it, and renewToken replaces it.
-call.on("disconnected", () => call.state.error?.code === "entry-denied" && forgetPeer());
+// Another tab then takes over the denied token, instead of getting a new one.
+call.on("disconnected", () => call.state.error?.code === "entry-denied" && releasePeer());

@@ -4,6 +4,7 @@ import { mirrorsCamera } from "./devices.js";
 import { arrange, byId, setButton } from "./elements.js";
 import { isLive } from "./attendees.js";
 import { currentPage, startPages } from "./pages.js";
+import { t } from "./texts.js";
 import { Tile } from "./tiles.js";
 
 /** @typedef {import("./tiles.js").View} View */
@@ -32,9 +33,9 @@ function viewsOf(attendee) {
   const { id, own, camera, screen } = attendee;
   const further = attendee.tracks.filter((track) => track.kind === "video" && track !== camera && isLive(track));
   return [
-    { key: id, name: own ? "You" : attendee.name, attendee, video: isLive(camera) ? camera : undefined, mirrored: own && mirrorsCamera() },
+    { key: id, name: own ? t("you") : attendee.name, attendee, video: isLive(camera) ? camera : undefined, mirrored: own && mirrorsCamera() },
     ...further.map((video) => {
-      const name = video !== screen ? attendee.name : own ? "Your screen" : `${attendee.name}’s screen`;
+      const name = video !== screen ? attendee.name : own ? t("yourScreen") : t("screenOf", { name: attendee.name });
       return { key: `${id} ${video.trackId}`, name, attendee, video, extra: true };
     }),
   ];
@@ -84,8 +85,8 @@ function draw() {
     }),
   );
   for (const [view, tile] of items) tile.draw(view, view.key === pinned);
-  if (main) setButton(layoutButton, "grid", "Grid view");
-  else setButton(layoutButton, "speaker", "Speaker view");
+  if (main) setButton(layoutButton, "grid", t("gridView"));
+  else setButton(layoutButton, "speaker", t("speakerView"));
   layoutButton.hidden = views.length < 2;
   if (document.fullscreenElement) return; // moving a tile would end its full screen
 

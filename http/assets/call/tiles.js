@@ -3,6 +3,7 @@
 import { drawLevel } from "./connection.js";
 import { make, makeBadge, setSymbol, setText } from "./elements.js";
 import { call } from "./session.js";
+import { t } from "./texts.js";
 
 /**
  * @typedef {object} View What a tile shows.
@@ -56,8 +57,8 @@ export class Tile {
       this.#fit();
     };
     this.#resizes.observe(this.item);
-    setSymbol(this.#muted, "microphoneOff", "muted");
-    setSymbol(this.#hand, "hand", "hand raised");
+    setSymbol(this.#muted, "microphoneOff", t("muted"));
+    setSymbol(this.#hand, "hand", t("handRaised"));
   }
 
   /**
@@ -70,7 +71,7 @@ export class Tile {
       this.#trackId = video?.trackId;
       this.#detach = video ? call.attach(video.trackId, this.#video) : () => {};
     }
-    const note = video?.error ? "Your browser cannot play this video" : video?.suspended ? "Video paused: your connection is too slow" : "";
+    const note = video?.error ? t("videoUnplayable") : video?.suspended ? t("videoPaused") : "";
     // The client asks for a video only while its element has a size, so the element cannot wait for it.
     this.#video.hidden = !video || Boolean(video.error);
     this.#video.classList.toggle("mirrored", mirrored);
@@ -89,8 +90,8 @@ export class Tile {
     setText(this.#face, ([...attendee.plainName][0] ?? "").toUpperCase());
     setText(this.#name, name);
     setText(this.#note, note);
-    setSymbol(this.#pin, "pin", `${pinned ? "Unpin" : "Pin"} ${name}`, pinned);
-    setSymbol(this.#fullScreen, "fullScreen", document.fullscreenElement === this.item ? "Exit full screen" : `Show ${name} in full screen`);
+    setSymbol(this.#pin, "pin", t(pinned ? "unpin" : "pin", { name }), pinned);
+    setSymbol(this.#fullScreen, "fullScreen", document.fullscreenElement === this.item ? t("exitFullScreen") : t("fullScreen", { name }));
   }
 
   remove() {

@@ -4,7 +4,7 @@
 import { browserStorage, tabStorage } from "./storage.js";
 
 /** @typedef {typeof tabStorage} Store */
-/** @typedef {{token: string, peer_websocket_url: string, peer: {id: string}, issued?: number}} Peer */
+/** @typedef {{token: string, peer_websocket_url: string, peer: {id: string}, issued?: number, leftAs?: string, leftMuted?: boolean}} Peer */
 
 /**
  * @typedef {object} Visit What has come from one invitation.

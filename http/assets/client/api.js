@@ -48,10 +48,11 @@ export async function askAt(url, token, method, body, warned) {
   skew = Math.abs(ahead) > 2000 ? ahead : 0; // the header has whole seconds; NaN: none
   warned?.(warningsOf(answer));
   if (answer.status === 204 || answer.status === 202) return null;
+  if (answer.ok && answer.headers.get("Content-Type")?.startsWith("text/csv")) return answer.blob().catch(silent);
   const json = await answer.json().catch(() => (answer.ok ? silent() : {}));
   if (answer.ok) return json.data;
   const { errors = `Status ${answer.status}` } = json; // a proxy answers without
-  throw Object.assign(new Error(typeof errors === "string" ? errors : errors.detail), { status: answer.status });
+  throw Object.assign(new Error(typeof errors === "string" ? errors : errors.detail), { status: answer.status, code: json.code, body: json });
 }
 
 const checkInterval = 15_000; // ms; a page does not see the node's pings, so it repeats a subscription

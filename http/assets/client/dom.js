@@ -2,10 +2,22 @@
 
 export const $ = (id) => document.getElementById(id);
 
-// copy puts a text on the clipboard. Without HTTPS or the permission, that takes a selected
-// text, which must be inside an open dialog: place. If that fails too, the error has the text.
-export async function copy(text, place) {
-  if (navigator.clipboard && (await navigator.clipboard.writeText(text).then(() => true, () => false))) return;
+// write resolves to whether the clipboard has taken a text. Safari must be asked during the click, before a promise has it.
+function write(text) {
+  const { clipboard } = navigator;
+  const isPromised = text instanceof Promise && clipboard?.write && globalThis.ClipboardItem;
+  const written = isPromised
+    ? clipboard.write([new ClipboardItem({ "text/plain": text.then((value) => new Blob([value], { type: "text/plain" })) })])
+    : Promise.resolve(text).then((value) => clipboard.writeText(value));
+  return written.then(() => true, () => false);
+}
+
+// copy puts a text on the clipboard, or that of a promise. If that rejects, the clipboard stays as it is.
+// Without HTTPS or the permission, that takes a selected text, which must be inside an open dialog: place.
+// If that fails too, the error has the text.
+export async function copy(promised, place) {
+  const [text, isWritten] = await Promise.all([promised, write(promised)]);
+  if (isWritten) return;
   const focus = document.activeElement;
   const field = el("textarea", { value: text, readOnly: true });
   place.append(field);
@@ -13,7 +25,7 @@ export async function copy(text, place) {
   const copied = document.execCommand("copy");
   field.remove();
   focus?.focus();
-  if (!copied) throw new Error(`Your browser does not let this page copy. Select and copy this yourself: ${text}`);
+  if (!copied) throw Object.assign(new Error(`Your browser does not let this page copy. Select and copy this yourself: ${text}`), { code: "clipboard", detail: text });
 }
 
 // el makes an element: properties, then children (nodes or strings).
@@ -33,8 +45,10 @@ export function matcher(query) {
 const SETTLE_MS = 500; // in which a user cannot react to a change
 const SAMPLE_MS = 100;
 const CONTROLS = "button, label"; // a label stands for its checkbox
+const GUARDED = "li *, tr *, .danger, [data-key]"; // the target depends on the row, or the action cannot be undone
 
-const layouts = []; // where the controls have been; only the first is older than SETTLE_MS
+let layouts = []; // where the controls have been since the user last moved them; only the first is older than SETTLE_MS
+let scrolledByPage; // the element whose next scroll event is not the user's
 const busy = new Set(); // the identities of buttons whose request is in flight
 let repeatable; // the identity of the control that takes the second click of a double click
 
@@ -42,7 +56,7 @@ let repeatable; // the identity of the control that takes the second click of a 
 const identity = (control) => control.dataset.key ?? control;
 
 // A button whose label changes does something else, so it counts as a new one.
-const placeOf = (control) => ({ id: identity(control), label: control.ariaLabel ?? control.textContent, box: control.getBoundingClientRect() });
+const placeOf = (control) => ({ control, id: identity(control), label: control.ariaLabel ?? control.textContent, box: control.getBoundingClientRect() });
 
 const covers = (box, x, y) => box.width > 0 && x >= box.left && x <= box.right && y >= box.top && y <= box.bottom;
 
@@ -53,31 +67,52 @@ function sampleLayout() {
   while (layouts.length > 1 && now - layouts[1].at >= SETTLE_MS) layouts.shift();
 }
 
-// hasSettled reports whether a control has been under the point of a click for SETTLE_MS.
-function hasSettled(control, { clientX, clientY }) {
+// hasSurprised reports whether a control has just moved to the point of a click, or taken the place of another.
+function hasSurprised(control, { clientX, clientY }) {
   sampleLayout();
   const { id, label, box } = placeOf(control);
   // A finger or a screen reader can hit a button from outside.
   const [x, y] = covers(box, clientX, clientY) ? [clientX, clientY] : [box.left + box.width / 2, box.top + box.height / 2];
-  const wasThere = ({ places }) => places.some((place) => place.id === id && place.label === label && covers(place.box, x, y));
-  return performance.now() - layouts[0].at >= SETTLE_MS && layouts.every(wasThere);
+  const isSame = (place) => place.id === id && place.label === label;
+
+  return layouts.some(({ places }) => {
+    const there = places.filter((place) => covers(place.box, x, y));
+    return there.length ? !there.some(isSame) : places.some((place) => isSame(place) && place.box.width > 0);
+  });
+}
+
+// expectMovement forgets where the controls inside a node have been.
+function expectMovement(node) {
+  layouts = layouts.map(({ at, places }) => ({ at, places: places.filter(({ control }) => control.isConnected && !node.contains(control)) }));
+}
+
+// scrollUnasked scrolls an element on the page's own initiative.
+export function scrollUnasked(element, top) {
+  if (element.scrollTop !== top) scrolledByPage = element;
+  element.scrollTop = top;
 }
 
 function counts(control, click) {
   if (isBusy(control)) return false;
   if (!click.detail) return true; // the keyboard acts on the focus, wherever that has moved
   if (click.detail > 1 && identity(control) !== repeatable) return false;
-  return hasSettled(control, click);
+  return !control.matches(GUARDED) || !hasSurprised(control, click);
 }
 
 // guardClicks drops the clicks that cannot have been meant for the control that they hit.
 export function guardClicks() {
   setInterval(() => document.hidden || sampleLayout(), SAMPLE_MS);
+  for (const type of ["input", "keydown", "resize", "hashchange"]) addEventListener(type, () => expectMovement(document), { capture: type !== "resize" });
+  addEventListener("scroll", ({ target }) => {
+    if (target === scrolledByPage) scrolledByPage = undefined;
+    else expectMovement(target);
+  }, { capture: true, passive: true });
+
   document.addEventListener("click", (click) => {
     const control = click.target.closest?.(CONTROLS);
-    if (!control) return;
-    if (counts(control, click)) {
-      repeatable = identity(control);
+    if (!control || counts(control, click)) {
+      repeatable = control && identity(control);
+      expectMovement(document);
       return;
     }
     click.preventDefault();

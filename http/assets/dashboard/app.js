@@ -1,25 +1,30 @@
 // The dashboard: signs in, and asks for what the chosen part shows.
-import { refreshCluster } from "./cluster.js";
+import { refreshCluster, refreshKey } from "./cluster.js";
 import { $, guardClicks, onSubmit } from "./dom.js";
 import { linked, note } from "./events.js";
 import { refreshGraphs, startGraphs } from "./graphs.js";
 import { refreshLocalRecordings } from "./localrecordings.js";
-import { startNodes } from "./nodes.js";
 import { refreshPeers, startPeers } from "./peers.js";
 import { poll } from "./poll.js";
+import { refreshProjects, startProjects } from "./projects.js";
 import { watch } from "./rates.js";
-import { refreshRecordings } from "./recordings.js";
+import { startRecordings } from "./recordings.js";
 import { refreshReports, startReports } from "./reports.js";
 import { refreshRooms, startRooms } from "./rooms.js";
-import { lastWords, signedIn, signIn, signOut, subscribe } from "./session.js";
+import { lastWords, may, signedIn, signIn, signOut, subscribe } from "./session.js";
+import { refreshStreams } from "./streams.js";
 import { startTabs } from "./tabs.js";
 import { join, startTestPeers } from "./testpeers.js";
+import { refreshUsage, startUsage } from "./usage.js";
 
 // What each part asks for, and every how many ms. The state of the cluster is seen in all.
 const parts = {
   cluster: [[refreshGraphs, 10_000, "graphs-trouble"], [refreshPeers, 5000, "peers-trouble"]],
-  rooms: [[refreshRooms, 5000, "rooms-trouble"], [refreshRecordings, 10_000, "recordings-trouble"], [refreshLocalRecordings, 10_000, "local-recordings-trouble"]],
+  rooms: [[refreshRooms, 5000, "rooms-trouble"]],
+  recordings: [[refreshLocalRecordings, 10_000, "local-recordings-trouble"], [refreshStreams, 10_000, "streams-trouble"]],
   reports: [[refreshReports, 5000, "reports-trouble"]],
+  projects: [[refreshProjects, 10_000, "projects-trouble"]],
+  usage: [[refreshUsage, 30_000, "usage-trouble"]],
 };
 
 let polls = []; // those of the part that is seen
@@ -42,21 +47,31 @@ function choose(part) {
 }
 
 function open() {
+  for (const e of document.querySelectorAll("[data-needs]")) e.hidden = !may[e.dataset.needs];
+  for (const e of document.querySelectorAll("#tabs [hidden], option[hidden]")) e.remove(); // they could still be chosen
+  $("who").textContent = [may.project && `project ${may.project}`, !may.change && "read-only"].filter(Boolean).join(", ");
+  $("verdict").hidden = !may.seeServer;
   $("login").hidden = true;
   $("board").hidden = $("out").hidden = $("link").hidden = false;
-  startNodes();
   startGraphs();
   startPeers();
-  startRooms(join, () => Promise.all(polls.map((p) => p.run())));
+  const searched = () => Promise.all(polls.map((p) => p.run()));
+  startRooms(join, searched);
+  startRecordings(searched);
   startReports();
+  startProjects();
+  startUsage();
   startTestPeers();
-  const cluster = poll(refreshCluster, 5000);
+  const cluster = poll(may.seeServer ? refreshCluster : refreshKey, 5000);
   startTabs(choose);
   subscribe({
-    state: linked,
+    state(state) {
+      linked(state);
+      if (state === "invalid token") cluster.run(); // its 401 signs out
+    },
     notification(...what) {
       note(...what);
-      cluster.soon();
+      if (may.seeServer) cluster.soon();
       if (!$("part-rooms").hidden) polls[0].soon();
     },
   });

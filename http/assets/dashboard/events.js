@@ -14,7 +14,7 @@ export function note(what, room, who) {
 
 // linked shows how the server websocket is.
 export function linked(state) {
-  if ($("link").textContent === "live" && state !== "live") note("connection lost: notifications are missing until it is back. GET /events has them.", "", "");
+  if ($("link").textContent === "live" && state !== "live") note("connection lost: notifications are missing until it is back.", "", "");
   $("link").textContent = state;
   $("link").className = state === "live" ? "good" : "bad";
 }

@@ -2,10 +2,10 @@
 import { encode } from "uqr";
 import { publicURL } from "./address.js";
 import { ask } from "./api.js";
-import { $, copy, onPress } from "./dom.js";
+import { $, onPress } from "./dom.js";
 import { short } from "./format.js";
-import { request } from "./session.js";
-import { guarded } from "./view.js";
+import { may, request } from "./session.js";
+import { copier, guarded } from "./view.js";
 
 const usualLifetime = "86400"; // seconds; "" is the room's
 
@@ -77,15 +77,13 @@ function showLinks({ url, expiresAt }, host) {
   draw($("qr"), encode(url, { border: 4 }).data); // readers want that margin
 }
 
-// copier returns a click handler that copies a text, and reports the result in an element of the dialog.
-const copier = (text, what, result) => async () => {
-  result.textContent = await copy(text, result.closest("dialog")).then(() => "Copied.", () => `Your browser does not let this page copy. Select the ${what} and copy it.`);
-};
+// apiOfPage stands in for the server's ports, which a project's key cannot list.
+const apiOfPage = () => ({ name: "api", tls: location.protocol === "https:", port: Number(location.port) || 80 });
 
 // makeStreamKey adds a peer for an encoder, and shows its key. The peer is exempt, because an encoder cannot wait for a host.
 // So it must not subscribe: RTMP sends the key in clear text, and WHEP would play a locked room with it.
 export const makeStreamKey = (path, room) => guarded(async () => {
-  const { ports } = await request("GET", "/cluster/ports");
+  const { ports } = may.seeServer ? await request("GET", "/cluster/ports") : { ports: [apiOfPage()] };
   const encoder = { type: "webrtc", exempt: true, permissions: { subscribe: false }, attributes: { name: "Encoder" } };
   const { peer, peer_websocket_url: socket } = await request("POST", `${path}/peer`, encoder);
   const { streamKey } = await request("POST", `${path}/peer/${peer.id}/stream_key`).catch(async (e) => {

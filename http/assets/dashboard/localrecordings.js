@@ -1,55 +1,44 @@
 // The files that recording components have left on the disks of all nodes.
 import { here } from "./api.js";
-import { $, el } from "./dom.js";
+import { el } from "./dom.js";
 import { bytes, dateTime } from "./format.js";
-import { pager } from "./pager.js";
-import { deleteRecording } from "./recordings.js";
+import { isPlayable, playFile } from "./player.js";
+import { recordingList } from "./recordings.js";
 import { nameOf } from "./roomnames.js";
-import { find } from "./search.js";
-import { request } from "./session.js";
-import { action, fill, guarded, mark, showMissing } from "./view.js";
+import { control, request } from "./session.js";
+import { guarded, mark } from "./view.js";
 
 // A page costs a node about 0.04 ms for each of its recordings, so this keeps it near 1 % of a core.
 const waitPerRecording = 3; // ms
 
-const pages = pager("local-recordings-pages", 12, () => guarded(refreshLocalRecordings));
 const marks = { recording: "good", uploading: "warn", finished: "dim" };
-let searched = ""; // the text for which pages has its place
 
-export async function refreshLocalRecordings() {
-  if (searched !== $("search").value) pages.offset = 0;
-  searched = $("search").value;
-  const list = (search) => request("GET", `/local-recording?limit=${pages.limit}&offset=${pages.offset}&search=${encodeURIComponent(search)}`);
-  const found = await find($("search"), list, ({ total }) => !total);
-  if (!found) return;
+const refresh = recordingList({
+  id: "local-recordings", route: "/local-recording", field: "recordings", what: "Recordings", card,
+  none: "None on the nodes' disks. A host can press “Record” in a call. Uploaded recordings are only in their bucket.",
+});
 
-  const { total, recordings, missingNodes } = found;
-  $("local-recordings-section").hidden = !total && !missingNodes.length;
-  showMissing("local-recordings-missing", "Recordings", missingNodes);
-  pages.show(total);
-  fill($("local-recordings"), recordings.map(card));
-  return waitPerRecording * total;
-}
+export const refreshLocalRecordings = async () => waitPerRecording * ((await refresh())?.total ?? 0);
 
-function card({ node, roomId, path, startedAt, state, size, files, parts }) {
-  const started = dateTime(startedAt);
-  const remove = () => deleteRecording(`the recording of ${nameOf(roomId)} from ${started}`, path, refreshLocalRecordings);
+function card({ node, roomId, path, startedAt, state, size, files, parts, problem }, remove) {
+  const [room, started] = [nameOf(roomId), dateTime(startedAt)];
+  const fileList = (list) => el("ul", { className: "peers" }, ...list.map((file) => fileItem(file, room)));
+  const partItems = (part, i) => [el("div", { className: "dim" }, `Part ${i + 1}${part.node ? ` on ${part.node}` : ""}: ${part.state}`), fileList(part.files)];
+
   return el("li", {},
-    el("h3", { className: "id", title: roomId }, nameOf(roomId)),
-    el("div", {}, mark(marks[state], state), ` · ${bytes(size)}`),
-    el("div", { className: "dim" }, node ? `${started} on ${node}` : started),
+    el("h4", { className: "id", title: roomId }, room),
+    el("div", {}, `${started} · ${bytes(size)}`),
+    el("div", {}, problem ? mark("warn", `${state}, with a problem`) : mark(marks[state], state), node && el("span", { className: "dim" }, ` on ${node}`)),
+    problem && el("p", { className: "warn problem" }, problem),
     ...(parts ? parts.flatMap(partItems) : [fileList(files)]),
-    state === "recording" ? "" : el("div", { className: "row" }, action(`delete ${path}`, "Delete the recording", remove, "bad small")));
+    state === "recording" ? "" : el("div", { className: "row" }, control(`delete ${path}`, "Delete the recording", () => remove(`the recording of ${room} from ${started}`, path), "bad small")));
 }
 
-const fileList = (files) => el("ul", { className: "peers" }, ...files.map(fileItem));
-
-const partItems = ({ node, state, files }, i) => [el("div", { className: "dim" }, `Part ${i + 1}${node ? ` on ${node}` : ""}: ${state}`), fileList(files)];
-
-const fileItem = ({ name, path, size }) => el("li", {},
+const fileItem = ({ name, path, size }, room) => el("li", {},
   el("div", { className: "row" },
-    el("span", {}, name, " ", el("span", { className: "dim" }, bytes(size))),
-    action(`download ${path}`, "Download", () => download(path), "small")));
+    el("span", { className: "file" }, name, " ", el("span", { className: "dim" }, bytes(size))),
+    isPlayable(name) ? control(`play ${path}`, "Play", () => playFile(`${room}: ${name}`, path), "small") : "",
+    control(`download ${path}`, "Download", () => download(path), "small")));
 
 // download uses a signed URL, because a link cannot carry the API token.
 const download = (path) => guarded(async () => {

@@ -1,21 +1,23 @@
 // The nodes, and why they are as they are.
 import { $, el } from "./dom.js";
 import { count, span } from "./format.js";
-import { request } from "./session.js";
+import { may, request } from "./session.js";
 import { action, fill, guarded, mark, say, unfold, withCommands } from "./view.js";
 
 const kinds = { up: "good", draining: "warn", drained: "dim", left: "dim", down: "bad", silent: "bad" };
 
 const drainCommands = [
-  "Run these on the node's machine. A draining node takes no new rooms.",
-  "Where rooms span nodes, move its calls and stop it: `fjord drain --move --wait`",
-  "Wait until its calls have ended, and keep it running: `fjord drain --stay --wait`",
-  "Remove it for good, and copy its recordings to other nodes: `fjord drain --remove --copy`",
-  "Cancel a drain: `fjord drain --undo`",
+  ["Where rooms span nodes, move its calls and stop it", "--move --wait"],
+  ["Wait until its calls have ended, and keep it running", "--stay --wait"],
+  ["Remove it for good, and copy its recordings to other nodes", "--remove --copy"],
+  ["Cancel a drain", "--undo"],
 ];
 
-export function startNodes() {
-  fill($("drain-commands"), drainCommands.map((text, i) => el("li", {}, ...withCommands(text, `drain ${i}`))));
+// drainHelp is only for a node that says how a command finds it.
+function drainHelp({ node, drainFlags }) {
+  if (!drainFlags) return "";
+  const command = ([purpose, flags]) => el("p", {}, ...withCommands(`${purpose}: \`fjord drain ${flags} ${drainFlags}\``, `drain ${node} ${flags}`));
+  return unfold(`drain ${node}`, "Restart or remove", el("p", {}, "Run these on the node's machine. A draining node takes no new rooms."), ...drainCommands.map(command));
 }
 
 export function showNodes({ nodes, links }, refresh) {
@@ -32,12 +34,13 @@ function node(n, troubles, refresh) {
       el("div", { className: "dim" }, [n.kind === "fjord" ? "" : n.kind, n.release, n.address].filter(Boolean).join(" · "))),
     el("span", {}, n.since ? `for ${span(n.since)}` : ""),
     el("span", { className: "load" }, el("span", {}, load(n)), cordonButton(n, refresh)),
-    reasons.length ? unfold(`why ${n.node}`, "Why", ...Array.from(new Set(reasons), (r) => el("p", {}, r))) : "");
+    reasons.length ? unfold(`why ${n.node}`, "Why", ...Array.from(new Set(reasons), (r) => el("p", {}, r))) : "",
+    drainHelp(n));
 }
 
 // cordonButton is omitted without a cluster.
 function cordonButton({ node, kind, state, cordoned }, refresh) {
-  if (!node || (!cordoned && (kind === "other" || state !== "up"))) return "";
+  if (!may.change || !node || (!cordoned && (kind === "other" || state !== "up"))) return "";
   const label = cordoned ? "Undo cordon" : "Cordon";
   const button = action(`cordon ${node}`, label, () => guarded(async () => {
     const status = await request(cordoned ? "DELETE" : "POST", `/cluster/nodes/${encodeURIComponent(node)}/cordon`);

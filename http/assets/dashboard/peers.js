@@ -3,15 +3,14 @@ import { $, el } from "./dom.js";
 import { delay, rate, share, short, unknown } from "./format.js";
 import { pager } from "./pager.js";
 import { request } from "./session.js";
-import { fill, mark, peerName, showMissing } from "./view.js";
+import { fill, mark, peerName, qualityMark, showMissing } from "./view.js";
 
-const kinds = { good: "good", fair: "warn", bad: "bad" };
 const sizes = { l: "small", m: "medium", h: "large" };
 const paths = { udp: "UDP", tcp: "TCP", tls: "TLS" };
 
 // The columns: a heading, and what stands below it. Peers send what the node counts as in.
 const columns = [
-  ["Quality", (p) => [p.noMedia ? mark("bad", "no media") : mark(kinds[p.quality] ?? "dim", p.quality || "not known"), p.why ? el("div", { className: "why" }, p.why) : ""]],
+  ["Quality", (p) => [p.noMedia ? mark("bad", "no media") : qualityMark(p.quality), p.why ? el("div", { className: "why" }, p.why) : ""]],
   ["Peer", (p) => [p.name ? el("span", { title: p.peer }, peerName(p.name, p.verified)) : el("span", { className: "id", title: p.peer }, short(p.peer)), el("div", { className: "dim" }, "room ", el("span", { className: "id", title: p.room }, short(p.roomName ?? p.room)), p.node && ` on ${p.node}`)]],
   ["Sends", (p) => [rate(p.bitsIn)]],
   ["Loss", (p) => [share(p.lossIn)]],

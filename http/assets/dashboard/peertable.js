@@ -1,11 +1,12 @@
 // The peers of a large room, as a table with a search field and pages.
 import { el, matcher } from "./dom.js";
 import { whole } from "./format.js";
+import { exactFirst } from "./search.js";
 import { action, fill } from "./view.js";
 
 const limit = 10;
 
-// peerTable returns an element, and the function that updates it with rows of {text, cells()}.
+// peerTable returns an element, and the function that updates it with rows of {names, cells()}.
 export function peerTable(id, headings) {
   let rows = [];
   let page = 0;
@@ -18,7 +19,7 @@ export function peerTable(id, headings) {
 
   function draw(wanted) {
     const matches = matcher(search.value);
-    const found = rows.filter(({ text }) => matches(text));
+    const found = exactFirst(rows.filter(({ names }) => matches(names.join(" "))), search.value, ({ names }) => names);
     const last = Math.max(0, Math.ceil(found.length / limit) - 1);
     page = Math.max(0, Math.min(wanted, last));
     const shown = found.slice(page * limit, (page + 1) * limit);

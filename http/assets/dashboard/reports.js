@@ -1,15 +1,15 @@
 // Call reports: the rooms that had calls, and the calls of one of them.
-import { clusterView } from "./cluster.js";
 import { $, el } from "./dom.js";
 import { clock, count, dateTime, delay, figure, share, short } from "./format.js";
 import { learnName, nameOf } from "./roomnames.js";
 import { troubleOf } from "./reportsentence.js";
 import { find, nothingFound } from "./search.js";
 import { request } from "./session.js";
-import { action, fill, guarded, mark, peerName, showMissing, unfold } from "./view.js";
+import { action, fill, guarded, mark, peerName, qualityMark, showMissing, unfold } from "./view.js";
 
 const listed = 20; // rooms; the search finds the others
 let chosen; // room id
+let limits; // with which the node has judged the report
 
 const unknown = () => el("span", { className: "dim" }, "unknown");
 const known = (value, show) => (value === null ? unknown() : show(value));
@@ -18,18 +18,20 @@ const lines = (first, second) => el("div", {}, first, el("div", { className: "di
 const loss = (value) => judged(value, "loss", share(value));
 const part = (ms, playedMs) => lines(seconds(ms), loss(ms / playedMs));
 const roundTrip = (ms) => judged(ms / 1000, "roundTrip", delay(ms / 1000));
+const firstMedia = (ms, connectMs) => judged(connectMs / 1000, "silence", delay(ms / 1000)); // a muted track delays it too
 
 // judged marks a figure by the limits with which the node judges its peers.
 function judged(value, kind, text) {
-  const { fair, bad } = clusterView().qualityLimits?.[kind] ?? {};
+  const { fair, bad } = limits?.[kind] ?? {};
   if (value >= bad) return mark("bad", `${text}, bad`);
   return value >= fair ? mark("warn", `${text}, fair`) : text;
 }
 
 const columns = [
   ["Participant", participant],
+  ["Quality", (p) => known(p.rating?.quality ?? null, qualityMark)],
   ["Joins and leaves", (p) => el("div", {}, ...p.connections.slice(0, 3).map(stay), more(p))],
-  ["First media", (p) => known(p.quality.timeToFirstMediaMs, (ms) => delay(ms / 1000))],
+  ["First media", (p) => known(p.quality.timeToFirstMediaMs, (ms) => firstMedia(ms, p.quality.connectMs ?? ms))],
   ["Transport", (p) => known(p.quality.transport, (name) => name.toUpperCase())],
   ["Uplink loss", (p) => known(p.quality.uplink, (link) => loss(link.loss))],
   ["Downlink loss", (p) => known(p.quality.downlink, (link) => loss(link.loss))],
@@ -49,14 +51,14 @@ function participant({ identity, attributes, clientName, quality, connections: [
 
 const givenName = (attributes) => typeof attributes?.name === "string" && attributes.name.slice(0, 100);
 
-function troubleItem({ identity, attributes, clientName, quality, connections: [{ peerId }] }) {
-  const sentence = troubleOf(quality, clusterView().qualityLimits?.loss?.fair);
+function troubleItem({ identity, attributes, clientName, quality, rating, connections: [{ peerId }] }) {
+  const sentence = troubleOf(quality, rating, limits?.loss.fair);
   const verified = givenName(attributes) || identity;
   return sentence ? [el("li", {}, peerName(verified || clientName || short(peerId), Boolean(verified)), sentence)] : [];
 }
 
 function stay({ joinedAt, leftAt, reason, node }) {
-  const usual = ["left", "removed", "room_ended"].includes(reason);
+  const usual = ["left", "moved_out", "removed", "room_ended"].includes(reason);
   return el("div", { title: node }, `${clock(joinedAt, true)} to ${leftAt ? clock(leftAt, true) : "now"} `,
     leftAt ? mark(usual ? "dim" : "warn", reason.replaceAll("_", " ")) : mark("good", "connected"));
 }
@@ -66,10 +68,11 @@ const more = ({ connections }) =>
 
 function callSection({ startedAt, endedAt, participants }) {
   const title = `${dateTime(startedAt)} to ${endedAt ? clock(endedAt, true) : "now"}, ${count(participants.length, "participant")}`;
+  const worst = ["bad", "fair"].find((quality) => participants.some(({ rating }) => rating?.quality === quality));
   const troubles = participants.flatMap(troubleItem);
   const row = (p) => el("tr", {}, ...columns.map(([, content]) => el("td", {}, content(p))));
   return el("section", {},
-    el("h4", {}, title),
+    el("h4", {}, title, " ", worst && qualityMark(worst)),
     troubles.length ? el("ul", {}, ...troubles) : "",
     el("div", { className: "scroll", tabIndex: 0, role: "group", ariaLabel: title },
       el("table", {},
@@ -77,11 +80,13 @@ function callSection({ startedAt, endedAt, participants }) {
         el("tbody", {}, ...participants.map(row)))));
 }
 
-function roomItem({ roomId, roomName, endedAt }) {
+function roomItem({ roomId, roomName, endedAt, quality }) {
   learnName(roomId, roomName);
   const button = action(`report ${roomId}`, nameOf(roomId), () => guarded(() => choose(roomId)), "id small");
   button.ariaPressed = String(roomId === chosen);
-  return el("li", {}, button, " ", endedAt ? el("span", { className: "dim" }, `until ${dateTime(endedAt)}`) : mark("good", "in a call"));
+  const when = endedAt ? el("span", { className: "dim" }, `until ${dateTime(endedAt)}`) : mark("good", "in a call");
+  const poor = { fair: mark("warn", "a fair connection"), bad: mark("bad", "a bad connection") }[quality];
+  return el("li", {}, button, " ", when, " ", poor);
 }
 
 async function choose(roomId) {
@@ -117,6 +122,7 @@ export async function refreshReports() {
 
   const report = await request("GET", `/room/${encodeURIComponent(roomId)}/report`);
   if (roomId !== chosen) return;
+  limits = report.qualityLimits;
   $("report-title").hidden = false;
   $("report-title").textContent = `Calls in ${nameOf(roomId)}`;
   fill($("report"), report.calls.length ? report.calls.map(callSection) : [el("p", { className: "dim" }, "Its calls have expired, or are on a missing node. Choose another room.")]);

@@ -1,5 +1,5 @@
 // When a participant's call was bad, how, and on what, as one sentence.
-import { clock, figure, share } from "./format.js";
+import { clock, delay, figure, share } from "./format.js";
 
 const outages = { uplink: "could not send", downlink: "received nothing", both: "had no connection" };
 const losses = { uplink: "sent", downlink: "received" };
@@ -15,13 +15,27 @@ function clientOf(userAgent) {
   return system ? `${program} on ${system}` : program;
 }
 
-// troubleOf follows the participant's name. It is empty without an outage or a loss of at least fairLoss.
-export function troubleOf({ longestOutage: outage, worstTenSeconds: worst, userAgent }, fairLoss) {
+// What a participant's worst figure says, by its name in the rating.
+const figures = {
+  noMedia: () => "had no connection for media",
+  lossIn: (value) => `lost ${share(value)} of the sent packets`,
+  lossOut: (value) => `lost ${share(value)} of the received packets`,
+  roundTrip: (value) => `had a round-trip time of ${delay(value)}`,
+  jitter: (value) => `had ${delay(value)} of jitter`,
+  connect: (value) => `waited ${figure(value)} s for the first media`,
+  concealed: (value) => `missed ${share(value)} of the audio`,
+  frozen: (value) => `saw ${share(value)} of the video frozen`,
+};
+
+// troubleOf follows the participant's name. It is empty for a good rating without an outage.
+export function troubleOf({ longestOutage: outage, worstTenSeconds: worst, userAgent }, rating, fairLoss) {
   const parts = [];
   if (outage) parts.push(`${outages[outage.direction]} for ${figure(outage.durationMs / 1000)} s at ${clock(outage.at, true)}`);
-  if (worst && worst.loss >= fairLoss) {
-    parts.push(`lost ${share(worst.loss)} of the ${losses[worst.direction]} packets in the 10 s from ${clock(worst.at, true)}`);
-  }
+  const isLossy = worst && worst.loss >= fairLoss;
+  if (isLossy) parts.push(`lost ${share(worst.loss)} of the ${losses[worst.direction]} packets in the 10 s from ${clock(worst.at, true)}`);
+
+  const isTold = isLossy && rating?.figure === (worst.direction === "uplink" ? "lossIn" : "lossOut");
+  if (figures[rating?.figure] && !isTold) parts.push(figures[rating.figure](rating.value) + (rating.at ? ` at ${clock(rating.at, true)}` : ""));
 
   if (!parts.length) return "";
   return ` ${parts.join(" and ")}${userAgent ? `, using ${clientOf(userAgent)}` : ""}.`;

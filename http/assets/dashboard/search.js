@@ -18,3 +18,19 @@ export function nothingFound(field, missingNodes, none) {
   if (missingNodes.length) return "Nothing found on the remaining nodes.";
   return field.value.trim() ? "No room matches. Check the spelling, or clear the search." : none;
 }
+
+// onSearch calls searched when the reader pauses in typing.
+export function onSearch(field, searched) {
+  let typing;
+  field.oninput = () => {
+    clearTimeout(typing);
+    typing = setTimeout(searched, 250);
+  };
+}
+
+// exactFirst puts the items first that have the search as one of their names, and keeps their order otherwise.
+export function exactFirst(items, search, namesOf) {
+  const wanted = search.trim().toLowerCase();
+  const isExact = (item) => Boolean(wanted) && namesOf(item).some((name) => name?.toLowerCase() === wanted);
+  return [...items.filter(isExact), ...items.filter((item) => !isExact(item))];
+}

@@ -13,7 +13,7 @@ export function fill(parent, items) {
     else if (!old.isEqualNode(item)) old.replaceWith(item);
   });
   while (parent.children.length > items.length) parent.lastElementChild.remove();
-  if (focus && document.activeElement?.dataset?.key !== focus) parent.querySelector(`[data-key="${CSS.escape(focus)}"]`)?.focus();
+  if (focus && document.activeElement?.dataset?.key !== focus) parent.querySelector(`[data-key="${CSS.escape(focus)}"]`)?.focus({ preventScroll: true });
 }
 
 // action is a button; its key tells it from all others.
@@ -41,16 +41,26 @@ export function withCommands(text, key) {
   return text.split("`").flatMap((part, i) => (i % 2 ? [el("code", {}, part), copier(part, i)] : [part]));
 }
 
+// copier returns a click handler that copies a text, and reports the result in an element of the dialog.
+export const copier = (text, what, result) => async () => {
+  result.textContent = await copy(text, result.closest("dialog")).then(() => "Copied.", () => `Your browser does not let this page copy. Select the ${what} and copy it.`);
+};
+
+// seeProblems leads to the cause of a missing node. A project's key does not have that part.
+export const seeProblems = () => ($("tabs").querySelector('[href="#cluster"]') ? "See the problems under “Cluster”." : "");
+
 // showMissing says above a list which nodes have not contributed to it. Those that only run Fishjam need no repair.
 export function showMissing(id, what, missingNodes, ...more) {
   const notes = missingNodes.map(({ node, reason }) => `${what} of ${node || "this node"} may be missing: ${reason}.`);
   const failed = missingNodes.some(({ code }) => code !== "unsupported");
-  const text = [...notes, failed && "See the problems under “Cluster”.", ...more].filter(Boolean).join(" ");
+  const text = [...notes, failed && seeProblems(), ...more].filter(Boolean).join(" ");
   if ($(id).textContent !== text) $(id).textContent = text; // the reader may have selected it
 }
 
 // mark says a state in a word with a colour and a shape: good, warn, bad or dim.
 export const mark = (kind, word) => el("span", { className: `mark ${kind}` }, word);
+
+export const qualityMark = (quality) => mark({ good: "good", fair: "warn", bad: "bad" }[quality] ?? "dim", quality || "not known");
 
 // peerName tells a name that the backend has set from one that the client chose.
 export function peerName(name, verified) {

@@ -125,7 +125,7 @@ func difference(given, known string) (distance int, near bool) {
 	a, b := fold(given), fold(known)
 	distance = editDistance(a, b)
 	contained := min(len(a), len(b)) >= 4 && (strings.Contains(a, b) || strings.Contains(b, a))
-	return distance, contained || distance <= min(len(b)/4, 3)
+	return distance, contained || Misspells(given, known)
 }
 
 func fold(name string) string {

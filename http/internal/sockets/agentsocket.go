@@ -42,7 +42,7 @@ func (p *peerSession) authenticateAgent(ctx context.Context, message []byte) boo
 	}
 	text := request.GetAuthRequest().GetToken()
 	if token.IsJoin(text) {
-		return p.refuseJoin(token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), true)
+		return p.refuseJoin(ctx, token.ClaimError("an agent needs the peer token of POST /room/{room_id}/peer"), text)
 	}
 	authenticated, _ := proto.Marshal(&pb.AgentResponse{Content: &pb.AgentResponse_Authenticated_{Authenticated: &pb.AgentResponse_Authenticated{}}})
 	client := room.Client{Agent: true, Dialect: agentwire.Dialect(request.GetAuthRequest()), Details: p.details}

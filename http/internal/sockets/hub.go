@@ -42,7 +42,9 @@ func newTopics() topics {
 	return topics{newTopic(), newTopic(), newTopic(), newTopic(), newTopic()}
 }
 
-func newTopic() topic { return topic{wake: make(chan struct{}, 1), limit: maxBehind} }
+func newTopic() topic {
+	return topic{wake: make(chan struct{}, 1), ended: make(chan struct{}), limit: maxBehind}
+}
 
 // byEventType are the topics that a socket can subscribe to.
 func (t *topics) byEventType() map[pb.ServerMessage_EventType]*topic {
@@ -52,6 +54,17 @@ func (t *topics) byEventType() map[pb.ServerMessage_EventType]*topic {
 		pb.ServerMessage_EVENT_TYPE_RECORDING:           &t.recordings,
 		pb.ServerMessage_EVENT_TYPE_SIP:                 &t.calls,
 		pb.ServerMessage_EVENT_TYPE_REPORT:              &t.peerReports,
+	}
+}
+
+func (t *topics) reportGap() {
+	for _, topic := range t.byEventType() {
+		if topic == &t.reports {
+			continue
+		}
+		for _, f := range topic.all() {
+			f.out.close(closeTryLater, "notifications were lost")
+		}
 	}
 }
 
@@ -75,6 +88,7 @@ func (t *topics) of(e room.Event) *topic {
 type topic struct {
 	stream stream
 	wake   chan struct{} // has a value when the stream has grown
+	ended  chan struct{} // is closed when its last socket has gone
 	limit  int64         // maxBehind, but in tests
 	paced  sync.Once     // starts pace
 
@@ -105,6 +119,8 @@ func (t *topic) pace(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			return nil
+		case <-t.ended:
 			return nil
 		case <-t.wake:
 		}

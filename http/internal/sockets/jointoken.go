@@ -20,7 +20,9 @@ type Admitter interface {
 	// ReturnGuest adds it for an older token, if the room remembers the guest.
 	ReturnGuest(ctx context.Context, guest token.Peer) error
 	// Removed reports whether the backend or a host has removed a peer.
-	Removed(peer string) bool
+	Removed(id room.ID, peer string) bool
+	// RoomOf is the room of a join token, even if that is refused.
+	RoomOf(ctx context.Context, text string) room.ID
 	// Join also reaches a room on another node.
 	Join(ctx context.Context, id room.ID, peer string, sink room.PeerSink) (room.PeerSession, error)
 }
@@ -70,8 +72,17 @@ func (p *peerSession) enter(ctx context.Context, text string, sink *peerSink) er
 
 // wasRemoved reports whether a reconnecting client has missed the removal of its peer. Any refusal
 // can mean that, because its token may have expired or its room ended since.
-func (p *peerSession) wasRemoved() bool {
-	return p.lastPeer != "" && p.sockets.Admitter != nil && p.sockets.Admitter.Removed(p.lastPeer)
+func (p *peerSession) wasRemoved(ctx context.Context, text string) bool {
+	admitter := p.sockets.Admitter
+	if p.lastPeer == "" || admitter == nil {
+		return false
+	}
+	if token.IsJoin(strings.TrimSpace(text)) {
+		return admitter.Removed(admitter.RoomOf(ctx, strings.TrimSpace(text)), p.lastPeer)
+	}
+
+	peer, _ := p.sockets.Tokens.Read(text, time.Now()) // an invalid token has no room
+	return admitter.Removed(room.ID(peer.Room), p.lastPeer)
 }
 
 // refusalOf is the close reason of an error that a reconnect would not fix, or "". Published SDKs

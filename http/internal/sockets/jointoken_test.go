@@ -22,7 +22,8 @@ func (*emptyRooms) Enter(_ context.Context, _ string, join func(token.Claims, ad
 }
 
 func (*emptyRooms) AddGuest(context.Context, token.Peer) error { return nil }
-func (*emptyRooms) Removed(peer string) bool                   { return peer == "removed" }
+func (*emptyRooms) RoomOf(context.Context, string) room.ID     { return "" }
+func (*emptyRooms) Removed(_ room.ID, peer string) bool        { return peer == "removed" }
 
 func (r *emptyRooms) ReturnGuest(context.Context, token.Peer) error {
 	r.returned = true

@@ -8,16 +8,20 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/http/internal/audit"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/wire/closereason"
 	pb "github.com/fjord-media/fjord/proto"
 )
 
@@ -69,11 +73,19 @@ type peerSession struct {
 	lastPeer   string        // last_peer_id of the AuthRequest
 	wantsHosts bool          // likewise
 	complaints logx.Quota
+	unwatch    func() // see endWithKey; nil: it has not joined
+	isRevoked  atomic.Bool
 	pending    <-chan readResult // see awaitAdmission
 }
 
 // end tells the room, and waits for the last words.
 func (p *peerSession) end() {
+	if p.unwatch != nil {
+		p.unwatch()
+	}
+	if p.isRevoked.Load() { // so its media do not wait for a resume
+		p.reason = room.Removed
+	}
 	if p.room != nil {
 		p.room.Gone(p.reason)
 	}
@@ -135,6 +147,7 @@ func (p *peerSession) authenticate(ctx context.Context, request *pb.PeerMessage_
 
 // open responds to the token of a peer or an agent, and reports whether the socket stays open.
 func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, authenticated []byte) bool {
+	sink.client.SignedBy = project.KeyOfToken(strings.TrimSpace(text))
 	err := p.enter(ctx, text, sink)
 	if errors.Is(err, admit.ErrWaiting) && sink.client.ID == "" {
 		err = p.awaitAdmission(ctx, func() error { return p.enter(ctx, text, sink) })
@@ -143,7 +156,7 @@ func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, aut
 		return p.refuse(closeTryLater, admit.ErrWaiting.Error())
 	}
 	if err != nil {
-		return p.refuseJoin(err, token.IsJoin(strings.TrimSpace(text)))
+		return p.refuseJoin(ctx, err, text)
 	}
 	p.socket.setBudget(p.budget, sink.client.Agent)
 	p.socket.push(frame(authenticated))
@@ -153,18 +166,28 @@ func (p *peerSession) open(ctx context.Context, text string, sink *peerSink, aut
 	sink.open()
 	p.socket.joined.Store(true)
 	p.socket.authenticated()
+	p.endWithKey(sink.client.SignedBy)
 	return true
 }
 
+// endWithKey closes the socket when the key is revoked that has signed its token.
+func (p *peerSession) endWithKey(key string) {
+	p.unwatch = p.sockets.Projects.AfterRevocation(key, func() {
+		p.isRevoked.Store(true)
+		p.socket.close(closeNormal, closereason.KeyRevoked)
+	})
+}
+
 // refuseJoin closes the socket with the reason for an error, and reports false.
-func (p *peerSession) refuseJoin(err error, signed bool) bool {
+func (p *peerSession) refuseJoin(ctx context.Context, err error, text string) bool {
 	if reason := refusalOf(err); reason != "" {
-		if signed {
+		p.sockets.Audit.Write(audit.Entry{Remote: p.addr.String(), Method: http.MethodGet, Target: "/socket/peer/websocket", Status: http.StatusForbidden})
+		if token.IsJoin(strings.TrimSpace(text)) {
 			p.log.Warn("join token refused", "reason", err)
 		} else {
 			p.sockets.authenticationFailed(reason)
 		}
-		if p.wasRemoved() {
+		if p.wasRemoved(ctx, text) {
 			reason = "Peer removed"
 		}
 		return p.refuse(closeNormal, reason)
@@ -194,7 +217,9 @@ var joinErrors = []struct {
 	{admit.ErrLocked, admit.ErrLocked.Error()},
 	{admit.ErrDenied, admit.ErrDenied.Error()},
 	{admit.ErrWaitingRoomFull, "room is full"},
+	{room.ErrProjectPeers, room.ErrProjectPeers.Error()},
 	// of join tokens
+	{room.ErrProjectRooms, room.ErrProjectRooms.Error()},
 	{room.ErrIdentityTaken, "invalid token: an agent has this identity, or a peer with another value of hidden"},
 	{room.ErrTokenRevoked, "peer not found"},
 	{room.ErrPeerLimit, "room is full"},

@@ -8,8 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/http/internal/audit"
 	"github.com/fjord-media/fjord/internal/events/notification"
-	"github.com/fjord-media/fjord/internal/rules/devmode"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	pb "github.com/fjord-media/fjord/proto"
 )
 
@@ -37,16 +38,22 @@ func (s *Sockets) serveServer(w http.ResponseWriter, r *http.Request) {
 
 // serverSession is the state of one server socket.
 type serverSession struct {
-	sockets       *Sockets
-	socket        *socket
-	client        string // its address
-	authenticated bool
+	sockets *Sockets
+	socket  *socket
+	client  string  // its address
+	topics  *topics // nil: it has not authenticated
+	release []func()
 }
 
 // end waits for the last words.
 func (s *serverSession) end() {
-	for _, topic := range s.sockets.topics.byEventType() {
-		topic.remove(s.socket.outbox)
+	if s.topics != nil {
+		for _, topic := range s.topics.byEventType() {
+			topic.remove(s.socket.outbox)
+		}
+	}
+	for _, release := range s.release {
+		release()
 	}
 	s.socket.close(closeNormal, "")
 	<-s.socket.done
@@ -72,7 +79,7 @@ func (s *serverSession) handle(ctx context.Context, kind websocket.MessageType, 
 	if proto.Unmarshal(text, &m) != nil {
 		return s.refuse(closeInternal, "")
 	}
-	if !s.authenticated {
+	if s.topics == nil {
 		return s.authenticate(ctx, m.GetAuthRequest())
 	}
 	if m.GetSubscribeRequest() == nil {
@@ -82,18 +89,27 @@ func (s *serverSession) handle(ctx context.Context, kind websocket.MessageType, 
 }
 
 func (s *serverSession) authenticate(ctx context.Context, request *pb.ServerMessage_AuthRequest) bool {
-	switch {
-	case request == nil:
+	if request == nil {
 		s.sockets.Logger.Warn("Received message on server WS that is not auth_request.\nClosing the connection.")
 		return s.refuse(closeNormal, "invalid auth request")
-	case !access.SameToken(request.GetToken(), s.sockets.Token) && !s.sockets.Old.Accepts(request.GetToken(), s.client):
+	}
+
+	caller, fault := access.Backend(ctx, request.GetToken(), s.client, s.sockets.Token, s.sockets.Old, s.sockets.Projects)
+	switch {
+	case fault == access.InvalidToken:
+		s.audit(caller, http.StatusUnauthorized)
 		s.sockets.authenticationFailed("invalid token")
 		return s.refuse(closeNormal, "invalid token")
+	case fault != "":
+		s.audit(caller, http.StatusUnauthorized)
+		return s.refuse(closeNormal, fault)
+	case !s.sockets.Projects.AllowRequest(caller.Project):
+		s.audit(caller, http.StatusTooManyRequests)
+		return s.refuse(closeTryLater, "the project sends too many requests")
 	}
-	if refusal := devmode.TokenRefusal(ctx); refusal != "" {
-		return s.refuse(closeNormal, refusal)
-	}
-	s.authenticated = true
+
+	s.audit(caller, http.StatusSwitchingProtocols)
+	s.admit(caller)
 	s.socket.push(frame(notification.Marshal(&pb.ServerMessage{
 		Content: &pb.ServerMessage_Authenticated_{Authenticated: &pb.ServerMessage_Authenticated{}},
 	})))
@@ -102,9 +118,25 @@ func (s *serverSession) authenticate(ctx context.Context, request *pb.ServerMess
 	return true
 }
 
+// admit gives the socket what its caller may see, for as long as the key is valid.
+func (s *serverSession) admit(caller project.Caller) {
+	s.topics = &s.sockets.topics
+	if !caller.SeesAll {
+		own, release := s.sockets.ofProjects.hold(caller.Project)
+		s.topics, s.release = own, append(s.release, release)
+	}
+	s.release = append(s.release, s.sockets.Projects.AfterRevocation(caller.Key, func() { s.socket.close(closeNormal, "invalid token") }))
+}
+
+func (s *serverSession) audit(caller project.Caller, status int) {
+	s.sockets.Audit.Write(audit.Entry{
+		Key: caller.Key, Project: caller.Project, Remote: s.client, Method: http.MethodGet, Target: "/socket/server/websocket", Status: status,
+	})
+}
+
 // subscribe answers before the first notification.
 func (s *serverSession) subscribe(kind pb.ServerMessage_EventType) bool {
-	topic, ok := s.sockets.topics.byEventType()[kind]
+	topic, ok := s.topics.byEventType()[kind]
 	if !ok {
 		return s.unexpected()
 	}

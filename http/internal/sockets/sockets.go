@@ -11,12 +11,15 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/fjord-media/fjord/http/internal/access"
+	"github.com/fjord-media/fjord/http/internal/audit"
 	"github.com/fjord-media/fjord/http/internal/metrics"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/budget"
+	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/services/projects"
 )
 
 // Options configure both websockets.
@@ -27,6 +30,8 @@ type Options struct {
 	Admitter Admitter // nil: no join tokens
 	Token    string   // the API token
 	Old      access.OldToken
+	Projects *projects.Registry // nil: there are no keys
+	Audit    *audit.Log
 	Origins  access.Origins // whom to let in
 	Logger   *slog.Logger
 	Traffic  *metrics.Traffic // counts slow clients; nil: they are not exported
@@ -47,11 +52,12 @@ type Sockets struct {
 	SocketOptions
 	Budgets *budget.Ledger // of the clients on this node, for all their connections
 
-	group   *run.Group
-	topics  topics
-	clock   clock
-	waiting waiting
-	hosts   otherHosts
+	group      *run.Group
+	topics     topics // of the backends that see all
+	ofProjects projectTopics
+	clock      clock
+	waiting    waiting
+	hosts      otherHosts
 }
 
 // New makes them. Close ends what they started.
@@ -71,25 +77,27 @@ func New(ctx context.Context, opts Options) *Sockets {
 // Notify sends a server notification, of a room of whatever node, to all that
 // subscribed. It does not block; notifications of one room stay in order.
 func (s *Sockets) Notify(e room.Event) {
-	topic := s.topics.of(e)
-	if topic == nil || topic.empty() {
-		return
-	}
-	message, ok := notification.Encode(e)
-	if ok {
-		topic.send(frame(message))
+	var encoded []byte
+	for _, t := range [...]*topics{&s.topics, s.ofProjects.find(project.Of(e.Room()))} {
+		if t == nil || t.of(e) == nil || t.of(e).empty() {
+			continue
+		}
+		if encoded == nil {
+			message, ok := notification.Encode(e)
+			if !ok {
+				return
+			}
+			encoded = frame(message)
+		}
+		t.of(e).send(encoded)
 	}
 }
 
 // ReportGap closes the sockets that subscribe to events, because they have missed some.
 func (s *Sockets) ReportGap() {
-	for _, topic := range s.topics.byEventType() {
-		if topic == &s.topics.reports {
-			continue
-		}
-		for _, f := range topic.all() {
-			f.out.close(closeTryLater, "notifications were lost")
-		}
+	s.topics.reportGap()
+	for _, t := range s.ofProjects.all() {
+		t.reportGap()
 	}
 }
 
@@ -98,10 +106,13 @@ func (s *Sockets) Report(json string) {
 	if !s.topics.reports.empty() {
 		s.topics.reports.send(frame(notification.EncodeReport(json)))
 	}
+	s.ofProjects.report(json)
 }
 
 // Reported says whether anybody subscribed to metrics reports.
-func (s *Sockets) Reported() bool { return !s.topics.reports.empty() }
+func (s *Sockets) Reported() bool {
+	return !s.topics.reports.empty() || len(s.ofProjects.wantingReports()) > 0
+}
 
 // Close ends all sockets, going away, and waits for that until ctx is done.
 func (s *Sockets) Close(ctx context.Context) error { return s.group.StopAndWait(ctx) }

@@ -59,14 +59,14 @@ func (w *Sender) await(which func(eventlog.Record) bool) {
 			if r.Subject != "" || !which(r) { // a later update supersedes one with a subject
 				return
 			}
-			ordered := eventlog.IsVerbatim(r.Message)
-			url, _ := w.resolve(r.URL, ordered)
-			d.addAwaited(url, queueKey{room.ID(r.Room), ordered}, awaited{Stamp: r.Stamp, id: r.ID, until: until})
+			key := queueKey{room.ID(r.Room), eventlog.IsVerbatim(r.Message)}
+			url, _ := w.resolve(key, r.URL)
+			d.addAwaited(url, key, awaited{Stamp: r.Stamp, id: r.ID, until: until})
 		})
 	}
 }
 
-func (d *dispatcher) addAwaited(url string, key queueKey, a awaited) {
+func (d *dispatcher) addAwaited(url route, key queueKey, a awaited) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	q := d.queues.openRoom(url, key)

@@ -41,6 +41,14 @@ func newClient(rule AddressRule, on machine.Machine) *client {
 	return c
 }
 
+// newProjectClient leaves the limit for a host to each project's queue, so that no project waits for the connections
+// of another.
+func newProjectClient(rule AddressRule, on machine.Machine) *client {
+	c := newClient(rule, on)
+	c.direct.MaxConnsPerHost = 0
+	return c
+}
+
 func newTransport(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
 	return &http.Transport{
 		DialContext: dial, MaxIdleConnsPerHost: perHost, IdleConnTimeout: 30 * time.Second, ForceAttemptHTTP2: true,

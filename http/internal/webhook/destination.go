@@ -8,6 +8,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // listSuffix follows the URL of a translated webhook that has several receivers, and precedes a
@@ -20,8 +21,12 @@ const OwnFragment = "fjord-own="
 
 func isOwn(url string) bool { return strings.Contains(url, "#"+OwnFragment) }
 
-func (o *Options) orDefault(url string) string {
-	if url == "" && o.DefaultURL != "" {
+// orDefault returns the URL that a record of a room stores. With "" it has no webhook.
+func (o *Options) orDefault(id room.ID, url string) string {
+	switch {
+	case project.Of(id) != "":
+		return o.Projects.ifReceived(routeIn(id, url, false))
+	case url == "" && o.DefaultURL != "":
 		return o.DefaultURL + room.DefaultWebhookSuffix
 	}
 	return url
@@ -29,9 +34,17 @@ func (o *Options) orDefault(url string) string {
 
 // perReceiver returns a translated record once for each of its URLs, and any other record unchanged.
 func (o *Options) perReceiver(r eventlog.Record) []eventlog.Record {
-	if len(o.TranslatedURLs) == 0 || !eventlog.IsVerbatim(r.Message) || isOwn(r.URL) {
+	if !eventlog.IsVerbatim(r.Message) || isOwn(r.URL) {
 		return []eventlog.Record{r}
 	}
+	if project.Of(r.Room) != "" {
+		r.URL = projectTranslatedURL
+		return []eventlog.Record{r}
+	}
+	if len(o.TranslatedURLs) == 0 {
+		return []eventlog.Record{r}
+	}
+
 	suffix := ""
 	if len(o.TranslatedURLs) > 1 {
 		suffix = listSuffix + strings.Join(fingerprints(o.TranslatedURLs...), ".")
@@ -55,15 +68,16 @@ func fingerprints(urls ...string) (list []string) {
 
 // resolve returns where a record with a stored URL goes under this node's settings, and whether that
 // is another receiver than before.
-func (o *Options) resolve(stored string, translated bool) (url string, changed bool) {
-	if translated {
-		return o.resolveTranslated(stored)
+func (o *Options) resolve(key queueKey, stored string) (to route, changed bool) {
+	switch {
+	case project.Of(key.room) != "":
+		return routeIn(key.room, stored, key.ordered), false
+	case key.ordered:
+		to.url, changed = o.resolveTranslated(stored)
+		return to, changed
 	}
-	url, isDefault := strings.CutSuffix(stored, room.DefaultWebhookSuffix)
-	if o.DefaultURL != "" && (isDefault || url == o.OldURL) {
-		return o.DefaultURL, url != o.DefaultURL
-	}
-	return url, false
+	to.url = room.WebhookDefaults{URL: o.DefaultURL, OldURL: o.OldURL}.Resolve(stored)
+	return to, to.url != strings.TrimSuffix(stored, room.DefaultWebhookSuffix)
 }
 
 // resolveTranslated replaces the n-th URL that has left the list with the n-th that has entered it. The

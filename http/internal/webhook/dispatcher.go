@@ -35,7 +35,7 @@ type dispatcher struct {
 // enqueue queues the webhook of a record.
 func (d *dispatcher) enqueue(r eventlog.Record, pause time.Duration) {
 	key, b := queueKey{room.ID(r.Room), eventlog.IsVerbatim(r.Message)}, notification.BoundaryOf(r)
-	url, changed := d.resolve(r.URL, key.ordered)
+	url, changed := d.resolve(key, r.URL)
 	refused := !changed && d.Log.Refused(r.Position)
 	var past []boundary
 	if refused {
@@ -104,7 +104,7 @@ func (d *dispatcher) work(ctx context.Context, host *hostQueue) error {
 func (d *dispatcher) send(ctx context.Context, a *attempt, t *tracked) (hook room.Webhook, err error) {
 	panicked := run.Item("webhook of room", string(a.queue.room), func() {
 		hook, err = d.load(a.Stamp, t)
-		hook.URL = a.queue.to.url
+		hook.Room, hook.URL = a.queue.room, a.queue.to.url
 		if err == nil {
 			err = d.obsolete(a, hook)
 		}
@@ -214,12 +214,12 @@ func (d *dispatcher) after(wait time.Duration, to *urlQueue, fn func()) *time.Ti
 	})
 }
 
-// retryNow ends the backoff and the pauses of a host, or with "" of all hosts.
-func (d *dispatcher) retryNow(origin string) {
+// retryNow ends the backoff and the pauses of some URLs.
+func (d *dispatcher) retryNow(which func(*urlQueue) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, to := range d.queues.urls {
-		if origin != "" && origin != to.host.origin {
+		if !which(to) {
 			continue
 		}
 		to.pausedUntil = time.Time{}

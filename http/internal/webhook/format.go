@@ -13,7 +13,7 @@ func (o *Options) sendsJSON(url string) bool {
 	if o.JSON != nil {
 		return *o.JSON
 	}
-	return strings.HasSuffix(url, room.DefaultWebhookSuffix) || (o.OldURL != "" && url == o.OldURL)
+	return url == projectURL || strings.HasSuffix(url, room.DefaultWebhookSuffix) || (o.OldURL != "" && url == o.OldURL)
 }
 
 // accepts reports whether a stored URL gets the events of one of room.Topics. A receiver of protobuf gets

@@ -24,6 +24,8 @@ func (d *dispatcher) finish(a *attempt, hook room.Webhook, err error) {
 	case errors.Is(err, errSuperseded):
 		d.counts.Merged.Add(1)
 		d.settle(q, a.Stamp)
+	case errors.Is(err, errNoReceiver):
+		d.settle(q, a.Stamp)
 	case err == nil:
 		q.to.succeeded()
 		d.counts.Delivered.Add(1)
@@ -108,12 +110,12 @@ func (d *dispatcher) failed(a *attempt, hook room.Webhook, err error) {
 		return
 	}
 	d.counts.Retried.Add(1)
-	d.problems.Log(slog.LevelWarn, q.to.host.origin+" "+causeOf(err), "Sending notification through webhook fails, retrying", q.describe(hook.ID, err)...)
+	d.problems.Log(slog.LevelWarn, q.origin()+" "+causeOf(err), "Sending notification through webhook fails, retrying", q.describe(hook.ID, err)...)
 	switch {
 	case a.slot == &q.retryingAside:
 		d.retryAside(q, f)
 	case refused && f.passed:
-		d.problems.Log(slog.LevelWarn, q.to.host.origin+" aside", "The receiver refuses a webhook and accepts others, so it is retried out of order", q.describe(hook.ID, err)...)
+		d.problems.Log(slog.LevelWarn, q.origin()+" aside", "The receiver refuses a webhook and accepts others, so it is retried out of order", q.describe(hook.ID, err)...)
 		q.take(f)
 		q.aside.add(f)
 		d.retryAside(q, f)
@@ -185,5 +187,7 @@ func (d *dispatcher) giveUp(q *roomQueue, s eventlog.Stamp, id string, err error
 }
 
 func (q *roomQueue) describe(id string, err error) []any {
-	return []any{"url", q.to.host.origin, "room_id", string(q.room), "webhook_id", id, "error", err}
+	return []any{"url", q.origin(), "room_id", string(q.room), "webhook_id", id, "error", err}
 }
+
+func (q *roomQueue) origin() string { return q.opts.Projects.originOf(q.to.route) }

@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Limits of an attempt.
@@ -53,21 +54,45 @@ func follows(code int, from, to *url.URL) bool {
 // post makes one attempt and follows redirects without changing the method.
 func (w *Sender) post(ctx context.Context, event room.Webhook) error {
 	w.Log.AwaitUrgent(ctx)
-	target := event.URL
+	to, err := w.targetOf(event)
+	if err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, w.Timeout)
 	defer cancel()
+	next := to.url
 	for range maxRedirects {
-		next, err := w.postOnce(ctx, target, event)
+		next, err = w.postOnce(ctx, next, to, event)
 		if err != nil || next == "" {
 			return err
 		}
-		target = next
 	}
 	return errRedirectLoop
 }
 
-func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook) (redirect string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(event.Body))
+func (w *Sender) targetOf(event room.Webhook) (target, error) {
+	if owner := project.Of(event.Room); owner != "" {
+		return w.Projects.target(route{owner, event.URL})
+	}
+	return target{url: event.URL}, nil
+}
+
+// clientFor trusts only the host that the operator has named, because the receiver chooses where a redirect leads.
+func (w *Sender) clientFor(request *http.Request, to target, event room.Webhook) *client {
+	if project.Of(event.Room) == "" {
+		return w.client
+	}
+
+	named, err := url.Parse(to.url)
+	if to.isOperators && err == nil && named.Host == request.URL.Host {
+		return w.unguarded
+	}
+	return w.guarded
+}
+
+func (w *Sender) postOnce(ctx context.Context, address string, to target, event room.Webhook) (redirect string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(event.Body))
 	if err != nil {
 		return "", errNoURL
 	}
@@ -77,12 +102,12 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 	if request.URL.Host == "" {
 		return "", errNoURL
 	}
-	if err := w.setHeaders(request, event); err != nil {
+	if err := w.setHeaders(request, to, event); err != nil {
 		return "", err
 	}
 	var connected atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	answer, err := w.client.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
+	answer, err := w.clientFor(request, to, event).RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, trace)))
 	switch {
 	case errors.Is(err, addressrule.ErrForbidden):
 		return "", fmt.Errorf("%w: %w", errPermanent, err)
@@ -103,25 +128,39 @@ func (w *Sender) postOnce(ctx context.Context, target string, event room.Webhook
 	return "", &statusError{code, retryAfter(answer.Header)}
 }
 
-func (w *Sender) setHeaders(request *http.Request, event room.Webhook) error {
+func (w *Sender) setHeaders(request *http.Request, to target, event room.Webhook) error {
 	if eventlog.IsVerbatim(event.Body) {
-		if w.Translator == nil {
-			return fmt.Errorf("%w: this node has no key for the webhook's format", errPermanent)
-		}
-		if isOwn(event.URL) {
-			_, escaped, _ := strings.Cut(event.URL, "#"+OwnFragment)
-			key, _ := url.PathUnescape(escaped) // the first key signs for an unknown name
-			return w.Translator.SignWith(key, request.Header, event.Body)
-		}
-		return w.Translator.Sign(request.Header, event.Body)
+		return w.signTranslated(request.Header, event)
+	}
+
+	keys := signingKeys(w.Secrets)
+	if project.Of(event.Room) != "" {
+		keys = to.signingKeys()
 	}
 	request.Header.Set("Content-Type", notification.ContentType(event.Body))
-	signingKeys(w.Secrets).sign(request.Header, event.ID, event.Body, time.Now())
+	keys.sign(request.Header, event.ID, event.Body, time.Now())
 	if user := request.URL.User; user != nil {
 		password, _ := user.Password()
 		request.SetBasicAuth(user.Username(), password)
 	}
 	return nil
+}
+
+func (w *Sender) signTranslated(h http.Header, event room.Webhook) error {
+	err := ErrNoKey
+	if w.Translator != nil {
+		_, escaped, _ := strings.Cut(event.URL, "#"+OwnFragment)
+		key, _ := url.PathUnescape(escaped) // the usual key signs for an unknown name
+		err = w.Translator.Sign(event.Room, key, h, event.Body)
+	}
+
+	switch {
+	case !errors.Is(err, ErrNoKey):
+		return err
+	case project.Of(event.Room) != "": // it can get a key at any time
+		return connectError{err}
+	}
+	return fmt.Errorf("%w: %w", errPermanent, err)
 }
 
 // originOf is a URL's scheme, host and port, for the log: at many services

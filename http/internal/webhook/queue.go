@@ -20,7 +20,7 @@ const (
 
 // hostQueue takes turns between the URLs of one host.
 type hostQueue struct {
-	origin    string
+	origin    route        // its URL has no path
 	urls      int          // that have events
 	ready     []*urlQueue  // those that may send now
 	workers   int          // goroutines
@@ -32,14 +32,15 @@ type hostQueue struct {
 
 // urlQueue has the events for one URL. It lasts while there are any.
 type urlQueue struct {
-	url         string
+	route
+	target      target // of a project, when its settings were last read
 	host        *hostQueue
 	rooms       map[queueKey]*roomQueue
 	latest      map[subject]eventlog.Stamp // the newest waiting update
 	ready       []*roomQueue               // those that may send now
 	scheduled   bool                       // in host.ready
 	sending     int                        // requests
-	maxSending  int                        // requests at once: one after the receiver asked for a pause, one more after each success
+	maxSending  int                        // requests at once: one after the route asked for a pause, one more after each success
 	pausedUntil time.Time                  // the end of that pause
 	successes   int
 	failing     bool // the last attempt has failed
@@ -52,39 +53,40 @@ type subject struct {
 	name string
 }
 
-// queues decides which room sends next. Hosts are independent, the URLs of a host take turns, and
+// queues decides which room sends next. Hosts and projects are independent, the URLs of a host take turns, and
 // so do the rooms of a URL.
 type queues struct {
 	opts    *Options
-	urls    map[string]*urlQueue
-	hosts   map[string]*hostQueue
+	urls    map[route]*urlQueue
+	hosts   map[route]*hostQueue
 	lives   map[room.ID]*roomLife
 	waiting int // events, those that are being sent included
 }
 
 func newQueues(o *Options) queues {
-	return queues{opts: o, urls: map[string]*urlQueue{}, hosts: map[string]*hostQueue{}, lives: map[room.ID]*roomLife{}}
+	return queues{opts: o, urls: map[route]*urlQueue{}, hosts: map[route]*hostQueue{}, lives: map[room.ID]*roomLife{}}
 }
 
 // open returns the queues of a URL, which it adds if necessary.
-func (all *queues) open(url string) *urlQueue {
+func (all *queues) open(url route) *urlQueue {
 	if to := all.urls[url]; to != nil {
 		return to
 	}
-	origin := originOf(url)
+	origin := route{url.project, originOf(url.url)}
 	host := all.hosts[origin]
 	if host == nil {
 		host = &hostQueue{origin: origin}
 		all.hosts[origin] = host
 	}
 	host.urls++
-	to := &urlQueue{url: url, host: host, maxSending: perURL, rooms: map[queueKey]*roomQueue{}, latest: map[subject]eventlog.Stamp{}}
+	to := &urlQueue{route: url, host: host, maxSending: perURL, rooms: map[queueKey]*roomQueue{}, latest: map[subject]eventlog.Stamp{}}
+	to.target, _ = all.opts.Projects.target(url) // each attempt gets the error
 	all.urls[url] = to
 	return to
 }
 
 // openRoom returns the queue of a room, which it adds if necessary. The caller wakes it.
-func (all *queues) openRoom(url string, key queueKey) *roomQueue {
+func (all *queues) openRoom(url route, key queueKey) *roomQueue {
 	to := all.open(url)
 	if q := to.rooms[key]; q != nil {
 		return q
@@ -157,7 +159,7 @@ func (all *queues) close(q *roomQueue) {
 	if delete(to.rooms, q.queueKey); len(to.rooms) > 0 {
 		return
 	}
-	delete(all.urls, to.url)
+	delete(all.urls, to.route)
 	if to.host.urls--; to.host.urls == 0 {
 		delete(all.hosts, to.host.origin)
 	}
@@ -214,7 +216,7 @@ func (all *queues) end(a *attempt) {
 	to.sending--
 	a.queue.wake()
 	to.schedule()
-	if a.queue.outage.skip || !a.queue.down && a.queue.behindHeld() { // after a wait for its turn, the later event could reach a receiver that has returned
+	if a.queue.outage.skip || !a.queue.down && a.queue.behindHeld() { // after a wait for its turn, the later event could reach a route that has returned
 		moveToFront(to.ready, a.queue)
 		moveToFront(to.host.ready, to)
 	}

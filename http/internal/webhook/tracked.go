@@ -55,8 +55,9 @@ func (d *dispatcher) track(t *tracked) (queued, isTracked bool) {
 		d.trackedBytes += t.size()
 	}
 	if isTracked || logged {
-		url, _ := d.resolve(t.URL, ordered)
-		q := d.queues.openRoom(url, queueKey{t.Room, ordered})
+		key := queueKey{t.Room, ordered}
+		url, _ := d.resolve(key, t.URL)
+		q := d.queues.openRoom(url, key)
 		d.add(q, t.Subject, s)
 		d.cross(q.life, b, s.Time)
 	}

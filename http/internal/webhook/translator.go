@@ -1,21 +1,24 @@
 package webhook
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
+// ErrNoKey says that a Translator cannot sign for a room.
+var ErrNoKey = errors.New("this node has no key for the webhook's format")
+
 // Translator makes webhooks in the format of another product. They share the log and the queues.
 type Translator interface {
 	// Translate takes each event of a room in order, and with send returns verbatim records for it. in
 	// has the room's attributes and the types of its components, or is zero. It must not block.
 	Translate(e room.Event, in room.Room, send bool) []eventlog.Record
-	// Sign sets the headers of one attempt.
-	Sign(h http.Header, body []byte) error
-	// SignWith is Sign with a named key.
-	SignWith(key string, h http.Header, body []byte) error
+	// Sign sets the headers of one attempt, with a key of the room's project if it has one. Without a name, or
+	// for an unknown one, it takes the usual key. ErrNoKey.
+	Sign(id room.ID, key string, h http.Header, body []byte) error
 }
 
 // PrepareTranslated is Prepare for the webhooks of the Translator.

@@ -44,6 +44,7 @@ func (p *process) ProcessInit(e gen.Process, _ ...any) error {
 }
 
 func (p *process) init() error {
+	run.GrowStack()
 	p.code, p.start = p.start(), nil
 	if p.code == nil {
 		return errors.New("no behaviour")

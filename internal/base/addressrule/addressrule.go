@@ -23,10 +23,20 @@ type Rule struct {
 // ErrForbidden says that an address is not allowed.
 var ErrForbidden = errors.New("address not allowed")
 
+func (a Rule) allowsAll() bool { return !a.Public && len(a.Prefixes) == 0 && len(a.Hosts) == 0 }
+
+// OrPublic is the rule for URLs that a project has chosen: the operator's, or without one only public addresses.
+func (a Rule) OrPublic() Rule {
+	if a.allowsAll() {
+		return Rule{Public: true}
+	}
+	return a
+}
+
 // Allows looks at the host as the URL names it, and at the address it has.
 func (a Rule) Allows(host string, addr netip.Addr) bool {
 	addr = addr.Unmap().WithZone("")
-	if !a.Public && len(a.Prefixes) == 0 && len(a.Hosts) == 0 {
+	if a.allowsAll() {
 		return true
 	}
 	if a.Public && IsPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return p.Contains(addr) }) {
@@ -74,4 +84,14 @@ func IsPublic(addr netip.Addr) bool {
 		}
 	}
 	return true
+}
+
+// RefusesLiteral is Refuses without a lookup. It knows only addresses and localhost.
+func (a Rule) RefusesLiteral(host string) bool {
+	if strings.EqualFold(host, "localhost") {
+		return !a.Allows(host, netip.AddrFrom4([4]byte{127, 0, 0, 1})) && !a.Allows(host, netip.IPv6Loopback())
+	}
+
+	addr, err := netip.ParseAddr(host)
+	return err == nil && !a.Allows(host, addr)
 }

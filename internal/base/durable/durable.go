@@ -41,6 +41,21 @@ func WriteFile(name string, data []byte, mode fs.FileMode) error {
 	return Replace(name, name+DraftSuffix, func(draft string) error { return os.WriteFile(draft, data, mode) })
 }
 
+// WriteFileOfMany is WriteFile without the sync of the folder, which the caller does once for all its files.
+func WriteFileOfMany(name string, data []byte, mode fs.FileMode) error {
+	draft := name + DraftSuffix
+	defer func() { _ = os.Remove(draft) }() // fails after the rename
+
+	err := os.WriteFile(draft, data, mode)
+	if err == nil {
+		err = Sync(draft)
+	}
+	if err != nil {
+		return err
+	}
+	return os.Rename(draft, name)
+}
+
 // Create writes a file that must not replace another one, and returns fs.ErrExist if the name is taken.
 func Create(name string, data []byte, mode fs.FileMode) error {
 	draft := SharedDraft(name)

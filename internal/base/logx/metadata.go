@@ -17,13 +17,17 @@ type pair struct {
 // pairs flattens fields. Fishjam's three keys come first and in its order; the
 // others keep theirs. Of two pairs with one key the later counts.
 func pairs(fields []zapcore.Field) []pair {
-	var list []pair
+	list := make([]pair, 0, len(fields))
 	prefix := ""
 	for _, f := range fields {
 		switch f.Type {
 		case zapcore.SkipType:
 		case zapcore.NamespaceType:
 			prefix += f.Key + "."
+		case zapcore.StringType: // most fields are, and appendField allocates a map for each
+			list = put(list, prefix+f.Key, f.String)
+		case zapcore.Int64Type:
+			list = put(list, prefix+f.Key, f.Integer)
 		default:
 			list = appendField(list, prefix, f)
 		}

@@ -15,13 +15,18 @@ const continuation = "    "
 
 // renderText is Fishjam's line: time, metadata, [level], message.
 func renderText(entry zapcore.Entry, metadata []pair) []byte {
-	b := make([]byte, 0, 128)
+	b := make([]byte, 0, 256)
 	b = entry.Time.AppendFormat(b, "15:04:05.000")
 	for _, p := range metadata {
 		b = append(b, ' ')
 		b = append(b, clean(p.key)...)
 		b = append(b, '=')
-		b = append(b, word(fmt.Sprint(p.value))...)
+
+		text, isText := p.value.(string)
+		if !isText {
+			text = fmt.Sprint(p.value)
+		}
+		b = append(b, word(text)...)
 	}
 	b = append(b, " ["...)
 	b = append(b, severity(entry.Level)...)

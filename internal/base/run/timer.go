@@ -25,6 +25,30 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// Every calls do after each period, until that fails or ctx is done.
+func Every(ctx context.Context, period time.Duration, do func() error) error {
+	tick := time.NewTicker(period)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		if err := do(); err != nil {
+			return err
+		}
+	}
+}
+
+// Wake leaves a value in a channel with a capacity of one, unless one waits there. It does not block.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
 // OnDone is context.AfterFunc with the fate of Timer.
 func OnDone(ctx context.Context, failed func(error), fn func()) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { guard(failed, fn) })

@@ -13,7 +13,7 @@ import (
 // values are the right sides of assignments, and what systemd makes of them.
 var values = map[string]string{
 	``:                      "",
-	`k7$Qz9-mP2`:            "k7$Qz9-mP2",
+	`k7$Qz9-mP2x4Lw8RtB`:    "k7$Qz9-mP2x4Lw8RtB",
 	"  a  b \t":             "a  b",
 	`a#b;c=d`:               "a#b;c=d",
 	`it's "x"`:              `it's "x"`,

@@ -16,7 +16,11 @@ func Advice(steps []Step) (lines []string) {
 	}
 	carried := steps
 	if last.Overloaded {
-		lines = append(lines, fmt.Sprintf("%d participants were too many: packets came late or not at all.", last.People))
+		verdict := fmt.Sprintf("%d participants were too many: packets came late or not at all.", last.People)
+		if last.CutOff > 0 {
+			verdict = last.cutOffText() + "."
+		}
+		lines = append(lines, verdict)
 		carried = steps[:len(steps)-1]
 	}
 	if len(carried) == 0 {
@@ -30,4 +34,8 @@ func Advice(steps []Step) (lines []string) {
 		lines = append(lines, fmt.Sprintf("One core of the server carries about %.0f such participants. Plan for half of that.", float64(s.People)/s.Server.Cores))
 	}
 	return lines
+}
+
+func (s Step) cutOffText() string {
+	return fmt.Sprintf("%d of %d participants were cut off, and got no media at the end; the server's log may say why", s.CutOff, s.People)
 }

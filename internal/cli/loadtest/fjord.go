@@ -9,14 +9,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/cli/mediaclient"
+)
+
+const (
+	dialLimit   = 10 * time.Second
+	redialPause = 500 * time.Millisecond
 )
 
 // Fjord is a Fjord or Fishjam server.
@@ -28,6 +35,7 @@ type Fjord struct {
 	client http.Client
 	mu     sync.Mutex
 	rooms  map[string]*opened
+	others []string // the addresses that clients have been moved to
 }
 
 // opened is a room and the node that has it.
@@ -53,21 +61,21 @@ func (f *Fjord) Join(ctx context.Context, p Person) (leave func(), err error) {
 	if p.Client.Pool != nil && !p.Watches { // a pool gets the speakers without asking
 		body = `{"type":"webrtc","permissions":{"subscribe":false}}`
 	}
-	if err := f.call(ctx, http.MethodPost, r.node, "/room/"+url.PathEscape(r.id)+"/peer", body, &added); err != nil {
+	if err := f.callRoom(ctx, http.MethodPost, r, "/peer", body, &added); err != nil {
 		return nil, err
 	}
-	s, err := mediaclient.Enter(r.node.String(), added.Data.Token, p.Client, nil)
-	if err != nil {
+
+	s := mediaclient.NewSession(mediaclient.SessionOptions{
+		Addresses: f.addresses(r), Secure: f.API.Scheme == "https", Token: added.Data.Token,
+		DialLimit: dialLimit, RedialPause: redialPause, Redirected: f.learn, Quiet: p.Quiet,
+	}, p.Client, p.Sources...)
+	if err := s.Await(ctx, func(*mediaclient.Client) bool { return true }); err != nil {
+		s.Leave()
 		return nil, fmt.Errorf("websocket at %s: %w", r.node.Host, err)
 	}
-	for _, source := range p.Sources {
-		if err := s.Publish(source); err != nil {
-			s.Leave()
-			return nil, err
-		}
-	}
+
 	if len(p.Sources) > 0 {
-		if err := s.Await(ctx, s.Connected); err != nil {
+		if err := s.Await(ctx, (*mediaclient.Client).Connected); err != nil {
 			s.Leave()
 			return nil, fmt.Errorf("no connection for media: %w", err)
 		}
@@ -76,6 +84,42 @@ func (f *Fjord) Join(ctx context.Context, p Person) (leave func(), err error) {
 		p.Entered(s)
 	}
 	return s.Leave, nil
+}
+
+func (f *Fjord) learn(address string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !slices.Contains(f.others, address) {
+		f.others = append(f.others, address)
+	}
+}
+
+// addresses begin with the node of a room. The others serve it after a drain of that node.
+func (f *Fjord) addresses(r *opened) []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := []string{r.node.Host + r.node.Path}
+	for _, address := range append(slices.Clone(f.others), f.API.Host+f.API.Path) {
+		if !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	return all
+}
+
+// callRoom asks the first node that can be reached, and returns the first error if none can.
+func (f *Fjord) callRoom(ctx context.Context, method string, r *opened, path, body string, answer any) (first error) {
+	for _, address := range f.addresses(r) {
+		node, err := url.Parse(f.API.Scheme + "://" + address)
+		if err == nil {
+			err = f.call(ctx, method, node, "/room/"+url.PathEscape(r.id)+path, body, answer)
+		}
+		if _, unreachable := errors.AsType[*url.Error](err); !unreachable {
+			return err
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
 }
 
 // room is a room of the test, made when somebody joins it first. It ends by itself some
@@ -116,10 +160,12 @@ func (f *Fjord) open(ctx context.Context, name string, r *opened) error {
 // Close ends the rooms of the test.
 func (f *Fjord) Close(ctx context.Context) {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, r := range f.rooms {
+	rooms := slices.Collect(maps.Values(f.rooms))
+	f.mu.Unlock()
+
+	for _, r := range rooms {
 		if r.node != nil {
-			_ = f.call(ctx, http.MethodDelete, r.node, "/room/"+url.PathEscape(r.id), "", nil) // else it ends by itself
+			_ = f.callRoom(ctx, http.MethodDelete, r, "", "", nil) // else it ends by itself
 		}
 	}
 	f.client.CloseIdleConnections()

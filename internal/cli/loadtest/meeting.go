@@ -28,7 +28,6 @@ const (
 
 	thumbnailRate   = 15   // frames per second
 	thumbnailSize   = 1000 // bytes per frame: 120 kbit/s
-	speechRate      = 50   // packets per second
 	silenceInterval = 400 * time.Millisecond
 
 	// rosterWait is longer than a server takes to tell everybody of a join.
@@ -48,6 +47,7 @@ type Meeting struct {
 	passive bool
 	paused  bool
 	serial  atomic.Int64
+	visited atomic.Bool // a visit is counting the bytes of websockets
 
 	mu      sync.Mutex
 	present []*participant
@@ -58,9 +58,9 @@ type participant struct {
 	viewer             *viewer
 	microphone, camera *mediaclient.Source // camera is nil for most
 	speaks             bool
-	socket             *mediaclient.Socket // nil for other servers
-	sent, received     atomic.Int64        // bytes of its websocket's connection
-	heard              chan time.Duration  // gets the time from the start of its join to its first audio
+	session            *mediaclient.Session // nil for other servers
+	sent, received     atomic.Int64         // bytes of its websocket's connection
+	heard              chan time.Duration   // gets the time from the start of its join to its first audio
 	leave              func()
 }
 
@@ -140,16 +140,37 @@ func (p *participant) setPaused(paused bool) {
 
 // watch has a participant show the thumbnails from an offset on, so that all cameras have viewers.
 func (m *Meeting) watch(p *participant, offset int) error {
-	if p.socket == nil || m.passive {
+	if m.passive {
 		return nil
 	}
-	cameras := slices.DeleteFunc(m.participants(), func(o *participant) bool { return o.camera == nil || o == p })
+
+	var wanted []*mediaclient.Source
+	var cameras []*participant
+	for _, o := range m.participants() {
+		if o != p && o.speaks {
+			wanted = append(wanted, o.microphone)
+		}
+		if o != p && o.camera != nil {
+			cameras = append(cameras, o)
+		}
+	}
+
 	var shown []mediaclient.Shown
 	for i := range min(meetingThumbnails, len(cameras)) {
 		o := cameras[(offset+i)%len(cameras)]
-		shown = append(shown, mediaclient.Shown{EndpointID: o.socket.ID(), TrackID: o.camera.ID})
+		wanted = append(wanted, o.camera)
+		if o.session != nil {
+			shown = append(shown, mediaclient.Shown{EndpointID: o.session.Client().ID(), TrackID: o.camera.ID})
+		}
 	}
-	return p.socket.Show(shown...)
+
+	m.test.mu.Lock()
+	p.viewer.wanted = wanted
+	m.test.mu.Unlock()
+	if p.session == nil {
+		return nil
+	}
+	return p.session.Show(shown...)
 }
 
 func (m *Meeting) join(ctx context.Context, speaks, films bool) (*participant, error) {
@@ -170,7 +191,8 @@ func (m *Meeting) join(ctx context.Context, speaks, films bool) (*participant, e
 		}
 		person.Sources = append(person.Sources, p.camera)
 	}
-	person.Entered = func(s *mediaclient.Socket) { p.socket = s }
+	person.Entered = func(s *mediaclient.Session) { p.session = s }
+	person.Quiet = m.visited.Load
 	person.Client = mediaclient.Options{
 		Relay: t.load.Relay, Extensions: true, KeepPath: true, Take: p.take, HTTP: p.countingClient(), Codecs: []string{"VP8"},
 		Pool: &mediaclient.Pool{Audio: meetingAudioSlots, Video: meetingThumbnails, Light: true},
@@ -238,6 +260,9 @@ type Join struct {
 
 // Visit has one more participant join. The caller calls leave unless there is an error.
 func (m *Meeting) Visit(ctx context.Context) (j Join, leave func(), err error) {
+	m.visited.Store(true)
+	defer m.visited.Store(false)
+
 	others := m.participants()
 	signaled := func() (bytes int64) {
 		for _, p := range others {

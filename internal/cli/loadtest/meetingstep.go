@@ -35,18 +35,20 @@ func RunMeeting(ctx context.Context, s Server, l Load, done func(MeetingStep)) (
 		}
 		steps = append(steps, step)
 		done(step)
+		if step.CutOff > 0 {
+			return steps, errors.New(step.cutOffText())
+		}
 	}
 	return steps, nil
 }
 
 func (m *Meeting) measure(ctx context.Context, settle, window time.Duration) (s MeetingStep, err error) {
 	t, all := m.test, m.participants()
-	viewers, speakers, cameras := []*viewer{}, min(len(all), meetingSpeakers), min(len(all), meetingCameras)
+	var viewers []*viewer
 	for _, p := range all {
 		viewers = append(viewers, p.viewer)
 	}
 	t.load.Rooms, t.people, t.viewers = 1, len(all), [][]*viewer{viewers}
-	t.sources = append(t.sources[:0], nil)
 	if err := pause(ctx, settle); err != nil {
 		return s, err
 	}
@@ -54,11 +56,11 @@ func (m *Meeting) measure(ctx context.Context, settle, window time.Duration) (s 
 	if err := pause(ctx, window); err != nil {
 		return s, err
 	}
-	after := t.snapshot(ctx)
-	rate := (len(all)-1)*speakers*speechRate + len(all)*min(meetingThumbnails, cameras-1)*thumbnailRate
-	after.sent = before.sent + int64(float64(rate)*after.at.Sub(before.at).Seconds())
-	s.Step = t.between(before, after, false)
+	s.Step = t.between(before, t.snapshot(ctx), false)
 	s.FirstFrame = Delays{} // cameras pause during joins
+	if s.CutOff > 0 {       // a join may be impossible, and its error would hide the loss
+		return s, nil
+	}
 
 	var leave func()
 	if s.Join, leave, err = m.Visit(ctx); err != nil {
@@ -96,7 +98,9 @@ func (t *MeetingTable) Show(s MeetingStep) {
 	if c := s.Server; c != nil {
 		cores, memory = fmt.Sprintf("%.3f", c.Cores), fmt.Sprintf("%.0f", max(0, c.Memory*float64(s.People)/1e6))
 	}
-	if s.Overloaded {
+	if s.CutOff > 0 {
+		note = "  cut off"
+	} else if s.Overloaded {
 		note = "  overloaded"
 	}
 	j := s.Join

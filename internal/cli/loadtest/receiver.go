@@ -56,6 +56,7 @@ type receiver struct {
 	rtxCount   int
 	nackDue    bool // a gap is new
 	nextREMB   time.Duration
+	lastMedia  time.Duration
 }
 
 // stream is one SSRC of audio or video.
@@ -79,6 +80,11 @@ type hole struct {
 
 func newReceiver(loss float64, seed uint64) receiver {
 	return receiver{loss: loss, random: rand.New(rand.NewPCG(seed, 1)), transport: twcc.NewRecorder(reporterSSRC)}
+}
+
+// restart forgets the streams of an earlier connection, and keeps the totals.
+func (r *receiver) restart() {
+	r.streams, r.transport = nil, twcc.NewRecorder(reporterSSRC)
 }
 
 func (r *receiver) find(ssrc uint32) *stream {
@@ -126,7 +132,7 @@ func (r *receiver) arrived(p *packet, at time.Duration) (decrypt, sample bool) {
 		s.holes = append(s.holes, hole{number: p.SequenceNumber - uint16(back), since: at})
 		r.nackDue = r.nackDue || s.video
 	}
-	r.lost += int64(step - 1)
+	r.lost, r.lastMedia = r.lost+int64(step-1), at
 	s.highest += uint64(step)
 	s.Arrived(s.highest, p.Timestamp, int64(at))
 	r.deliver(s, p)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -151,6 +152,7 @@ func (t *test) seat(ctx context.Context, s seat) error {
 	}
 	t.sources[s.room] = append(t.sources[s.room], p.Sources...)
 	if s.watches {
+		v.own = p.Sources
 		t.viewers[s.room] = append(t.viewers[s.room], v)
 	}
 	return nil
@@ -185,8 +187,20 @@ func (t *test) fill(ctx context.Context, people int) error {
 		return err
 	}
 	t.people = people
+	t.expectAll()
 	t.flow(ctx)
 	return pause(ctx, t.load.Settle)
+}
+
+// expectAll has each viewer expect the sources of all others in its room.
+func (t *test) expectAll() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for room, viewers := range t.viewers {
+		for _, v := range viewers {
+			v.wanted = slices.DeleteFunc(slices.Clone(t.sources[room]), func(s *mediaclient.Source) bool { return slices.Contains(v.own, s) })
+		}
+	}
 }
 
 // step has so many people in each room, and measures.

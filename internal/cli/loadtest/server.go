@@ -23,7 +23,9 @@ type Person struct {
 	Watches    bool
 	Client     mediaclient.Options // how the client connects, and what it does with what it receives
 	// Entered, if set, gets the client before Join returns. Only Fjord calls it.
-	Entered func(*mediaclient.Socket)
+	Entered func(*mediaclient.Session)
+	// Quiet is that of mediaclient.SessionOptions.
+	Quiet func() bool
 }
 
 // Usage is what a process has used of its machine.

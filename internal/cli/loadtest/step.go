@@ -2,6 +2,7 @@ package loadtest
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -26,6 +27,8 @@ type Step struct {
 	Server     *Cost         `json:"server,omitempty"`     // nil: it does not tell
 	Cores      float64       `json:"coresOfTest"`          // that the test itself used
 	Overloaded bool          `json:"overloaded,omitempty"` // much did not arrive, or late: costs say nothing
+
+	CutOff int `json:"cutOff,omitempty"` // viewers who got no media at the end; the step then counts as overloaded
 
 	Delivered   float64  `json:"delivered"`         // share of the published audio and video frames, of any layer
 	LowerLayers float64  `json:"lowerLayers"`       // share of the received video frames that were not of the top layer
@@ -63,6 +66,7 @@ type snapshot struct {
 	counts
 	sent          int64 // frames that should have arrived
 	sentAudio     int64
+	accounts      map[*viewer]account
 	feedback      Feedback
 	delays, first [370]int64
 	audioDelays   [370]int64
@@ -75,21 +79,11 @@ func (t *test) snapshot(ctx context.Context) snapshot {
 	s := snapshot{delays: t.delays.counts(), first: t.first.counts(), audioDelays: t.audioDelays.counts(), own: run.ProcessorTime()}
 	t.mu.Lock()
 	s.feedback = t.feedback
-	for room, viewers := range t.viewers {
-		watching := len(viewers)
-		if t.load.Meeting {
-			watching--
-		}
-		for _, source := range t.sources[room] {
-			sent := int64(source.Frames() * watching)
-			s.sent += sent
-			if source.Kind == "audio" {
-				s.sentAudio += sent
-			}
-		}
-		for _, v := range viewers {
-			s.add(v.counted())
-		}
+	s.accounts = map[*viewer]account{}
+	for _, v := range slices.Concat(t.viewers...) {
+		a := v.account()
+		s.add(a.counts)
+		s.accounts[v], s.sent, s.sentAudio = a, s.sent+a.dueAudio+a.dueVideo, s.sentAudio+a.dueAudio
 	}
 	t.mu.Unlock()
 	var err error
@@ -114,13 +108,22 @@ func (t *test) between(a, b snapshot, running bool) Step {
 		AudioDelivered: float64(b.audioFrames()-a.audioFrames()) / float64(max(1, b.sentAudio-a.sentAudio)),
 		AudioDelay:     between(a.audioDelays, b.audioDelays),
 	}
-	if all := got + float64(b.lost-a.lost); all > 0 && b.lost > a.lost {
-		s.Lost = float64(b.lost-a.lost) / all
+
+	var lost float64
+	inFlight := min(0.5, (edge.Seconds()+s.Delay.P99/1000)/seconds)
+	for v, now := range b.accounts {
+		lost += now.lostSince(a.accounts[v], inFlight)
+		if now.cutOff {
+			s.CutOff++
+		}
 	}
+	s.Lost = lost / max(1, got+lost)
+
 	// What is on its way at both ends of a short measurement is not missing.
 	missing := s.Delivered < 1-mostLost-edge.Seconds()/seconds
 	loss := t.load.Loss / float64(max(1, t.load.LossyOneIn))
-	s.Overloaded = missing && loss < mildLoss || s.Lost > mostLost+loss || s.Delay.P95 > mostLate
+	gaps := float64(b.lost - a.lost) // unlike s.Lost, without the video that a server has paused
+	s.Overloaded = missing && loss < mildLoss || gaps > (mostLost+loss)*(got+gaps) || s.Delay.P95 > mostLate || s.CutOff > 0
 	if b.known && a.known && got > 0 && b.server.CPU > a.server.CPU {
 		cpu := b.server.CPU - a.server.CPU
 		s.Server = &Cost{

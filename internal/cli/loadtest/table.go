@@ -70,7 +70,9 @@ func (t *Table) Show(s Step) {
 		}
 	}
 	running := s.Joining || s.Running
-	if s.Overloaded && !running {
+	if s.CutOff > 0 && !running {
+		row.WriteString("  cut off")
+	} else if s.Overloaded && !running {
 		row.WriteString("  too much")
 	} else if s.Reduced() && !running {
 		row.WriteString("  lower layers")

@@ -19,6 +19,8 @@ type viewer struct {
 	topLayer int
 	began    time.Time
 	gap      chan struct{} // a NACK is due
+	// own are the sources that it publishes, and wanted those that it should receive. They belong to test.mu.
+	own, wanted []*mediaclient.Source
 
 	mu       sync.Mutex // test.mu comes first
 	receiver receiver
@@ -68,7 +70,8 @@ func (v *viewer) apply(pc *webrtc.PeerConnection, n negotiated) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.pc == nil {
+	if v.pc != pc { // also after a client has joined again
+		v.receiver.restart()
 		v.test.tasks.Go("feedback", func(ctx context.Context) error {
 			v.sendFeedback(ctx, pc)
 			return nil
@@ -197,12 +200,6 @@ func (v *viewer) readReports(t *webrtc.TrackRemote) {
 			v.mu.Unlock()
 		}
 	}
-}
-
-func (v *viewer) counted() counts {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.receiver.counts
 }
 
 // flowing is the number of tracks that arrive at their top layer.

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pion/webrtc/v4"
@@ -81,6 +82,8 @@ type Client struct {
 	queue   chan []byte // media events of the server
 	tasks   *run.Group
 	servers string // the TURN servers of the last round; of the goroutine that handles events
+	// onFishjam says that the server of a Session has no extensions, and expects an ICE restart in each round.
+	onFishjam atomic.Bool
 
 	mu        sync.Mutex
 	closed    bool
@@ -170,7 +173,9 @@ func (c *Client) Close() {
 }
 
 // Connect says connect.
-func (c *Client) Connect(metadata any) error {
+func (c *Client) Connect(metadata any) error { return c.say("connect", c.connectData(metadata)) }
+
+func (c *Client) connectData(metadata any) map[string]any {
 	data := map[string]any{"metadata": metadata}
 	if c.options.Extensions {
 		data["fjordExtensions"] = true
@@ -181,7 +186,7 @@ func (c *Client) Connect(metadata any) error {
 	if c.options.Pool != nil {
 		data["fjordPool"] = c.options.Pool
 	}
-	return c.say("connect", data)
+	return data
 }
 
 // Say sends a plain media event.

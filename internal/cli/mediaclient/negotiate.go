@@ -111,7 +111,8 @@ func (c *Client) offer(data []byte) error {
 			return err
 		}
 	}
-	offer, err := pc.CreateOffer(&webrtc.OfferOptions{ICERestart: moves || !first && !c.options.KeepPath})
+	keepsPath := c.options.KeepPath && !c.onFishjam.Load()
+	offer, err := pc.CreateOffer(&webrtc.OfferOptions{ICERestart: moves || !first && !keepsPath})
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (c *Client) answer(data []byte) error {
 	c.busy = false
 	c.touch()
 	c.mu.Unlock()
-	if err == nil && c.options.Extensions {
+	if err == nil && c.options.Extensions && !c.onFishjam.Load() {
 		return c.say("answerApplied", struct{}{})
 	}
 	return err

@@ -34,6 +34,15 @@ func (c *Client) Show(tracks ...Shown) error {
 	return c.say("showTracks", map[string]any{"tracks": tracks})
 }
 
+// Show is that of Client, and also holds for later joins. It follows the first.
+func (s *Session) Show(tracks ...Shown) error {
+	s.mu.Lock()
+	client := s.client
+	s.shown = tracks
+	s.mu.Unlock()
+	return client.Show(tracks...)
+}
+
 // SlotOf is the mid of the slot that carries a track, or empty.
 func (c *Client) SlotOf(track string) string {
 	c.mu.Lock()
@@ -62,8 +71,10 @@ func (c *Client) Endpoints() []string {
 
 func (c *Client) light() bool { return c.options.Pool != nil && c.options.Pool.Light }
 
+var rosterPrefix = []byte(`{"type":"roster"`)
+
 func (c *Client) skips(event []byte) bool {
-	return c.light() && bytes.HasPrefix(event, []byte(`{"type":"roster"`))
+	return c.light() && bytes.HasPrefix(event, rosterPrefix)
 }
 
 type rosterEntry struct {

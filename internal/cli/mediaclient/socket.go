@@ -34,10 +34,12 @@ type Socket struct {
 
 // DialSocket opens a peer socket of the node whose API is at api (http://…),
 // without a word.
-func DialSocket(api string) (*websocket.Conn, error) { return dialSocket(api, nil) }
+func DialSocket(api string) (*websocket.Conn, error) {
+	return dialSocket(context.Background(), api, nil)
+}
 
-func dialSocket(api string, client *http.Client) (*websocket.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), socketLimit)
+func dialSocket(ctx context.Context, api string, client *http.Client) (*websocket.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, socketLimit)
 	defer cancel()
 	ws, _, err := websocket.Dial(ctx, "ws"+strings.TrimPrefix(api, "http")+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: client}) //nolint:bodyclose // Dial closes it
 	if err == nil {
@@ -51,7 +53,7 @@ func dialSocket(api string, client *http.Client) (*websocket.Conn, error) {
 // way to the node. o.Send is not used. Errors: of the socket, and how it was
 // closed.
 func Enter(api, token string, o Options, change func([]byte) []byte) (*Socket, error) {
-	ws, err := dialSocket(api, o.HTTP)
+	ws, err := dialSocket(context.Background(), api, o.HTTP)
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,7 @@ type Source struct {
 	// own goroutine. key asks for a keyframe.
 	Video func(encoding int, key bool) [][]byte
 
+	first       *Source // see successor
 	transceiver *webrtc.RTPTransceiver
 	sender      *webrtc.RTPSender
 	removed     bool
@@ -59,7 +60,7 @@ type Source struct {
 	keyFrames   atomic.Int64
 	refused     atomic.Int64
 	sent        atomic.Int64
-	frames      atomic.Int64
+	frames      frameCount
 	packets     atomic.Int64 // see SetPackets
 }
 
@@ -113,8 +114,8 @@ func (s *Source) KeyFrames() int { return int(s.keyFrames.Load()) }
 // Sent is how many packets were sent, of all encodings.
 func (s *Source) Sent() int { return int(s.sent.Load()) }
 
-// Frames is how many frames were made, of the first encoding.
-func (s *Source) Frames() int { return int(s.frames.Load()) }
+// Frames is how many frames were made, of the first encoding. It includes those that were due between two connections.
+func (s *Source) Frames() int { return s.frames.read(s.interval()) }
 
 // Refused is how many packets found no path: Pion has none while ICE begins
 // anew.
@@ -216,13 +217,14 @@ func (s *Source) listen(l *layer) error {
 	}
 }
 
+func (s *Source) interval() time.Duration {
+	return cmp.Or(s.Interval, map[string]time.Duration{"audio": 20 * time.Millisecond, "video": 33 * time.Millisecond}[s.Kind])
+}
+
 func (s *Source) send(ctx context.Context, l *layer) error {
-	interval, packets, clock := s.Interval, s.Packets, 90000
+	interval, packets, clock := s.interval(), s.Packets, 90000
 	if s.Kind == "audio" {
 		clock, packets = 48000, 1
-	}
-	if interval == 0 {
-		interval = map[string]time.Duration{"audio": 20 * time.Millisecond, "video": 33 * time.Millisecond}[s.Kind]
 	}
 	if packets == 0 {
 		packets = 2
@@ -230,6 +232,8 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 	if l.index < len(s.PacketCounts) {
 		packets = s.PacketCounts[l.index]
 	}
+	shared := cmp.Or(s.first, s)
+	shared.frames.resume(interval)
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	sequence, offset, start := uint16(100*l.index), uint32(0), time.Now()
@@ -245,7 +249,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 			return nil
 		case <-due:
 		}
-		if s.disabled[l.index].Load() {
+		if shared.disabled[l.index].Load() {
 			continue
 		}
 		if l.renew.Swap(false) {
@@ -254,7 +258,7 @@ func (s *Source) send(ctx context.Context, l *layer) error {
 			l.key.Store(true)
 		}
 		if l.index == 0 {
-			s.frames.Add(1)
+			shared.frames.add()
 		}
 		key := s.Kind == "video" && l.key.Swap(false)
 		timestamp := uint32(time.Since(start).Seconds()*float64(clock)) + uint32(l.index)*1_000_000 + offset

@@ -137,7 +137,7 @@ func TestPastedQuotes(t *testing.T) {
 
 func TestStepsForHTTPS(t *testing.T) {
 	const (
-		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3\n"
+		inUse   = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3a856\n"
 		proxied = inUse + "FJ_HTTPS=proxy\n"
 	)
 	withoutIPv6 := machine(443)
@@ -176,7 +176,7 @@ func TestStepsForHTTPS(t *testing.T) {
 
 // A backend may depend on a file with a token, so that gets only what the flags ask for.
 func TestFileInUse(t *testing.T) {
-	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=9f2c41d07be3\r\nFJ_WEBHOOK_FORMAT=protobuf"
+	const before = "# mine\r\nFJ_DOMAIN=Call.example.com\r\nJF_SERVER_API_TOKEN=9f2c41d07be3a856\r\nFJ_WEBHOOK_FORMAT=protobuf"
 	plan, text, err := initialize(t, fileWith(t, before), Request{Servers: "192.0.2.1,192.0.2.2"}, machine(443))
 	added, kept := strings.CutPrefix(text, before+"\n")
 	if err != nil || !kept || strings.Count(added, "=") != 2 || plan.Config.Dist.Secret == "" || !plan.Config.ACME.Addresses {
@@ -199,7 +199,7 @@ func TestLastValueIsKeptWhateverEndsTheFile(t *testing.T) {
 }
 
 func TestRefusalsLeaveTheFile(t *testing.T) {
-	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3\n"
+	const inUse = "FJ_DOMAIN=a.example\nFJ_SERVER_API_TOKEN=9f2c41d07be3a856\n"
 	for _, c := range []struct {
 		file string
 		r    Request
@@ -228,7 +228,7 @@ func TestRefusalsLeaveTheFile(t *testing.T) {
 		{inUse + "FJ_CHECK_ORIGIN=https://b.example\n", Request{Apps: []string{"https://c.example"}}, "to use https://b.example,https://c.example"},
 		{inUse + "FJ_CLUSTER_SERVERS=192.0.2.1\n", Request{Servers: "192.0.2.2"}, "already has FJ_CLUSTER_SERVERS"},
 		{inUse + "FJ_PORT=x\n", Request{Apps: []string{"c.example"}}, "FJ_PORT"},
-		{"FJ_SERVER_API_TOKEN=9f2c41d07be3\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},
+		{"FJ_SERVER_API_TOKEN=9f2c41d07be3a856\n", Request{Name: "a.example"}, "a server without FJ_DOMAIN"},
 		{"\xff\xfeA\x00=\x001\x00", Request{Name: "a.example"}, "not UTF-8"},
 	} {
 		_, text, err := initialize(t, fileWith(t, c.file), c.r, machine())

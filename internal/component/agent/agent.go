@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/wire/agentwire"
@@ -45,10 +46,11 @@ type Agent struct {
 	socketClosed atomic.Bool
 
 	// mu is held during calls of the room, so Notify must not take it.
-	mu      sync.Mutex
-	rules   sfu.Rules
-	players map[string]*player // by track id
-	removed []string           // ids of the last removed tracks
+	mu         sync.Mutex
+	rules      sfu.Rules
+	players    map[string]*player // by track id
+	removed    []string           // ids of the last removed tracks
+	complaints logx.Quota
 
 	remoteMu sync.Mutex
 	remote   []*sfu.Track  // audio of the other endpoints

@@ -291,7 +291,8 @@ func TestBadRequests(t *testing.T) {
 }
 
 func FuzzReceive(f *testing.F) {
-	for _, r := range []*pb.AgentRequest{agentlab.AddTrack("c", rate), agentlab.Data("a", []byte{1, 2, 3}), agentlab.Data("b", []byte{0xfb, 3, 1}), agentlab.Interrupt("a")} {
+	caption := agentlab.Caption(&pb.AgentRequest_Caption{Id: "1", TrackId: "a", Text: "Hello", Final: true})
+	for _, r := range []*pb.AgentRequest{agentlab.AddTrack("c", rate), agentlab.Data("a", []byte{1, 2, 3}), agentlab.Data("b", []byte{0xfb, 3, 1}), agentlab.Interrupt("a"), caption} {
 		message, _ := proto.Marshal(r)
 		f.Add(message)
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,6 +68,8 @@ func (a *Agent) Receive(message []byte) error {
 			a.removed = append(a.removed[max(0, len(a.removed)+1-maxRemoved):], p.info.ID)
 			return nil
 		})
+	case *pb.AgentRequest_Caption_:
+		return a.sendCaption(r.Caption)
 	case *pb.AgentRequest_AuthRequest_:
 		return invalid("authRequest: already authenticated")
 	}
@@ -74,7 +77,27 @@ func (a *Agent) Receive(message []byte) error {
 	if field == captureImageField {
 		return errNoImages
 	}
-	return invalid("unsupported request: expected addTrack, trackData, interruptTrack or removeTrack")
+	return invalid("unsupported request: expected addTrack, trackData, interruptTrack, removeTrack or caption")
+}
+
+// sendCaption keeps an agent that is too fast, because a busy room can cause that.
+func (a *Agent) sendCaption(r *pb.AgentRequest_Caption) error {
+	m := a.member.Load()
+	if m == nil {
+		return sfu.ErrClosed
+	}
+
+	err := m.SendCaption(sfu.Caption{Speaker: cmp.Or(r.GetPeerId(), a.options.ID), Track: r.GetTrackId(), ID: r.GetId(), Text: r.GetText(), Final: r.GetFinal()})
+	switch {
+	case errors.Is(err, sfu.ErrCaptionSize):
+		return invalid("caption: %v", err)
+	case errors.Is(err, sfu.ErrCaptionRate):
+		if ending, ok := a.complaints.Take(); ok {
+			a.options.Logger.Warn("caption dropped"+ending, "reason", err)
+		}
+		return nil
+	}
+	return err
 }
 
 func (a *Agent) withPlayer(request, id string, do func(*player) error) error {

@@ -81,9 +81,9 @@ func (e *Endpoint) Receive(frame []byte) error {
 			e.start(*c.Hello)
 		}
 	case c.Attributes != nil:
-		err = e.update("", "", c.Attributes)
+		err = e.update(e.profile.WithOwn("", "", c.Attributes))
 	case c.Leaves != 0:
-		e.SetLeaveReason(c.Leaves.String())
+		e.SetLeaveReason(livekit.LeaveReason(c.Leaves))
 		e.profile.Ended = c.Leaves
 		e.commit()
 	case c.Packet != nil && e.rules.Permissions.SendMessages:
@@ -126,7 +126,7 @@ func (e *Endpoint) readPackets(ctx context.Context, packets *sfu.Packets) {
 		} else if from == "" && json.Unmarshal(payload, &command) == nil && command.Update != nil {
 			e.mu.Lock()
 			defer e.mu.Unlock()
-			if err := e.update(command.Update.Name, command.Update.Metadata, command.Update.Attributes); err != nil {
+			if err := e.update(e.profile.With(command.Update.Name, command.Update.Metadata, command.Update.Attributes)); err != nil {
 				log.Warn("the backend's update of a participant is refused", "error", err)
 			}
 		}
@@ -138,8 +138,7 @@ func (e *Endpoint) readPackets(ctx context.Context, packets *sfu.Packets) {
 	}
 }
 
-func (e *Endpoint) update(name, metadata string, attributes map[string]string) error {
-	p, err := e.profile.With(name, metadata, attributes)
+func (e *Endpoint) update(p livekit.Profile, err error) error {
 	if err == nil {
 		e.profile = p
 		e.commit()

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 
-	"github.com/fjord-media/fjord/internal/component"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 )
 
 var (
@@ -24,7 +24,7 @@ func splitNALs(f frame) (nals [][]byte, err error) {
 	config, data := f.track.config, f.data
 	for len(data) > 0 {
 		var nal []byte
-		if !component.IsAVCRecord(config) {
+		if !accessunit.IsAVCRecord(config) {
 			nal, data, _ = bytes.Cut(data, startCode)
 			nal = bytes.TrimRight(nal, "\x00")
 		} else {
@@ -37,7 +37,7 @@ func splitNALs(f frame) (nals [][]byte, err error) {
 			}
 			nal, data = data[:size], data[size:]
 		}
-		if len(nals) == component.MaxUnitNALs {
+		if len(nals) == accessunit.MaxUnitNALs {
 			return nil, errNALs
 		}
 		if len(nal) > 0 {
@@ -59,7 +59,7 @@ func h264Obstacle(nals [][]byte) string {
 				return obstacle
 			}
 		case h264.NALUTypeIDR, h264.NALUTypeNonIDR:
-			slice := component.ParseSlice(nal)
+			slice := accessunit.ParseSlice(nal)
 			if slice.Bidirectional {
 				return "the H.264 video has B-frames"
 			}
@@ -76,7 +76,7 @@ func h264Obstacle(nals [][]byte) string {
 }
 
 func spsObstacle(nal []byte) string {
-	switch sps, ok := component.ParseSPSFormat(nal); {
+	switch sps, ok := accessunit.ParseSPSFormat(nal); {
 	case !ok: // a browser may decode it
 	case sps.BitDepth > 8:
 		return fmt.Sprintf("the H.264 video has %d bits per sample", sps.BitDepth)

@@ -1,13 +1,13 @@
 package file
 
 import (
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -80,7 +80,7 @@ func (p *plan) advice(cause string) string {
 
 // refusal is the error of Check for a file that ffmpeg could convert.
 func (p *plan) refusal(cause string) error {
-	return fmt.Errorf("%w: %s", component.ErrFileType, p.advice(cause))
+	return reason.Errorf(component.ErrFileType, "%s", p.advice(cause))
 }
 
 // withVideoObstacle returns the plan that would have been made if probing had found an obstacle.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
@@ -40,15 +41,23 @@ type source struct {
 	plan    *plan
 }
 
+type options struct {
+	FilePath  string   `json:"filePath"`
+	Framerate *float64 `json:"framerate"`
+	Loop      bool     `json:"loop"`
+	RoomCodec string   `json:"roomVideoCodec"`
+}
+
 // Check implements component.Kind.
-func (k Kind) Check(o component.Options) (map[string]any, error) {
+func (k Kind) Check(given component.Options) (map[string]any, error) {
+	o := component.Decode(given, options{})
 	src, err := k.load(o)
 	if err != nil {
 		return nil, err
 	}
 	defer src.file.Close()
-	properties := map[string]any{"filePath": o.Text("filePath"), "framerate": src.plan.framerate()}
-	if o.Is("loop") {
+	properties := map[string]any{"filePath": o.FilePath, "framerate": src.plan.framerate()}
+	if o.Loop {
 		properties["loop"] = true
 	}
 	if src.plan.obstacles() != "" {
@@ -61,8 +70,8 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 }
 
 // load checks in Fishjam's order: the path, the framerate, the type. The caller closes the file.
-func (k Kind) load(o component.Options) (src source, err error) {
-	r := request{path: o.Text("filePath"), roomCodec: map[string]string{"h264": codecH264, "vp8": codecVP8}[o.Text(component.RoomVideoCodec)]}
+func (k Kind) load(o options) (src source, err error) {
+	r := request{path: o.FilePath, roomCodec: map[string]string{"h264": codecH264, "vp8": codecVP8}[o.RoomCodec]}
 	file, err := k.open(&r)
 	if err != nil {
 		return src, err
@@ -72,7 +81,7 @@ func (k Kind) load(o component.Options) (src source, err error) {
 			_ = file.Close()
 		}
 	}()
-	if r.rate, err = framerateOf(o); err != nil {
+	if r.rate, err = framerateOf(o.Framerate); err != nil {
 		return src, err
 	}
 	info, err := file.Stat()
@@ -85,33 +94,33 @@ func (k Kind) load(o component.Options) (src source, err error) {
 }
 
 // framerateOf is 0 without the option.
-func framerateOf(o component.Options) (float64, error) {
-	rate, given := o["framerate"].(float64)
-	if whole, ok := o.Number("framerate"); ok {
-		rate, given = float64(whole), true
-	}
-	switch {
-	case !given:
+func framerateOf(given *float64) (float64, error) {
+	if given == nil {
 		return 0, nil
+	}
+
+	rate := *given
+	switch {
 	case rate <= 0:
 		return 0, component.ErrFramerate
 	case rate < minRate:
-		return 0, fmt.Errorf("%w: the minimum is %v", component.ErrFramerate, minRate)
+		return 0, reason.Errorf(component.ErrFramerate, "the minimum is %v", minRate)
 	case rate > maxRate:
-		return 0, fmt.Errorf("%w: the maximum is %d", component.ErrFramerate, maxRate)
+		return 0, reason.Errorf(component.ErrFramerate, "the maximum is %d", maxRate)
 	}
 	return rate, nil
 }
 
 // Run implements component.Kind.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := component.Decode(given, options{})
 	src, err := k.load(o)
 	if err != nil {
 		return err
 	}
 	defer src.file.Close()
 	defer run.OnDone(ctx, run.EndNode, func() { _ = src.file.Close() })() // a reader may be skipping gigabytes of damage
-	if err := k.play(ctx, s, src, o.Is("loop")); err != nil && ctx.Err() == nil {
+	if err := k.play(ctx, s, src, o.Loop); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%s: %w", src.plan.path, err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -53,7 +54,7 @@ func (k Kind) open(r *request) (*os.File, error) {
 func openError(err error) error {
 	for _, cause := range []syscall.Errno{syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EINVAL, syscall.EACCES, syscall.ENXIO, syscall.EOPNOTSUPP} {
 		if errors.Is(err, cause) {
-			return fmt.Errorf("%w: %w", component.ErrFilePath, cause)
+			return reason.Errorf(component.ErrFilePath, "%w", cause)
 		}
 	}
 	return fmt.Errorf("open source: %w", err)

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/vp9"
 
@@ -49,7 +52,7 @@ func newPlan(file *io.SectionReader, r request) (*plan, error) {
 		p.video, p.audio = &track{video: true, stream: "V:0?", obstacle: err.Error()}, &track{stream: "a:0?", obstacle: err.Error()}
 		return nil, p.refusal(err.Error())
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", component.ErrFileType, err)
+		return nil, reason.Errorf(component.ErrFileType, "%w", err)
 	}
 	if p.container = *c; c.raw && r.rate > 0 {
 		c.tracks[0].rate = r.rate
@@ -59,13 +62,13 @@ func newPlan(file *io.SectionReader, r request) (*plan, error) {
 	}
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", component.ErrFileType, err)
+		return nil, reason.Errorf(component.ErrFileType, "%w", err)
 	case p.video == nil && p.audio == nil:
-		return nil, fmt.Errorf("%w: %w", component.ErrFileType, errNoMedia)
+		return nil, reason.Errorf(component.ErrFileType, "%w", errNoMedia)
 	case r.rate > 0 && p.video == nil:
 		return nil, component.ErrFramerateForAudio
 	case r.rate > 0 && !c.raw:
-		return nil, fmt.Errorf("%w: it is only for raw H.264, and this file has its own timestamps", component.ErrFramerate)
+		return nil, reason.Errorf(component.ErrFramerate, "it is only for raw H.264, and this file has its own timestamps")
 	}
 	return p, nil
 }
@@ -170,7 +173,7 @@ func (p *plan) probeVideo(file *io.SectionReader, t *track) (usable bool, err er
 	case p.roomCodec != "" && t.codec != p.roomCodec:
 		t.obstacle = fmt.Sprintf("the video is %s in a room for %s", t.codec, p.roomCodec)
 	case t.codec == codecH264:
-		t.obstacle = cmp.Or(t.obstacle, h264Obstacle(component.AVCRecordSets(t.config)))
+		t.obstacle = cmp.Or(t.obstacle, h264Obstacle(accessunit.AVCRecordSets(t.config)))
 	}
 	var times []time.Duration
 	keyframe := t.codec != codecH264

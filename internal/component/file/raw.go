@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h265"
-
-	"github.com/fjord-media/fjord/internal/component"
 )
 
 const (
@@ -62,7 +62,7 @@ func rawContainer(format, codec string, rate float64) *container {
 }
 
 func readRaw(file *io.SectionReader, t *track, out sink) error {
-	units := component.NewAnnexB(fromStart(file))
+	units := accessunit.NewAnnexB(fromStart(file))
 	for n := 0.0; ; n++ {
 		nals, err := units.Next()
 		if errors.Is(err, io.EOF) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 )
@@ -44,7 +45,7 @@ func (k Kind) tryTranscoder(file *os.File, p *plan) error {
 	defer cancel()
 	program, release, err := k.reserve(wait, func(error) {})
 	if errors.Is(err, ffmpeg.ErrLimit) {
-		return fmt.Errorf("%w: %s", component.ErrTranscoderLimit, p.advice(fmt.Sprintf("%s, and %v", p.obstacles(), err)))
+		return reason.Errorf(component.ErrTranscoderLimit, "%s", p.advice(fmt.Sprintf("%s, and %v", p.obstacles(), err)))
 	}
 	if err != nil {
 		return p.refusal(fmt.Sprintf("%s, and %v", p.obstacles(), err))

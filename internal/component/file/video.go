@@ -3,6 +3,8 @@ package file
 import (
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpvp8"
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpvp9"
 	"github.com/pion/rtp"
@@ -20,7 +22,7 @@ func videoConfig(codec string) sfu.TrackConfig {
 	c := sfu.TrackConfig{Kind: sfu.Video, Codec: codec, ClockRate: videoRate}
 	switch codec {
 	case codecH264:
-		c.Codec, c.FMTP = "H264", component.FMTP
+		c.Codec, c.FMTP = "H264", accessunit.FMTP
 	case codecVP9:
 		c.FMTP = "profile-id=0"
 	}
@@ -63,7 +65,7 @@ type videoReports interface {
 }
 
 func newH264Writer(feed *sfu.Feed, problems *component.Problems, report videoReports) (videoWriter, error) {
-	out, err := component.NewH264(feed, problems)
+	out, err := accessunit.NewH264(feed, problems)
 	var described *track // whose parameter sets out has
 	return func(f frame, timestamp uint32) error {
 		nals, err := splitNALs(f)
@@ -72,7 +74,7 @@ func newH264Writer(feed *sfu.Feed, problems *component.Problems, report videoRep
 			return nil
 		}
 		if described != f.track {
-			described, nals = f.track, append(component.AVCRecordSets(f.track.config), nals...)
+			described, nals = f.track, append(accessunit.AVCRecordSets(f.track.config), nals...)
 		}
 		if obstacle := h264Obstacle(nals); obstacle != "" {
 			report.unplayable(obstacle)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -92,27 +94,15 @@ func (a *archive) sync() error {
 	return err
 }
 
-// writeMedia writes a whole media file. A stream that is only for live viewers does not wait for the disk.
-func writeMedia(name string, data []byte, stored bool) error {
-	if stored {
-		return durable.WriteFile(name, data, 0o644)
-	}
-	err := os.WriteFile(name, data, 0o644)
-	if err != nil {
-		_ = os.Remove(name)
-	}
-	return err
-}
-
 func (a *archive) append(data []byte) (err error) {
 	if a.unsaved {
-		if err := writeMedia(filepath.Join(a.folder, initName(a.current.init)), a.header.Data, len(a.playlists) > 0); err != nil {
+		if err := spool.WriteMedia(filepath.Join(a.folder, spool.InitName(a.current.init)), a.header.Data, len(a.playlists) > 0); err != nil {
 			return err
 		}
 		a.unsaved = false
 	}
 	if a.file == nil {
-		if a.file, err = store.NewAppender(filepath.Join(a.folder, segmentName(a.current.number))); err != nil {
+		if a.file, err = store.NewAppender(filepath.Join(a.folder, spool.SegmentName(a.current.number))); err != nil {
 			return err
 		}
 	}
@@ -125,7 +115,7 @@ func (a *archive) end() (err error) {
 	if a.file != nil {
 		err, a.file = cmp.Or(a.sync(), a.file.Close()), nil
 		if s.size == 0 {
-			_ = os.Remove(filepath.Join(a.folder, segmentName(s.number)))
+			_ = os.Remove(filepath.Join(a.folder, spool.SegmentName(s.number)))
 		}
 	}
 	for _, list := range a.playlists {
@@ -228,7 +218,7 @@ func (p *storedPlaylist) writeIndex(m summary) error {
 
 // readStored reads the segments of the persistent stream in a directory, if there is one.
 func readStored(folder string) ([]*segment, error) {
-	text, err := os.ReadFile(filepath.Join(folder, mediaName))
+	text, err := os.ReadFile(filepath.Join(folder, spool.MediaName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
@@ -240,9 +230,9 @@ func readStored(folder string) ([]*segment, error) {
 // resume adds the playlist of the recording in the archive's directory, with what it has so far.
 func (a *archive) resume() error {
 	before, err := readStored(a.folder)
-	index, _ := os.ReadFile(filepath.Join(a.folder, indexName)) // the first stream finds none
+	index, _ := os.ReadFile(filepath.Join(a.folder, spool.IndexName)) // the first stream finds none
 	a.playlists = append(a.playlists, &storedPlaylist{
-		path: filepath.Join(a.folder, mediaName), indexPath: filepath.Join(a.folder, indexName), segments: before,
+		path: filepath.Join(a.folder, spool.MediaName), indexPath: filepath.Join(a.folder, spool.IndexName), segments: before,
 		summary: readSummary(string(index)),
 	})
 	return err

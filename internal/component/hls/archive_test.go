@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -22,8 +24,8 @@ import (
 
 // settle runs the jobs of a stream's disk.
 func settle(s *stream) {
-	s.disk.close()
-	_ = s.disk.run(context.Background())
+	s.disk.Close()
+	_ = s.disk.Run(context.Background())
 }
 
 func testStream(t testing.TB, folder string, o streamOptions) *stream {
@@ -57,19 +59,19 @@ func TestEachPartIsStored(t *testing.T) {
 				parts, header = parts+1, nil
 				settle(s)
 				stored, err := readStored(folder)
-				text, _ := os.ReadFile(filepath.Join(folder, mediaName))
+				text, _ := os.ReadFile(filepath.Join(folder, spool.MediaName))
 				if _, invalid := hlscheck.Parse(string(text)); err != nil || invalid != nil || string(text) != string(storedText(stored)) {
 					t.Fatalf("%v, %v\n%s", err, invalid, text)
 				}
 				size, seconds := 0, 0.0
 				for _, o := range stored {
-					data, _ := os.ReadFile(filepath.Join(folder, segmentName(o.number)))
+					data, _ := os.ReadFile(filepath.Join(folder, spool.SegmentName(o.number)))
 					size, seconds = size+len(data), seconds+o.duration
 				}
-				if _, err := os.Stat(filepath.Join(folder, indexName)); err != nil || size != parts || seconds != float64(parts)/2 {
+				if _, err := os.Stat(filepath.Join(folder, spool.IndexName)); err != nil || size != parts || seconds != float64(parts)/2 {
 					t.Fatalf("after %d parts: %d bytes, %v s, %v", parts, size, seconds, err)
 				}
-				if _, status := s.open(t.Context(), segmentName(s.next-1), nil); status != http.StatusNotFound && i < 11 {
+				if _, status := s.open(t.Context(), spool.SegmentName(s.next-1), nil); status != http.StatusNotFound && i < 11 {
 					t.Fatalf("a growing segment is served: %d", status)
 				}
 			}
@@ -139,7 +141,7 @@ func TestStreamContinuesAfterASplit(t *testing.T) {
 	defer streams.Close()
 	source, c := r.NewSource("a"), r.Start("hls", Kind{Resources: root, Streams: streams, Uploads: uploads}, component.Options{"s3": s3})
 	stored := func(name string) string {
-		dir := filepath.Join(root, TemporaryFolder, "r", name)
+		dir := filepath.Join(root, spool.Folder, "r", name)
 		wait.For(t, name+" has a playlist", func() bool {
 			source.Frame(source.Elapsed(), seatlab.Keyframe())
 			time.Sleep(50 * time.Millisecond)
@@ -158,7 +160,7 @@ func TestStreamContinuesAfterASplit(t *testing.T) {
 		live = fetchPlaylist(t, streams.live("r"), "")
 		return live != nil
 	})
-	if _, err := os.Stat(filepath.Join(second, initName(0))); err != nil || live.Ended || live.Sequence != 0 {
+	if _, err := os.Stat(filepath.Join(second, spool.InitName(0))); err != nil || live.Ended || live.Sequence != 0 {
 		t.Errorf("%v; viewers get %+v", err, live)
 	}
 	if waiting, err := uploads.Waiting(), c.Stop(); waiting != 1 || err != nil {
@@ -168,7 +170,7 @@ func TestStreamContinuesAfterASplit(t *testing.T) {
 
 // FuzzReadPlaylist: what is read can be written and read again.
 func FuzzReadPlaylist(f *testing.F) {
-	sample, err := os.ReadFile("../../../testdata/formats/recording-1/" + mediaName)
+	sample, err := os.ReadFile("../../../testdata/formats/recording-1/" + spool.MediaName)
 	if err != nil {
 		f.Fatal(err)
 	}

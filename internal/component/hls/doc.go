@@ -7,7 +7,4 @@
 //
 // Rooms reuse ids, so a viewer may be restricted to one life of a room (lives.go), also within a stored
 // stream (stored.go).
-//
-// A component of LiveKit's Egress has no viewers here. It brings its segments and playlists to a bucket
-// or a folder while it runs: see egress.go.
 package hls

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
 
 // earlier is a recording as it was before a stream was added to it.
@@ -23,13 +25,13 @@ func newEarlier(folder string, segments []*segment) *earlier {
 	}
 
 	last := segments[len(segments)-1]
-	e := &earlier{folder: folder, playlists: map[string][]byte{mediaName: storedText(segments)}, next: last.number + 1, init: last.init + 1}
-	if index, err := os.ReadFile(filepath.Join(folder, indexName)); err == nil {
-		e.playlists[indexName] = index
+	e := &earlier{folder: folder, playlists: map[string][]byte{spool.MediaName: storedText(segments)}, next: last.number + 1, init: last.init + 1}
+	if index, err := os.ReadFile(filepath.Join(folder, spool.IndexName)); err == nil {
+		e.playlists[spool.IndexName] = index
 	}
 
 	// It reads the text, because the disk's goroutine changes the segments.
-	e.byLife = sync.OnceValue(func() *storedStream { return newStoredStream(e.playlists[mediaName], time.Time{}, e.open) })
+	e.byLife = sync.OnceValue(func() *storedStream { return newStoredStream(e.playlists[spool.MediaName], time.Time{}, e.open) })
 	return e
 }
 
@@ -67,8 +69,12 @@ func (s *stream) extendEarlier(a *archive) {
 	s.earlier = extended
 }
 
-// earlierRecording is nil if the stream is not added to one.
+// earlierRecording is nil if the stream is nil, or is not added to one.
 func (s *stream) earlierRecording() *earlier {
+	if s == nil {
+		return nil
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.earlier

@@ -1,7 +1,6 @@
 package hls
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
@@ -27,88 +25,89 @@ type Kind struct {
 	Load      *roomvideo.Load
 	FFmpeg    string                   // program; "": streams show one picture at a time
 	HasSpace  func(folder string) bool // nil: always
-	Probe     *ffmpeg.Probe
-	Progress  component.Reporter
 }
 
 // RecordingsFolder is where persistent streams are, below the resources.
 const RecordingsFolder = "recordings"
 
-// TemporaryFolder is where the others are.
-const TemporaryFolder = "temporary_hls"
+type options struct {
+	component.Output
+	S3         *store.Credentials `json:"s3"`
+	LowLatency bool               `json:"lowLatency"`
+	Persistent bool               `json:"persistent"`
+	Transcode  bool               `json:"transcode"`
+	Window     int                `json:"targetWindowDuration"` // in seconds; 0: the whole stream
+	RoomCodec  string             `json:"roomVideoCodec"`
+}
 
 // Check implements component.Kind.
-func (k Kind) Check(o component.Options) (map[string]any, error) {
-	if isEgress(o) {
-		return k.checkEgress(o)
-	}
-	if o.Is("persistent") && k.HasSpace != nil && !k.HasSpace(k.Resources) {
+func (k Kind) Check(given component.Options) (map[string]any, error) {
+	o := component.Decode(given, options{})
+	if o.Persistent && k.HasSpace != nil && !k.HasSpace(k.Resources) {
 		return nil, component.ErrNoDiskSpace
 	}
-	if o.Is("transcode") && k.FFmpeg == "" && o.Text(component.RoomVideoCodec) == "vp8" {
+	if o.Transcode && k.FFmpeg == "" && o.RoomCodec == "vp8" {
 		return nil, component.ErrNoFFmpeg
 	}
 	properties := map[string]any{
-		"playable": false, "s3": nil, "lowLatency": o.Is("lowLatency"), "persistent": o.Is("persistent"), "targetWindowDuration": nil,
-		"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto"),
+		"playable": false, "s3": nil, "lowLatency": o.LowLatency, "persistent": o.Persistent, "targetWindowDuration": nil,
+		"subscribeMode": cmp.Or(o.SubscribeMode, "auto"),
 	}
-	warning, err := store.CheckTarget(o, "s3", store.TargetOf(o["s3"]), "")
+	warning, err := store.CheckTarget(o.Output, "s3", k.Uploads.Guarded(given.Room(), o.S3.Target()), "")
+	if err == nil && o.S3 != nil {
+		err = k.Uploads.CheckKeys(given.Room(), o.S3, given.Room())
+	}
 	if err != nil {
 		return nil, err
 	}
 	if warning != "" {
 		properties["problem"] = warning
 	}
-	if window, ok := o.Number("targetWindowDuration"); ok {
-		properties["targetWindowDuration"] = window
+	if o.Window > 0 {
+		properties["targetWindowDuration"] = o.Window
 	}
 	return properties, nil
 }
 
 // CheckNew is for component.Admit.
-func (k Kind) CheckNew(_ context.Context, o component.Options) error {
-	if isEgress(o) {
-		return k.checkNewEgress(o)
-	}
-	return k.Uploads.CheckNew("s3", o["s3"])
+func (k Kind) CheckNew(_ context.Context, given component.Options) error {
+	return k.Uploads.CheckNew("s3", component.Decode(given, options{}).S3)
 }
 
 // Stores reports whether a stream keeps its segments on a disk that is low on space.
-func Stores(o component.Options) bool {
-	return isEgress(o) || o.Is("persistent") || store.TargetOf(o["s3"]) != nil
+func Stores(given component.Options) bool {
+	o := component.Decode(given, options{})
+	return o.Persistent || o.S3 != nil
 }
 
 // Overlaps implements component.Overlapper.
 func (Kind) Overlaps() {}
 
 // Run implements component.Kind.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	if isEgress(o) {
-		return k.runEgress(ctx, s, o)
-	}
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := component.Decode(given, options{})
 	var previous state
 	if s.Restore(&previous) && previous.Playable {
 		s.Set("playable", true)
 	}
 	preparing, prepared := context.WithTimeout(ctx, component.MaxOverlap-time.Second/2)
 	defer prepared()
-	chunks, problems, muxed := &gate{begin: prepared}, component.NewProblems(s), make(chan error, 1)
-	if !s.Go("mux", func(context.Context) error {
-		defer close(muxed)
-		muxed <- k.mux(ctx, s, problems, streamOptions{lowLatency: o.Is("lowLatency")}, chunks)
+	chunks, problems := &gate{begin: prepared, overflow: component.OverflowOf(s)}, component.NewProblems(s)
+	var muxErr error
+	awaitMux := component.GoAwaited(s, "mux", func() error {
+		muxErr = k.mux(ctx, s, problems, streamOptions{lowLatency: o.LowLatency}, chunks)
 		return nil
-	}) {
-		close(muxed)
-	}
+	})
 	if s.Overlapping() {
 		<-preparing.Done()
 	}
-	out := &output{Kind: k, seat: s, problems: problems, persistent: o.Is("persistent"), target: store.TargetOf(o["s3"])}
-	return k.publish(ctx, out, o, chunks, muxed)
+	out := &output{Kind: k, seat: s, problems: problems, persistent: o.Persistent, target: o.S3.Target()}
+	out.prefix = k.Uploads.Key(s.Room(), o.S3, s.Room())
+	return k.publish(ctx, out, o, chunks, func() error { awaitMux(); return muxErr })
 }
 
 // publish serves and stores the chunks, until the muxer has ended.
-func (k Kind) publish(ctx context.Context, out *output, o component.Options, chunks *gate, muxed <-chan error) (err error) {
+func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate, awaitMux func() error) (err error) {
 	s := out.seat
 	orderly, _ := s.TakeOver()
 	a, err := out.open()
@@ -118,8 +117,8 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 	out.disk = newDisk(a, out.failed)
 	out.disk.atKeyframe = out.splitIfDue
 	origin := time.Now().Add(-time.Duration(s.Now()))
-	options := streamOptions{
-		lowLatency: o.Is("lowLatency"), persistent: out.persistent, window: float64(o.Or("targetWindowDuration", 0)), disk: out.disk,
+	settings := streamOptions{
+		lowLatency: o.LowLatency, persistent: out.persistent, window: float64(o.Window), disk: out.disk,
 		wallClock: func(at int64) time.Time { return origin.Add(time.Duration(at)) },
 		save:      func(st state) { s.Save(st) },
 		lives:     s.Lives,
@@ -135,28 +134,25 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 		if continues {
 			claimUnnamed(a.playlists[0].segments, previous.First, s.Lives())
 		}
-		options.continueRecording(a)
+		settings.continueRecording(a)
 	case out.target == nil:
-		options.lowOnDisk = out.lowOnDisk
+		settings.lowOnDisk = out.lowOnDisk
 	}
-	options.keepsFiles = out.persistent || out.target != nil && options.window <= 0
-	stream := newStream(options)
+	settings.keepsFiles = out.persistent || out.target != nil && settings.window <= 0
+	stream := newStream(settings)
 	if continues {
 		stream.restore(previous, orderly)
 		s.Set("playable", previous.Playable)
 	}
 	k.Streams.begin(s.Room(), stream)
 	s.Save(stream.state())
-	written := make(chan struct{})
-	running := s.Go("disk", func(ctx context.Context) error { defer close(written); return out.disk.run(ctx) })
+	finishWrites := out.disk.Start(s)
 	defer func() {
 		suspended := s.Suspended()
 		if !suspended {
 			stream.end(out.target != nil && !stream.keepsFiles)
 		}
-		if out.disk.close(); running {
-			<-written
-		}
+		finishWrites()
 		if suspended {
 			out.leave()
 			k.Streams.suspend(s.Room(), stream)
@@ -165,24 +161,18 @@ func (k Kind) publish(ctx context.Context, out *output, o component.Options, chu
 		k.Streams.end(s.Room(), stream, out.ending())
 		out.finish(cmp.Or(err, component.Failure(ctx)))
 	}()
-	if continues && running {
+	if continues {
 		c := &collector{
-			room: s.Room(), component: s.ID(), streams: k.Streams, stream: stream, folder: a.folder, own: stream.numbers(), stored: out.upload != nil, log: s.Log(),
-			lowOnSpace: k.lowOnSpace,
+			Room: s.Room(), Component: s.ID(), Leftovers: &k.Streams.Leftovers, Nodes: k.Streams.Nodes, Folder: a.folder, Stored: out.upload != nil, Log: s.Log(),
+			stream: stream, own: stream.numbers(), lowOnSpace: k.lowOnSpace,
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		collected := make(chan struct{})
-		if s.Go("collect", func(context.Context) error { defer close(collected); c.run(ctx, c.collect); return nil }) {
-			defer func() { <-collected }()
-		}
+		defer component.GoAwaited(s, "collect", func() error { c.Run(ctx, c.collect); return nil })()
 		defer cancel()
 	}
 	chunks.open(stream)
-	return <-muxed
+	return awaitMux()
 }
-
-// framesIn is the number of samples per channel of an encoded unit.
-func framesIn(d time.Duration) int { return int((d*sound.Rate + time.Second/2) / time.Second) }
 
 // audioLead covers the wait for a first keyframe: after it, the stream begins with black.
 const audioLead = roomvideo.MaxWait
@@ -195,7 +185,7 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 	}
 	var mu sync.Mutex
 	m := &mp4.Segmenter{Emit: chunks.add, Audio: encoder.Codec(), AudioName: sound.PlayerCodec, Lead: audioLead, Startup: o.startup(), Parts: o.lowLatency}
-	if m.Silence, m.SilenceFrames, err = encodeSilence(); err != nil {
+	if m.Silence, m.SilenceFrames, err = roommix.EncodeSilence(); err != nil {
 		return err
 	}
 	video := roomvideo.Options{Problems: problems, FFmpeg: k.FFmpeg, Load: k.Load, Emit: func(unit [][]byte, at int64) (bool, error) {
@@ -210,19 +200,13 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 		}
 		return due, err
 	}}
-	videoEnded := make(chan struct{})
-	if !s.Go("video", func(context.Context) error { defer close(videoEnded); return roomvideo.Run(ctx, s, video) }) {
-		return nil
-	}
+	awaitVideo := component.GoAwaited(s, "video", func() error { return roomvideo.Run(ctx, s, video) })
 	heard := false // an audio track
 	mix := roommix.Broadcast(roommix.Deferred)
 	if o.lowLatency {
 		mix = roommix.Stream(roommix.Batched)
 	}
-	audioEnded := make(chan struct{})
-	mixing := s.Go("mixer", func(context.Context) error {
-		defer close(audioEnded)
-
+	awaitAudio := component.GoAwaited(s, "mixer", func() error {
 		// The segmenter fills gaps itself, and so learns of a stall.
 		return roommix.Encoded{MixEncoder: encoder}.Run(ctx, s, mix, func(unit []byte, at int64, duration time.Duration) error {
 			if !heard {
@@ -235,13 +219,11 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 			if !heard && !m.Begun() { // the silence of an empty room is no lead
 				return nil
 			}
-			return m.AddAudio(unit, framesIn(duration), at)
+			return m.AddAudio(unit, roommix.FramesIn(duration), at)
 		})
 	})
-	<-videoEnded // after ctx is done, it emits the frames that it has delayed
-	if mixing {
-		<-audioEnded
-	}
+	awaitVideo() // after ctx is done, it emits the frames that it has delayed
+	awaitAudio()
 	mu.Lock()
 	defer mu.Unlock()
 	if s.Suspended() {
@@ -255,17 +237,4 @@ func (k Kind) mux(ctx context.Context, s *component.Seat, problems *component.Pr
 		}
 	}
 	return m.Close()
-}
-
-// encodeSilence returns a unit of silence as streams encode it, and the number of its samples.
-func encodeSilence() (unit []byte, frames int, err error) {
-	encoder, err := sound.NewStreamEncoder()
-	if err != nil {
-		return nil, 0, err
-	}
-	err = encoder.Encode(make([]byte, 5*roommix.Piece*4), func(u []byte, n int) error {
-		unit, frames = bytes.Clone(u), n
-		return nil
-	})
-	return unit, frames, err
 }

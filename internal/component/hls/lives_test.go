@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
 
 // storingStreams has an empty directory for the room "r", or a copy of a sample.
@@ -34,15 +36,15 @@ func expectStored(t *testing.T, l *Streams, life int64, numbers ...int) {
 
 	var want, listed, media []string
 	for _, number := range numbers {
-		want = append(want, segmentName(number))
+		want = append(want, spool.SegmentName(number))
 	}
-	if text := get(mediaName); text != "" {
+	if text := get(spool.MediaName); text != "" {
 		for _, s := range parse(t, text).Segments {
 			listed, media = append(listed, s.URI), append(media, s.URI, s.Map)
 		}
 	}
-	if !slices.Equal(listed, want) || (get(indexName) != "") != (len(want) > 0) {
-		t.Errorf("life %d has the index %q and lists %q, want %q", life, get(indexName), listed, want)
+	if !slices.Equal(listed, want) || (get(spool.IndexName) != "") != (len(want) > 0) {
+		t.Errorf("life %d has the index %q and lists %q, want %q", life, get(spool.IndexName), listed, want)
 	}
 
 	files, _ := filepath.Glob(filepath.Join(l.storedFolder("r"), "muxed_*"))
@@ -149,7 +151,7 @@ func TestStoredCacheIsBounded(t *testing.T) {
 	var cache storedCache
 	for i := range 3 {
 		folder := t.TempDir()
-		if err := os.WriteFile(filepath.Join(folder, mediaName), make([]byte, maxStoredText/2), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(folder, spool.MediaName), make([]byte, maxStoredText/2), 0o644); err != nil {
 			t.Fatal(err)
 		}
 
@@ -174,7 +176,7 @@ func BenchmarkStoredFile(b *testing.B) {
 	}
 
 	for _, life := range []int64{AnyLife, 10} {
-		for _, name := range []string{mediaName, segmentName(0)} {
+		for _, name := range []string{spool.MediaName, spool.SegmentName(0)} {
 			b.Run(fmt.Sprint(life, filepath.Ext(name)), func(b *testing.B) {
 				for b.Loop() {
 					_ = l.OpenStored("r", life, name).Close()

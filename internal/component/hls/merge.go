@@ -5,19 +5,21 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 func byNumber(a, b *segment) int { return a.number - b.number }
 
-// admits returns errConflict if the archive uses, or is going to use, a name of some segments for
+// admits returns spool.ErrConflict if the archive uses, or is going to use, a name of some segments for
 // other media. That follows a network partition, or two streams of a room id on different nodes.
 func (a *archive) admits(list []*segment, own numbers) error {
 	have := a.playlists[0].segments
 	for _, o := range list {
 		i, found := slices.BinarySearchFunc(have, o, byNumber)
 		if found && have[i].begun.UnixMilli() != o.begun.UnixMilli() || !found && (o.number >= own.next || o.init >= own.init) {
-			return errConflict
+			return spool.ErrConflict
 		}
 	}
 	return nil
@@ -30,7 +32,7 @@ func (a *archive) merge(list []*segment, first int, m summary) (err error) {
 		have := p.segments
 		for _, o := range list {
 			_, found := slices.BinarySearchFunc(have, o, byNumber)
-			if !found && (o.number >= first || filepath.Base(p.path) == mediaName) && (a.current == nil || o.number < a.current.number) {
+			if !found && (o.number >= first || filepath.Base(p.path) == spool.MediaName) && (a.current == nil || o.number < a.current.number) {
 				p.segments = append(p.segments, o)
 			}
 		}

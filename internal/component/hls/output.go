@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
@@ -19,6 +21,7 @@ type output struct {
 	problems   *component.Problems
 	persistent bool
 	target     *store.Target // nil: no bucket
+	prefix     string        // of its keys
 
 	disk     *disk
 	upload   *store.Upload // nil: the files are only for live viewers
@@ -28,7 +31,7 @@ type output struct {
 
 // open begins the next archive, and makes its upload the current one.
 func (o *output) open() (a archive, err error) {
-	base := filepath.Join(o.Resources, TemporaryFolder, o.seat.Room(), o.seat.ID())
+	base := filepath.Join(o.Resources, spool.Folder, o.seat.Room(), o.seat.ID())
 	folder := base
 	for n := 2; ; n++ {
 		if _, err := os.Lstat(folder); err != nil {
@@ -49,7 +52,7 @@ func (o *output) open() (a archive, err error) {
 	}
 	upload, err := o.Uploads.Begin(folder, store.Entry{
 		Room: o.seat.Room(), Component: o.seat.ID(), Kind: "hls", Webhook: o.seat.Webhook(),
-		Prefix: o.seat.Room(), Keep: o.persistent, Target: o.target, Local: o.target == nil,
+		Prefix: o.prefix, Keep: o.persistent, Target: o.target, Local: o.target == nil,
 	})
 	if err != nil {
 		return a, fmt.Errorf("folder of the stream: %w", err)
@@ -64,7 +67,7 @@ func (o *output) open() (a archive, err error) {
 	}
 	if o.target != nil {
 		a.playlists = append(a.playlists, &storedPlaylist{
-			path: filepath.Join(folder, upload.Playlist(mediaName)), indexPath: filepath.Join(folder, upload.Playlist(indexName)),
+			path: filepath.Join(folder, upload.Playlist(spool.MediaName)), indexPath: filepath.Join(folder, upload.Playlist(spool.IndexName)),
 		})
 	}
 	o.upload = upload
@@ -120,13 +123,13 @@ func (o *output) finish(err error) {
 
 // leave keeps the files for the next run. An upload that has failed is finished, to report that.
 func (o *output) leave() {
-	left := &leftover{room: o.seat.Room(), component: o.seat.ID(), folder: o.disk.folder, persistent: o.persistent, release: o.ending().release}
+	left := &spool.Leftover{Room: o.seat.Room(), Component: o.seat.ID(), Folder: o.disk.folder, Persistent: o.persistent, Release: o.ending().release}
 	if o.failure != nil {
 		o.finish(nil)
-	} else if left.upload = o.upload; o.upload != nil {
+	} else if left.Upload = o.upload; o.upload != nil {
 		o.upload.Pause()
 	}
-	o.Streams.Leftovers.add(left)
+	o.Streams.Leftovers.Add(left)
 }
 
 // ending says what becomes of the files after the stream.

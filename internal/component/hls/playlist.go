@@ -10,23 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
-// track is the media playlist's name: what the released Fishjam image calls it.
-const track = "g2QABXZpZGVv"
+const deltaName = spool.Track + "_delta.m3u8"
 
-// Names of the files that players ask for.
-const (
-	indexName = "index.m3u8"
-	mediaName = track + ".m3u8"
-	deltaName = track + "_delta.m3u8"
-)
-
-func initName(n int) string    { return fmt.Sprintf("muxed_header_%s_part_%d.mp4", track, n) }
-func segmentName(n int) string { return fmt.Sprintf("muxed_segment_%d_%s.m4s", n, track) }
 func partName(n, part int) string {
-	return fmt.Sprintf("muxed_segment_%d_%s_%d_part.m4s", n, track, part)
+	return fmt.Sprintf("muxed_segment_%d_%s_%d_part.m4s", n, spool.Track, part)
 }
 
 // Durations of playlists, in seconds.
@@ -86,7 +78,7 @@ func (s *segment) appendEntry(b []byte, previous *segment, parts bool) []byte {
 		b = append(b, "#EXT-X-DISCONTINUITY\n"...)
 	}
 	if previous == nil || s.init != previous.init {
-		b = fmt.Appendf(b, "#EXT-X-MAP:URI=\"%s\"\n", initName(s.init))
+		b = fmt.Appendf(b, "#EXT-X-MAP:URI=\"%s\"\n", spool.InitName(s.init))
 	}
 	b = fmt.Appendf(b, "#EXT-X-PROGRAM-DATE-TIME:%s\n", s.begun.UTC().Format("2006-01-02T15:04:05.000Z"))
 	if parts {
@@ -102,7 +94,7 @@ func (s *segment) appendEntry(b []byte, previous *segment, parts bool) []byte {
 		b = append(b, "#EXT-X-GAP\n"...)
 	}
 	if s.complete {
-		b = fmt.Appendf(b, "#EXTINF:%.5f,\n%s\n", s.duration, segmentName(s.number))
+		b = fmt.Appendf(b, "#EXTINF:%.5f,\n%s\n", s.duration, spool.SegmentName(s.number))
 	}
 	return b
 }
@@ -184,7 +176,7 @@ func (m summary) indexText(live bool) []byte {
 		b = append(b, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
 	}
 	return fmt.Appendf(b, "#EXT-X-STREAM-INF:BANDWIDTH=%.0f,AVERAGE-BANDWIDTH=%.0f,RESOLUTION=%dx%d,CODECS=\"%s\"\n%s",
-		math.Ceil(max(m.peak, average)), math.Ceil(average), m.width, m.height, m.video+","+m.audio, mediaName)
+		math.Ceil(max(m.peak, average)), math.Ceil(average), m.width, m.height, m.video+","+m.audio, spool.MediaName)
 }
 
 // The format of recordings: see docs/develop/formats.md. To players, the marks are comments.
@@ -216,13 +208,13 @@ func readPlaylist(text string) (segments []*segment, err error) {
 		case name == "#EXT-X-GAP":
 			next.missing = true
 		case name == "#EXT-X-MAP":
-			_, _ = fmt.Sscanf(value, "URI=\"muxed_header_"+track+"_part_%d.mp4\"", &next.init)
+			_, _ = fmt.Sscanf(value, "URI=\"muxed_header_"+spool.Track+"_part_%d.mp4\"", &next.init)
 		case name == "#EXT-X-PROGRAM-DATE-TIME":
 			next.begun, _ = time.Parse(time.RFC3339, value)
 		case name == "#EXTINF":
 			_, _ = fmt.Sscanf(value, "%f,", &next.duration)
 		case line != "" && line[0] != '#':
-			if _, err := fmt.Sscanf(line, "muxed_segment_%d_"+track+".m4s", &next.number); err == nil {
+			if _, err := fmt.Sscanf(line, "muxed_segment_%d_"+spool.Track+".m4s", &next.number); err == nil {
 				s := next
 				segments = append(segments, &s)
 			}

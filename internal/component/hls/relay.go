@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
@@ -69,7 +71,7 @@ func (l *Streams) Answer(ctx context.Context, args []byte) ([]byte, error) {
 		}
 	default:
 		if _, err = f.Seek(r.Offset, io.SeekStart); err == nil {
-			_, err = b.ReadFrom(io.LimitReader(f, chunkSize))
+			_, err = b.ReadFrom(io.LimitReader(f, spool.ChunkSize))
 		}
 	}
 	return b.Bytes(), err
@@ -189,7 +191,7 @@ func (r *Relay) Expire() {
 }
 
 func (f *fetch) run(ctx context.Context, peers nodes.Cluster) int {
-	for r := f.request; r.Offset < maxFileSize; r.Offset += chunkSize {
+	for r := f.request; r.Offset < spool.MaxFileSize; r.Offset += spool.ChunkSize {
 		args, _ := json.Marshal(r)
 		response, err := peers.Ask(ctx, f.node, QuestionFile, args)
 		if err != nil || len(response) < 2 {
@@ -200,7 +202,7 @@ func (f *fetch) run(ctx context.Context, peers nodes.Cluster) int {
 		}
 		if f.data = append(f.data, response[2:]...); r.isPlaylist() {
 			return f.unpack()
-		} else if len(response)-2 < chunkSize {
+		} else if len(response)-2 < spool.ChunkSize {
 			return http.StatusOK
 		}
 	}
@@ -212,7 +214,7 @@ func (f *fetch) unpack() int {
 	if err != nil {
 		return http.StatusServiceUnavailable
 	}
-	plain, err := io.ReadAll(io.LimitReader(packed, maxFileSize))
+	plain, err := io.ReadAll(io.LimitReader(packed, spool.MaxFileSize))
 	if err != nil {
 		return http.StatusServiceUnavailable
 	}

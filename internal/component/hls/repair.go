@@ -10,8 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 )
 
 // durationTolerance is by how many seconds a playlist may misstate a segment without a repair.
@@ -28,17 +31,17 @@ func Repair(folder string) error {
 		name := filepath.Join(folder, e.Name())
 		kind, isMedia := parseMediaName(e.Name())
 		// The playlists of an upload have a prefix and a suffix, see store.Upload.Playlist.
-		prefix, suffix, isPlaylist := strings.Cut(strings.Replace(e.Name(), indexName, mediaName, 1), mediaName)
+		prefix, suffix, isPlaylist := strings.Cut(strings.Replace(e.Name(), spool.IndexName, spool.MediaName, 1), spool.MediaName)
 		switch {
 		case isMedia && isEmpty(e):
-			err = errors.Join(err, removeIfPresent(name))
+			err = errors.Join(err, store.RemoveIfPresent(name))
 		case isMedia:
 			media = append(media, name)
 			if !kind.init {
 				segments++
 			}
 		case isPlaylist && !strings.HasSuffix(suffix, durable.DraftSuffix):
-			playlists[prefix+mediaName+suffix] = prefix + indexName + suffix
+			playlists[prefix+spool.MediaName+suffix] = prefix + spool.IndexName + suffix
 		}
 	}
 	for name, index := range playlists {
@@ -47,7 +50,7 @@ func Repair(folder string) error {
 	}
 	if err == nil && !plays && segments <= 1 { // the stream ended before it had stored its first part
 		for _, name := range media {
-			err = errors.Join(err, removeIfPresent(name))
+			err = errors.Join(err, store.RemoveIfPresent(name))
 		}
 	}
 	return cmp.Or(err, durable.SyncFolder(folder))
@@ -60,7 +63,7 @@ func repairPlaylist(name, index string) (listed bool, _ error) {
 		return false, err
 	}
 	summary, _ := os.ReadFile(index) // it may not have been written yet
-	if len(text) > 0 && !bytes.Contains(text, []byte(versionMark)) || len(summary) > 0 && !bytes.Contains(summary, []byte(mediaName)) {
+	if len(text) > 0 && !bytes.Contains(text, []byte(versionMark)) || len(summary) > 0 && !bytes.Contains(summary, []byte(spool.MediaName)) {
 		return true, nil // another server has written it, and the interrupted stream had not begun to continue it
 	}
 	segments, err := readPlaylist(string(text))
@@ -70,12 +73,12 @@ func repairPlaylist(name, index string) (listed bool, _ error) {
 	damaged := !strings.HasSuffix(string(text), "\n"+endList) || strings.Count(string(text), endList) > 1
 	last := len(segments) - 1
 	if last >= 0 && !segments[last].missing {
-		file := filepath.Join(filepath.Dir(name), segmentName(segments[last].number))
+		file := filepath.Join(filepath.Dir(name), spool.SegmentName(segments[last].number))
 		seconds, err := mp4.RepairSegment(file)
 		switch {
 		case errors.Is(err, fs.ErrNotExist), errors.Is(err, mp4.ErrNoFragment):
 			segments, damaged = segments[:last], true
-			err = removeIfPresent(file)
+			err = store.RemoveIfPresent(file)
 		case err == nil && math.Abs(seconds-segments[last].duration) > durationTolerance:
 			segments[last].duration, damaged = seconds, true
 		}
@@ -85,7 +88,7 @@ func repairPlaylist(name, index string) (listed bool, _ error) {
 	}
 	switch {
 	case len(segments) == 0:
-		return false, cmp.Or(removeIfPresent(name), removeIfPresent(index))
+		return false, cmp.Or(store.RemoveIfPresent(name), store.RemoveIfPresent(index))
 	case damaged:
 		return true, durable.WriteFile(name, storedText(segments), 0o644)
 	}
@@ -95,12 +98,4 @@ func repairPlaylist(name, index string) (listed bool, _ error) {
 func isEmpty(e fs.DirEntry) bool {
 	info, err := e.Info()
 	return err == nil && info.Size() == 0
-}
-
-func removeIfPresent(name string) error {
-	err := os.Remove(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 
@@ -36,20 +38,20 @@ func playsAfterRepair(t *testing.T, folder, prefix, suffix string) (seconds floa
 		t.Fatal(err)
 	}
 	files := powerloss.Files(t, folder)
-	text, listed := files[prefix+mediaName+suffix]
+	text, listed := files[prefix+spool.MediaName+suffix]
 	if !listed {
 		if len(files) > 0 {
 			t.Fatalf("without a playlist: %q", files)
 		}
 		return 0
 	}
-	if !parse(t, text).Ended || !strings.HasSuffix(files[prefix+indexName+suffix], mediaName) {
+	if !parse(t, text).Ended || !strings.HasSuffix(files[prefix+spool.IndexName+suffix], spool.MediaName) {
 		t.Fatalf("the playlists are incomplete: %q", files)
 	}
 	segments, _ := readPlaylist(text)
 	for _, s := range segments {
-		size := len(files[segmentName(s.number)])
-		if size == 0 || size != int(math.Round(2*s.duration))*len(fragment(t)) || files[initName(s.init)] != "init" {
+		size := len(files[spool.SegmentName(s.number)])
+		if size == 0 || size != int(math.Round(2*s.duration))*len(fragment(t)) || files[spool.InitName(s.init)] != "init" {
 			t.Fatalf("segment %d has %d bytes for %v s: %q", s.number, size, s.duration, files)
 		}
 		seconds += s.duration
@@ -62,7 +64,7 @@ func TestStoredStreamSurvivesAPowerLoss(t *testing.T) {
 		disk, prefix, suffix := powerloss.New(t), own[0], own[1]
 		s := testStream(t, disk.Root, streamOptions{persistent: true})
 		list := s.disk.playlists[0]
-		list.path, list.indexPath = filepath.Join(disk.Root, prefix+mediaName+suffix), filepath.Join(disk.Root, prefix+indexName+suffix)
+		list.path, list.indexPath = filepath.Join(disk.Root, prefix+spool.MediaName+suffix), filepath.Join(disk.Root, prefix+spool.IndexName+suffix)
 		for i := range 26 { // two segments of the greatest length
 			c := mp4.Chunk{Data: fragment(t), Duration: 0.5, At: int64(i) * 5e8, EndsSegment: i%13 == 12}
 			if i == 0 {
@@ -95,8 +97,8 @@ func TestRepairOfATornEnd(t *testing.T) {
 		lost    int // bytes
 		seconds float64
 	}{
-		{mediaName, 3, 1.5}, {mediaName, len(endList) + 9, 0.5},
-		{segmentName(1), 3, 1}, {segmentName(1), len(fragment(t)) + 3, 0.5}, {segmentName(1), 2 * len(fragment(t)), 0.5},
+		{spool.MediaName, 3, 1.5}, {spool.MediaName, len(endList) + 9, 0.5},
+		{spool.SegmentName(1), 3, 1}, {spool.SegmentName(1), len(fragment(t)) + 3, 0.5}, {spool.SegmentName(1), 2 * len(fragment(t)), 0.5},
 	} {
 		image := t.TempDir()
 		err := os.CopyFS(image, os.DirFS(folder))
@@ -111,9 +113,9 @@ func TestRepairOfATornEnd(t *testing.T) {
 }
 
 func TestRepairLeavesTheStreamOfAnotherServer(t *testing.T) {
-	for _, playlist := range []string{mediaName, "video.m3u8"} {
+	for _, playlist := range []string{spool.MediaName, "video.m3u8"} {
 		folder := t.TempDir()
-		want := map[string]string{indexName: "#EXTM3U\n" + playlist, playlist: "#EXTM3U\n#EXTINF:6,\n" + segmentName(0), segmentName(0): "media"}
+		want := map[string]string{spool.IndexName: "#EXTM3U\n" + playlist, playlist: "#EXTM3U\n#EXTINF:6,\n" + spool.SegmentName(0), spool.SegmentName(0): "media"}
 		for name, text := range want {
 			err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644)
 			if err != nil {
@@ -138,16 +140,16 @@ func TestViewersDoNotWaitForASync(t *testing.T) {
 	})()
 	s := testStream(t, folder, streamOptions{persistent: true})
 	var disk sync.WaitGroup
-	disk.Go(func() { _ = s.disk.run(t.Context()) })
+	disk.Go(func() { _ = s.disk.Run(t.Context()) })
 	for i := range 32 {
 		addPart(s, mp4.Chunk{EndsSegment: i%8 == 7})
 		<-stalled
 	}
 	p := fetchPlaylist(t, s, "")
-	if p == nil || len(p.Segments) != 4 || content(s.open(t.Context(), segmentName(3), nil)) == "" {
+	if p == nil || len(p.Segments) != 4 || content(s.open(t.Context(), spool.SegmentName(3), nil)) == "" {
 		t.Errorf("while the disk stalls, viewers get %+v", p)
 	}
 	close(resume)
-	s.disk.close()
+	s.disk.Close()
 	disk.Wait()
 }

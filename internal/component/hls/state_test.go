@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -80,7 +82,7 @@ func TestOtherMediaOfTheSameNameIsNotMerged(t *testing.T) {
 		t.Error(err)
 	}
 	for _, number := range []int{1, 2} {
-		if err := s.disk.admits([]*segment{{number: number, begun: time.Unix(1, 0)}}, s.numbers()); !errors.Is(err, errConflict) {
+		if err := s.disk.admits([]*segment{{number: number, begun: time.Unix(1, 0)}}, s.numbers()); !errors.Is(err, spool.ErrConflict) {
 			t.Errorf("segment %d: %v", number, err)
 		}
 	}
@@ -102,9 +104,9 @@ func TestRelay(t *testing.T) {
 	owner, s := &onePeer{}, testStream(t, t.TempDir(), streamOptions{})
 	owner.streams.begin("r", s)
 	addSegments(s, 3)
-	s.add(mp4.Chunk{Data: bytes.Repeat([]byte("abc"), chunkSize), Duration: 0.5, EndsSegment: true})
+	s.add(mp4.Chunk{Data: bytes.Repeat([]byte("abc"), spool.ChunkSize), Duration: 0.5, EndsSegment: true})
 	relay := &Relay{Nodes: owner}
-	for _, name := range []string{indexName, mediaName, initName(0), segmentName(3), segmentName(3), segmentName(9)} {
+	for _, name := range []string{spool.IndexName, spool.MediaName, spool.InitName(0), spool.SegmentName(3), spool.SegmentName(3), spool.SegmentName(9)} {
 		if content(relay.Open(t.Context(), "a", true, "r", AnyLife, name, nil)) != content(s.open(t.Context(), name, nil)) {
 			t.Errorf("%s differs", name)
 		}
@@ -113,10 +115,10 @@ func TestRelay(t *testing.T) {
 		t.Errorf("%d requests, want four for the large segment and one for each other file", owner.requests)
 	}
 	owner.streams.suspend("r", s)
-	if _, status := relay.Open(t.Context(), "a", true, "r", AnyLife, mediaName, nil); status != StatusMoved {
+	if _, status := relay.Open(t.Context(), "a", true, "r", AnyLife, spool.MediaName, nil); status != StatusMoved {
 		t.Errorf("after a move: %d", status)
 	}
-	if _, status := relay.OpenStored(t.Context(), "a", "r", AnyLife, mediaName); status != http.StatusNotFound {
+	if _, status := relay.OpenStored(t.Context(), "a", "r", AnyLife, spool.MediaName); status != http.StatusNotFound {
 		t.Errorf("without a stored stream: %d", status)
 	}
 }

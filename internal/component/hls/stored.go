@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
 
 // storedStream is what the rooms with one id have stored, at one moment. It serves each life its own part.
@@ -46,7 +48,7 @@ func (s *storedStream) open(life int64, name string) *File {
 	switch v := s.view(life); {
 	case v.files[name]:
 		return s.openAny(name)
-	case name == mediaName && v.playlist != nil:
+	case name == spool.MediaName && v.playlist != nil:
 		return &File{ReadSeeker: v.playlist.plain.reader(), text: v.playlist, changed: s.changed}
 	}
 	return nil
@@ -61,9 +63,9 @@ func (s *storedStream) view(life int64) *lifeView {
 
 	v := &lifeView{}
 	if own := segmentsOf(s.segments, life); len(own) > 0 {
-		v.playlist, v.files = new(history).followedBy(storedText(own)), map[string]bool{indexName: true}
+		v.playlist, v.files = new(history).followedBy(storedText(own)), map[string]bool{spool.IndexName: true}
 		for _, o := range own {
-			v.files[initName(o.init)], v.files[segmentName(o.number)] = true, true
+			v.files[spool.InitName(o.init)], v.files[spool.SegmentName(o.number)] = true, true
 		}
 	}
 	s.views[life] = v

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 )
 
@@ -33,27 +35,27 @@ func TestStoredRecordings(t *testing.T) {
 		length := 0.0
 		for _, s := range before {
 			length += s.duration
-			text, err := os.ReadFile(filepath.Join(folder, segmentName(s.number)))
+			text, err := os.ReadFile(filepath.Join(folder, spool.SegmentName(s.number)))
 			if err != nil {
 				t.Fatal(err)
 			}
 			var parts fmp4.Parts
 			if err := parts.Unmarshal(text); err != nil || len(parts) == 0 || len(parts[0].Tracks) != 2 {
-				t.Errorf("%s: %d parts, %v", segmentName(s.number), len(parts), err)
+				t.Errorf("%s: %d parts, %v", spool.SegmentName(s.number), len(parts), err)
 			}
-			header, err := os.ReadFile(filepath.Join(folder, initName(s.init)))
+			header, err := os.ReadFile(filepath.Join(folder, spool.InitName(s.init)))
 			if err != nil {
 				t.Fatal(err)
 			}
 			var init fmp4.Init
 			if err := init.Unmarshal(bytes.NewReader(header)); err != nil || len(init.Tracks) != 2 {
-				t.Errorf("%s: %+v %v", initName(s.init), init, err)
+				t.Errorf("%s: %+v %v", spool.InitName(s.init), init, err)
 			}
 		}
 		if length < 3 || length > 4 {
 			t.Errorf("%s has %v s", folder, length)
 		}
-		text, err := os.ReadFile(filepath.Join(folder, mediaName))
+		text, err := os.ReadFile(filepath.Join(folder, spool.MediaName))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
 
 // Limits of a storedCache, in bytes of playlists. They list about 160 hours, and take four times as much memory.
@@ -37,7 +39,7 @@ func (c *cachedStream) isVersion(info fs.FileInfo) bool {
 
 // get returns the stream in a directory, or nil if there is none or it cannot be read.
 func (c *storedCache) get(folder string) *storedStream {
-	info, err := os.Stat(filepath.Join(folder, mediaName))
+	info, err := os.Stat(filepath.Join(folder, spool.MediaName))
 	if errors.Is(err, fs.ErrNotExist) && isFolder(folder) { // other servers name their playlists differently
 		return newStoredStream(nil, time.Time{}, opener(folder))
 	}
@@ -62,7 +64,7 @@ func (c *storedCache) entry(folder string, info fs.FileInfo) *cachedStream {
 	}
 
 	fresh := &cachedStream{info: info, read: sync.OnceValues(func() (*storedStream, error) {
-		playlist, err := os.ReadFile(filepath.Join(folder, mediaName))
+		playlist, err := os.ReadFile(filepath.Join(folder, spool.MediaName))
 		if err != nil {
 			return nil, err
 		}

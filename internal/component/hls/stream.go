@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
@@ -180,11 +182,11 @@ func (s *stream) addPart(c mp4.Chunk) (begins bool) {
 	}
 	now.parts = append(now.parts, part{c.Data, len(c.Data), c.Duration, c.Independent})
 	now.duration, now.size, s.elapsed = now.duration+c.Duration, now.size+len(c.Data), s.elapsed+c.Duration
-	if s.disk.full(len(c.Data)) {
+	if s.disk.Full(len(c.Data)) {
 		lost := mp4.Chunk{Duration: c.Duration}
-		s.disk.add(0, func() error { s.disk.broken = errSlowDisk; return s.disk.part(lost) })
+		s.disk.Add(0, func() error { s.disk.broken = spool.ErrSlowDisk; return s.disk.part(lost) })
 	} else {
-		s.disk.add(len(c.Data), func() error { return s.disk.part(c) })
+		s.disk.Add(len(c.Data), func() error { return s.disk.part(c) })
 	}
 	s.age()
 	return begins
@@ -216,7 +218,7 @@ func (s *stream) beginSegment(c mp4.Chunk) *segment {
 	s.segments, s.next = append(s.segments, next), s.next+1
 	stored, header := *next, c.Header
 	stored.complete = true
-	s.disk.add(0, func() error {
+	s.disk.Add(0, func() error {
 		if stored.independent {
 			s.disk.atKeyframe()
 		}
@@ -229,7 +231,7 @@ func (s *stream) beginSegment(c mp4.Chunk) *segment {
 // endSegment is called with s.mu held.
 func (s *stream) endSegment(done *segment) {
 	done.complete, s.summary = true, s.summary.with(done)
-	s.disk.add(0, func() error {
+	s.disk.Add(0, func() error {
 		err := s.disk.end()
 		s.wrote(done, s.disk.folder, s.disk.broken, s.lowOnDisk != nil && s.lowOnDisk())
 		return err
@@ -312,10 +314,10 @@ func (s *stream) expire(due func(*segment) bool) {
 	if s.keepsFiles {
 		return
 	}
-	s.disk.add(0, func() error {
+	s.disk.Add(0, func() error {
 		err := s.disk.drop(listed, gone[count-1].number)
 		for _, o := range gone { // an earlier directory is being uploaded, and stays as it is
-			_ = os.Remove(filepath.Join(s.disk.folder, segmentName(o.number)))
+			_ = os.Remove(filepath.Join(s.disk.folder, spool.SegmentName(o.number)))
 		}
 		return err
 	})

@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
 	"github.com/fjord-media/fjord/internal/testkit/race"
@@ -71,7 +73,7 @@ func parse(t *testing.T, text string) *hlscheck.Playlist {
 func fetchPlaylist(t *testing.T, s *stream, query string) *hlscheck.Playlist {
 	t.Helper()
 	values, _ := url.ParseQuery(query)
-	f, status := s.open(t.Context(), mediaName, values)
+	f, status := s.open(t.Context(), spool.MediaName, values)
 	if f == nil {
 		return nil
 	}
@@ -112,7 +114,7 @@ func TestEveryVersionOfThePlaylist(t *testing.T) {
 					continue
 				}
 				delta := fetchPlaylist(t, s, "_HLS_skip=YES")
-				parse(t, content(s.open(t.Context(), indexName, nil)))
+				parse(t, content(s.open(t.Context(), spool.IndexName, nil)))
 				if before == nil {
 					before = p
 				}
@@ -137,7 +139,7 @@ func TestEveryVersionOfThePlaylist(t *testing.T) {
 						continue
 					}
 					got := content(s.open(t.Context(), name, nil))
-					if first := strings.Replace(name, track+".m4s", track+"_0_part.m4s", 1); got != "init" && !strings.HasPrefix(got, first) || strings.HasSuffix(name, "_part.m4s") && got != name {
+					if first := strings.Replace(name, spool.Track+".m4s", spool.Track+"_0_part.m4s", 1); got != "init" && !strings.HasPrefix(got, first) || strings.HasSuffix(name, "_part.m4s") && got != name {
 						t.Fatalf("at %v s, %s is %q", s.elapsed, name, got)
 					}
 				}
@@ -153,25 +155,25 @@ func TestEveryVersionOfThePlaylist(t *testing.T) {
 func TestBlockingRequests(t *testing.T) {
 	const never = -1
 	for request, want := range map[string]struct{ status, parts int }{ // segment 3 has two parts so far, and gets four
-		mediaName + "?_HLS_msn=0":                    {200, 0},
-		mediaName + "?_HLS_msn=3&_HLS_part=1":        {200, 0},
-		mediaName + "?_HLS_msn=2&_HLS_part=50":       {200, 0},
-		mediaName + "?_HLS_msn=3&_HLS_part=2":        {200, 1},
-		mediaName + "?_HLS_msn=3":                    {200, 2},
-		mediaName + "?_HLS_msn=3&_HLS_part=4":        {200, 3},
-		deltaName + "?_HLS_msn=4&_HLS_part=1":        {200, 4},
-		mediaName + "?_HLS_msn=5":                    {503, never},
-		mediaName + "?_HLS_msn=6":                    {400, 0},
-		mediaName + "?_HLS_msn=3&_HLS_part=8":        {400, 0},
-		mediaName + "?_HLS_part=1":                   {400, 0},
-		mediaName + "?_HLS_msn=3&_HLS_part=-1":       {400, 0},
-		mediaName + "?_HLS_msn=99999999999999999999": {400, 0},
-		indexName + "?_HLS_skip=YES":                 {200, 0},
-		partName(3, 2):                               {200, 1},
-		partName(4, 0):                               {200, 3},
-		partName(2, 8):                               {404, 0},
-		partName(5, 0):                               {404, 0},
-		segmentName(3):                               {404, 0},
+		spool.MediaName + "?_HLS_msn=0":                    {200, 0},
+		spool.MediaName + "?_HLS_msn=3&_HLS_part=1":        {200, 0},
+		spool.MediaName + "?_HLS_msn=2&_HLS_part=50":       {200, 0},
+		spool.MediaName + "?_HLS_msn=3&_HLS_part=2":        {200, 1},
+		spool.MediaName + "?_HLS_msn=3":                    {200, 2},
+		spool.MediaName + "?_HLS_msn=3&_HLS_part=4":        {200, 3},
+		deltaName + "?_HLS_msn=4&_HLS_part=1":              {200, 4},
+		spool.MediaName + "?_HLS_msn=5":                    {503, never},
+		spool.MediaName + "?_HLS_msn=6":                    {400, 0},
+		spool.MediaName + "?_HLS_msn=3&_HLS_part=8":        {400, 0},
+		spool.MediaName + "?_HLS_part=1":                   {400, 0},
+		spool.MediaName + "?_HLS_msn=3&_HLS_part=-1":       {400, 0},
+		spool.MediaName + "?_HLS_msn=99999999999999999999": {400, 0},
+		spool.IndexName + "?_HLS_skip=YES":                 {200, 0},
+		partName(3, 2):                                     {200, 1},
+		partName(4, 0):                                     {200, 3},
+		partName(2, 8):                                     {404, 0},
+		partName(5, 0):                                     {404, 0},
+		spool.SegmentName(3):                               {404, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := testStream(t, t.TempDir(), streamOptions{lowLatency: true})
@@ -211,31 +213,31 @@ func TestEndedStreamIsServed(t *testing.T) {
 		l.begin("r", first)
 		addSegments(first, 10)
 		waited := make(chan string)
-		go func() { waited <- get(mediaName) }()
+		go func() { waited <- get(spool.MediaName) }()
 		synctest.Wait()
 		addEnd(first)
 		l.end("r", first, ending{release: func() { close(released) }})
 		final := <-waited
-		if p := parse(t, final); !p.Ended || p.Duration() != 40.5 || l.Live("r", AnyLife) || !l.Serves("r", AnyLife) || get(indexName) == "" {
+		if p := parse(t, final); !p.Ended || p.Duration() != 40.5 || l.Live("r", AnyLife) || !l.Serves("r", AnyLife) || get(spool.IndexName) == "" {
 			t.Fatalf("after the end:\n%s", final)
 		}
 
 		second := testStream(t, t.TempDir(), streamOptions{})
 		l.begin("r", second)
 		addSegments(second, 2)
-		if get(mediaName) != final || get(indexName) != "" {
+		if get(spool.MediaName) != final || get(spool.IndexName) != "" {
 			t.Error("the second stream is served before it is playable")
 		}
 		addSegments(second, 1)
-		if p := parse(t, get(mediaName)); p.Ended || p.Sequence != 11 || p.Segments[0].Map != initName(1) {
+		if p := parse(t, get(spool.MediaName)); p.Ended || p.Sequence != 11 || p.Segments[0].Map != spool.InitName(1) {
 			t.Errorf("the second stream: %+v", p)
 		}
 		time.Sleep(41 * time.Second)
-		if get(segmentName(0)) == "" || get(initName(0)) == "" {
+		if get(spool.SegmentName(0)) == "" || get(spool.InitName(0)) == "" {
 			t.Error("the first stream is gone too early")
 		}
 		<-released
-		if get(segmentName(0)) != "" || get(segmentName(11)) == "" {
+		if get(spool.SegmentName(0)) != "" || get(spool.SegmentName(11)) == "" {
 			t.Error("the wrong stream is gone")
 		}
 	})
@@ -261,7 +263,8 @@ func TestEndedStreamGoesEarly(t *testing.T) {
 			l.end("r", s, ending{release: func() {}, stored: folder, needed: func() bool { return len(low) > 0 }})
 			time.Sleep(time.Minute)
 			served := l.Serves("r", AnyLife)
-			if act(&l, folder, low); !served || l.Serves("r", AnyLife) {
+			act(&l, folder, low)
+			if !served || l.Serves("r", AnyLife) {
 				t.Errorf("%s: served before: %v, and after: %v", why, served, l.Serves("r", AnyLife))
 			}
 		})
@@ -272,8 +275,8 @@ func TestEndedStreamGoesEarly(t *testing.T) {
 func TestSegmentThatCannotBeWritten(t *testing.T) {
 	folder := t.TempDir()
 	s := testStream(t, folder, streamOptions{})
-	s.disk.failed = func(error) {}
-	if err := os.Mkdir(filepath.Join(folder, segmentName(4)), 0o755); err != nil {
+	s.disk.Queue = spool.NewQueue(func(error) {})
+	if err := os.Mkdir(filepath.Join(folder, spool.SegmentName(4)), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	addSegments(s, 3)
@@ -298,19 +301,19 @@ func TestAppendToAnOldRecording(t *testing.T) {
 		t.Fatal(err)
 	}
 	read := func(name string) string { return content(diskFile(folder, name), 0) }
-	old := strings.NewReplacer("2.03884", "17.5", ":2026-", ":2020-").Replace(read(mediaName))
-	if err := os.WriteFile(filepath.Join(folder, mediaName), []byte(old), 0o644); err != nil {
+	old := strings.NewReplacer("2.03884", "17.5", ":2026-", ":2020-").Replace(read(spool.MediaName))
+	if err := os.WriteFile(filepath.Join(folder, spool.MediaName), []byte(old), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	var l Streams
-	index, s := read(indexName), testStream(t, folder, streamOptions{persistent: true})
+	index, s := read(spool.IndexName), testStream(t, folder, streamOptions{persistent: true})
 	l.begin("r", s)
 	addSegments(s, 3)
-	if p := parse(t, read(mediaName)); len(p.Segments) != 5 || p.Target != 18 || !p.Segments[2].Discontinuity {
+	if p := parse(t, read(spool.MediaName)); len(p.Segments) != 5 || p.Target != 18 || !p.Segments[2].Discontinuity {
 		t.Errorf("stored: %+v", p)
 	}
 	get := func(name string) string { return content(l.OpenEarlier("r", name), 0) }
-	if p := parse(t, get(mediaName)); len(p.Segments) != 2 || get(indexName) != index || get(initName(0)) == "" || get(segmentName(1)) == "" || get(segmentName(2)) != "" {
+	if p := parse(t, get(spool.MediaName)); len(p.Segments) != 2 || get(spool.IndexName) != index || get(spool.InitName(0)) == "" || get(spool.SegmentName(1)) == "" || get(spool.SegmentName(2)) != "" {
 		t.Errorf("the earlier recording: %+v", p)
 	}
 }
@@ -321,7 +324,7 @@ func longStream(t testing.TB, segments int) *stream {
 	list := s.disk.playlists[0]
 	for i := range 8 * segments {
 		addPart(s, mp4.Chunk{EndsSegment: i%8 == 7})
-		s.disk.jobs, s.disk.queued = nil, 0
+		s.disk.Queue = spool.NewQueue(nil)
 	}
 	list.segments, s.disk.header = append(list.segments, s.segments...), testHeader
 	watchedSegment(s)
@@ -333,7 +336,7 @@ func watchedSegment(s *stream) {
 	for i := range 8 {
 		addPart(s, mp4.Chunk{EndsSegment: i == 7})
 		settle(s)
-		for _, name := range []string{indexName, mediaName, deltaName} {
+		for _, name := range []string{spool.IndexName, spool.MediaName, deltaName} {
 			f, _ := s.open(context.Background(), name, nil)
 			f.Gzipped()
 		}
@@ -361,7 +364,7 @@ func TestCostDoesNotGrow(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		allocated, wrote = min(allocated, after.TotalAlloc-before.TotalAlloc), min(wrote, written()-began)
 	}
-	f, status := s.open(t.Context(), mediaName, nil)
+	f, status := s.open(t.Context(), spool.MediaName, nil)
 	plain, packed := len(content(f, status)), len(content(&File{ReadSeeker: f.Gzipped()}, 0))
 	t.Logf("a segment allocates %d bytes and writes %d; the playlist has %d, or %d compressed", allocated, wrote, plain, packed)
 	if allocated > uint64(race.Size(plain, 1<<30)) || wrote > 4000 || packed > plain/8 || len(fetchPlaylist(t, s, "").Segments) != 9021 {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
@@ -26,8 +28,7 @@ const spaceCheck = minWindow * time.Second
 type Streams struct {
 	Nodes     nodes.Cluster // must be set before a component continues
 	Resources string        // see Kind; "": other nodes get no stored streams
-	Leftovers Leftovers
-	Runs      Runs // must be set before an egress runs
+	Leftovers spool.Leftovers
 
 	onDisk storedCache
 
@@ -192,7 +193,7 @@ func (l *Streams) of(room string, life int64) (list []served) {
 
 // isStored reports whether the recording of a persistent stream has not been deleted.
 func (s served) isStored() bool {
-	_, err := os.Lstat(filepath.Join(s.ending.stored, initName(s.numbers().init-1)))
+	_, err := os.Lstat(filepath.Join(s.ending.stored, spool.InitName(s.numbers().init-1)))
 	return err == nil
 }
 
@@ -249,7 +250,7 @@ func (l *Streams) Lives() map[string]map[int64]bool {
 // media playlist until the new one is playable.
 func (l *Streams) Open(ctx context.Context, room string, life int64, name string, query url.Values) (f *File, status int) {
 	for _, s := range l.of(room, life) {
-		if f, status = s.open(ctx, name, query); status != http.StatusNotFound || name == indexName {
+		if f, status = s.open(ctx, name, query); status != http.StatusNotFound || name == spool.IndexName {
 			return f, status
 		}
 	}
@@ -263,19 +264,11 @@ func (l *Streams) Appends(room string) bool {
 }
 
 // HasEarlier reports whether a room has a recording from before the stream that is being added to it.
-func (l *Streams) HasEarlier(room string) bool {
-	s := l.live(room)
-	return s != nil && s.earlierRecording() != nil
-}
+func (l *Streams) HasEarlier(room string) bool { return l.live(room).earlierRecording() != nil }
 
 // OpenEarlier returns a file of that recording, or nil.
 func (l *Streams) OpenEarlier(room, name string) *File {
-	s := l.live(room)
-	if s == nil {
-		return nil
-	}
-
-	if e := s.earlierRecording(); e != nil {
+	if e := l.live(room).earlierRecording(); e != nil {
 		return e.open(name)
 	}
 	return nil

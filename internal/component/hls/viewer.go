@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
 
 // Limits of viewers that wait for what is not there yet (8216bis §6.2.5.2).
@@ -26,14 +28,14 @@ type mediaFile struct {
 }
 
 func parseMediaName(name string) (f mediaFile, ok bool) {
-	if n, _ := fmt.Sscanf(name, "muxed_segment_%d_"+track+"_%d_part.m4s", &f.number, &f.index); n == 2 {
+	if n, _ := fmt.Sscanf(name, "muxed_segment_%d_"+spool.Track+"_%d_part.m4s", &f.number, &f.index); n == 2 {
 		return f, f.index >= 0 && name == partName(f.number, f.index)
 	} else if f.index = -1; n == 1 {
-		return f, name == segmentName(f.number)
+		return f, name == spool.SegmentName(f.number)
 	}
-	_, _ = fmt.Sscanf(name, "muxed_header_"+track+"_part_%d.mp4", &f.number)
+	_, _ = fmt.Sscanf(name, "muxed_header_"+spool.Track+"_part_%d.mp4", &f.number)
 	f.init = true
-	return f, name == initName(f.number)
+	return f, name == spool.InitName(f.number)
 }
 
 // open finds a file, or waits for one that is about to come. The status is that of HTTP. Before
@@ -42,12 +44,12 @@ func (s *stream) open(ctx context.Context, name string, query url.Values) (*File
 	if status := s.awaitStart(ctx); status != http.StatusOK {
 		return nil, status
 	}
-	if name == mediaName || name == deltaName {
+	if name == spool.MediaName || name == deltaName {
 		return s.playlist(ctx, name == deltaName || query.Has("_HLS_skip"), query)
 	}
 	var file *File
 	switch m, ok := parseMediaName(name); {
-	case name == indexName:
+	case name == spool.IndexName:
 		file = s.index()
 	case !ok:
 	case m.init:
@@ -98,7 +100,7 @@ func (s *stream) media(m mediaFile) *File {
 	} else if at.folder == "" {
 		return nil
 	}
-	f := diskFile(at.folder, segmentName(m.number))
+	f := diskFile(at.folder, spool.SegmentName(m.number))
 	if f != nil && m.index >= 0 {
 		f.ReadSeeker = io.NewSectionReader(f.file, int64(at.offset), int64(at.size))
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
@@ -28,7 +29,7 @@ const (
 	// markAge is the age from which the next part cannot have received a unit.
 	markAge = 15 * time.Second
 	// maxMarks keeps the state below component.MaxState.
-	maxMarks = 900
+	maxMarks = 850
 	// maxHeldUnits bounds what one track holds.
 	maxHeldUnits = 8192
 	// keepAll is a beginning before all samples.
@@ -47,7 +48,7 @@ type ending struct {
 
 	at      int64 // the same on the next part's clock
 	distant bool  // it seems to lie before the next part's beginning, so at is a guess
-	cutOff  bool  // the part has not answered, so it may lack all that the next one holds
+	cutOff  bool  // the part may lack all that the next one holds, see component.Seat.TakeOver
 }
 
 // boundary decides which media belongs to a part.
@@ -74,7 +75,7 @@ type gate struct {
 	clockRate       int
 	arrives, closed atomic.Bool
 
-	mu        sync.Mutex
+	mu        durable.Mutex
 	holding   bool
 	held      []unit
 	timestamp uint32       // of the last unit that was written
@@ -82,15 +83,21 @@ type gate struct {
 }
 
 // trackKey has the checksums of a track's id and of its owner's. Several peers may give their tracks the same id.
-type trackKey struct{ name, owner uint32 }
-
-func gateID(t *sfu.Track) trackKey {
-	return trackKey{crc32.ChecksumIEEE([]byte(t.ID())), crc32.ChecksumIEEE([]byte(t.Owner()))}
+type trackKey struct {
+	name, owner uint32
+	// connection is a part of the track's lineage. A publisher that connects again may repeat its timestamps.
+	connection uint16
 }
 
-// marksOf includes the marks that were stored without an owner.
+func gateID(t *sfu.Track) trackKey {
+	return trackKey{crc32.ChecksumIEEE([]byte(t.ID())), crc32.ChecksumIEEE([]byte(t.Owner())), max(1, uint16(t.Lineage()))}
+}
+
+// marksOf includes the marks that were stored without an owner, or without a connection.
 func (e *ending) marksOf(track trackKey) []mark {
-	isForeign := func(m mark) bool { return m.Owner != 0 && m.Owner != track.owner }
+	isForeign := func(m mark) bool {
+		return cmp.Or(m.Owner, track.owner) != track.owner || cmp.Or(m.Connection, track.connection) != track.connection
+	}
 	return slices.DeleteFunc(slices.Clone(e.Marks[track.name]), isForeign)
 }
 
@@ -209,14 +216,14 @@ func (b *boundary) setPrevious(e ending) {
 }
 
 // follow ends the previous part as soon as this one receives all media. If ctx is done before,
-// this part stays empty, and the previous one has the media.
+// this part stays empty, because the previous one has the media, unless that was isolated.
 func (b *boundary) follow(ctx context.Context, ready func() bool, endPrevious func() ending) (err error) {
 	began := time.Now()
 	await(ctx, maxOverlap-minOverlap, func() bool {
 		gates := b.all()
 		return len(gates) > 0 && ready() && !slices.ContainsFunc(gates, func(g *gate) bool { return !g.arrives.Load() })
 	})
-	if !run.Sleep(ctx, min(minOverlap, maxOverlap-time.Since(began))) {
+	if !run.Sleep(ctx, min(minOverlap, maxOverlap-time.Since(began))) && !component.OverlapsIsolated(b.seat) {
 		return nil
 	}
 	asked := b.seat.Now()
@@ -267,7 +274,7 @@ func (b *boundary) ending() ending {
 	count := 0
 	for _, g := range b.all() {
 		if at := g.at.Load(); at != 0 && at > end-int64(markAge) && count < maxMarks {
-			m := mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds(), Owner: g.id.owner}
+			m := mark{Timestamp: g.timestamp, Millis: time.Duration(at - end).Milliseconds(), Owner: g.id.owner, Connection: g.id.connection}
 			e.Marks[g.id.name] = append(e.Marks[g.id.name], m)
 			count++
 		}

@@ -123,7 +123,7 @@ func TestMarkOfAnotherPeerDecidesNothing(t *testing.T) {
 	s.Ending.at = end
 	b.setPrevious(s.Ending)
 
-	bob := trackKey{crc32.ChecksumIEEE([]byte("audio")), crc32.ChecksumIEEE([]byte("bob"))}
+	bob := trackKey{crc32.ChecksumIEEE([]byte("audio")), crc32.ChecksumIEEE([]byte("bob")), 1}
 	g, written := &gate{boundary: b, id: bob, clockRate: 48000, holding: true}, 0
 	for i := range int64(200) {
 		_, _ = g.pass(unit{timestamp: uint32(i * 960), at: end + (i-111)*frame, write: func(int64) error { written++; return nil }})
@@ -131,6 +131,31 @@ func TestMarkOfAnotherPeerDecidesNothing(t *testing.T) {
 
 	if late := time.Duration(b.begin.Load() - end); written != 89 || late != 0 {
 		t.Errorf("%d packets are written, want the 89 after its own mark; the mix begins %v late", written, late)
+	}
+}
+
+// The sample has the mark of a connection that has ended 8 s before the part. The next connection reaches its timestamp.
+func TestMarkOfAnotherConnectionDecidesNothing(t *testing.T) {
+	const frame, end = int64(20 * time.Millisecond), int64(time.Minute)
+	var s state
+	text, err := os.ReadFile("../../../testdata/formats/marks-2/saved-state.txt")
+	if err := cmp.Or(err, json.Unmarshal(text, &s)); err != nil {
+		t.Fatal(err)
+	}
+
+	for connection, want := range map[uint16]int{41000: 89, 7: 200} {
+		b := &boundary{}
+		s.Ending.at = end
+		b.setPrevious(s.Ending)
+		bob := trackKey{crc32.ChecksumIEEE([]byte("audio")), crc32.ChecksumIEEE([]byte("bob")), connection}
+		g, written := &gate{boundary: b, id: bob, clockRate: 48000, holding: true}, 0
+		for i := range int64(200) {
+			_, _ = g.pass(unit{timestamp: uint32(i * 960), at: end + (i-111)*frame, write: func(int64) error { written++; return nil }})
+		}
+
+		if placed := b.begin.Load() != 0; written != want || placed != (connection == 41000) {
+			t.Errorf("connection %d: %d packets are written, want %d; the mark has placed the part: %t", connection, written, want, placed)
+		}
 	}
 }
 

@@ -1,8 +1,11 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (
@@ -15,38 +18,31 @@ const (
 
 // checkpoints does the waiting for the disk, so that no writer of media has to.
 func (r *recording) checkpoints(ctx context.Context) error {
-	tick := time.NewTicker(checkpointPeriod)
-	defer tick.Stop()
-	for n := 1; ; n++ {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		r.sequence.update(func(*state) {})
-		r.problems.Report("bucket", r.sequence.kind.Uploads.FaultOf(r.sequence.options["credentials"]))
-		r.upload.NoteProblem(r.seat.Problem().Past)
-		err := r.checkpoint(n%syncEvery == 0)
-		if err != nil {
-			return err
-		}
+	if !r.awaitOpen() {
+		return nil
 	}
+
+	n := 0
+	return run.Every(ctx, checkpointPeriod, func() error {
+		r.sequence.update(func(*state) {})
+		r.problems.Report("bucket", r.sequence.kind.Uploads.FaultOf(r.sequence.options.Credentials))
+		r.upload.NoteProblem(r.seat.Problem().Past)
+		n++
+		return r.checkpoint(n%syncEvery == 0)
+	})
 }
 
 // checkpoint writes the images that wait. With all set, or after a change of the files, it also makes the report
 // and the media durable. The report is first: Repair can drop the entry of a lost file, but cannot describe a file.
 func (r *recording) checkpoint(all bool) error {
 	r.writeImages()
-	if !r.report.takeChange() && !all {
+	changed := r.report.changed.Swap(false)
+	if !changed && !all {
 		return nil
 	}
 	text, err := r.report.marshal(r.seat.Room())
 	if text != nil {
 		err = r.folder.replace(reportName, text)
 	}
-	failure := r.folder.sync() // also on a full disk, which refuses the report
-	if err != nil {
-		return err
-	}
-	return failure
+	return cmp.Or(err, r.folder.sync()) // it syncs also on a full disk, which refuses the report
 }

@@ -73,7 +73,7 @@ func (r *recording) watchClock(ctx context.Context) error {
 
 		now := time.Now()
 		step := time.Duration(r.sequence.kind.wallclock(now)-r.clock.wall) - now.Sub(r.clock.opened)
-		if step.Abs() >= minJump && r.sequence.options.Is("meetingFile") && r.hasTakenOver() {
+		if step.Abs() >= minJump && r.sequence.options.MeetingFile && r.hasTakenOver() {
 			close(r.clockJumps)
 			return nil
 		}

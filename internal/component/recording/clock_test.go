@@ -44,7 +44,7 @@ func newTrackLab(t *testing.T) *trackLab {
 func (l *trackLab) run(seat component.SeatOptions, step func() time.Duration) *seatlab.Component {
 	l.runs++
 	kind := l.kind
-	kind.clockStep, seat.ID, seat.Selection = step, fmt.Sprint("run", l.runs), component.SelectionOf(l.options)
+	kind.clockStep, seat.ID, seat.Selection = step, fmt.Sprint("run", l.runs), OptionsOf(l.options).Selected()
 	return l.StartWith(seat, kind, l.options)
 }
 
@@ -63,7 +63,7 @@ func (l *trackLab) speak(parts int) (end time.Time) {
 		time.Sleep(20 * time.Millisecond)
 		l.source.Speak(l.source.Elapsed(), []byte{0xf8, 0xff, 0xfe})
 		end = time.Now().Add(20 * time.Millisecond)
-		return len(l.files(composedName)) == parts
+		return len(l.files(ComposedName)) == parts
 	})
 	return end
 }
@@ -79,9 +79,9 @@ func (l *trackLab) deliver() (p component.Progress) {
 			return l.kind.Library.Open(room, part, name)
 		},
 	}
-	text, _ := json.Marshal(order{Options: l.options, Path: "talk.ogg"})
+	text, _ := json.Marshal(order{Options: OptionsOf(l.options), Path: "talk.ogg"})
 	job := ledger.Job{Room: "r", Order: string(text)}
-	for _, name := range l.files(composedName) {
+	for _, name := range l.files(ComposedName) {
 		job.Part = filepath.Base(filepath.Dir(name))
 		job.Parts = append(job.Parts, ledger.Part{Name: job.Part})
 	}
@@ -239,5 +239,21 @@ func TestStoredEnding(t *testing.T) {
 	}
 	if e := s.Ending; err != nil || e.Time != 1798804803e9 || e.Since != 1798804799e9 || !e.Jumped {
 		t.Errorf("%+v: %v", e, err)
+	}
+}
+
+// The previous run may have received nothing, and the recording ends before the takeover.
+func TestRunKeepsItsOverlapWithAnIsolatedOne(t *testing.T) {
+	t.Parallel()
+	l := newTrackLab(t)
+	answer := func() (component.Saved, error) { return component.Saved{Final: true}, nil }
+	run := l.run(component.SeatOptions{Previous: component.Saved{Isolated: true}, Predecessor: answer}, nil)
+
+	for began := time.Now(); time.Since(began) < minOverlap*3/4; time.Sleep(20 * time.Millisecond) {
+		l.source.Speak(l.source.Elapsed(), []byte{0xf8, 0xff, 0xfe})
+	}
+
+	if _ = run.Stop(); len(l.files(ComposedName)) != 1 {
+		t.Errorf("the files are %q", l.files("*"))
 	}
 }

@@ -30,13 +30,14 @@ const (
 
 var (
 	errLastFrames = errors.New("the last frames of the composed video are missing, because ffmpeg did not finish in time")
+	errSlowDisk   = errors.New("a part of the composed file is missing, because the disk was too slow")
 	errNoVideo    = errors.New("the composed file has audio without video, because ffmpeg delivered no frame")
 )
 
 // composed is the file of the whole room: all videos in one, and the mixed audio.
 //
-// Samples are held instead of written in two cases. Audio waits for the first video frame, which
-// is delayed, so that the file has both from its start. And while the room has no track, everything
+// Samples are held until the part's folder exists, and in two more cases. Audio waits for the first video
+// frame, which is delayed, so that the file has both from its start. And while the room has no track, everything
 // waits for a publisher: if the recording gives up, the file ends when the last one left.
 type composed struct {
 	*mediaFile
@@ -61,36 +62,31 @@ type composedSample struct {
 	duration time.Duration
 }
 
-// ComposesVideo reports whether a recording with these options runs a composer.
-func ComposesVideo(o component.Options) bool {
-	return (o.Is("compose") || o.Is("meetingFile")) && !o.Is("audioOnly") && !component.CopiesTrack(o)
-}
-
 // compose writes the file until ctx is done. Call close after all writers have ended.
 func (r *recording) compose(ctx context.Context) (*composed, error) {
 	o := r.sequence.options
-	mix, err := roommix.NewEncoded(o, usesOpus(o))
+	mix, err := roommix.NewEncoded(o.Encoding, o.usesOpus())
 	if err != nil {
 		return nil, err
 	}
 	file := mediafile.Options{Audio: mix.Codec(), Clock: r.clockAt}
-	if usesOpus(o) {
+	if o.usesOpus() {
 		file.Audio = nil
 	}
 	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(r.rejoinWait() + holdMargin)}
-	c.unlisted = o.Is("meetingFile")
+	c.unlisted = o.MeetingFile
 	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log()).OwnedBy(r.seat.Crash)
 	video := roomvideo.Options{
 		Problems: r.problems, FFmpeg: r.sequence.kind.FFmpeg, Load: r.sequence.kind.Load,
 		ConstantSize: true, StallWait: roommix.FileDelay, Emit: c.addVideo,
 	}
-	if o.Is("meetingFile") {
-		video.Format, video.Stills, video.Placeholders = roomvideo.FormatOf(o), r.stills(), true
+	if o.MeetingFile {
+		video.Format, video.Stills, video.Placeholders = roomvideo.FormatOf(o.Encoding), r.stills(), true
 		if r.boundary.overlaps { // otherwise the joined file repeats the frames since the last keyframe
 			video.Format.KeyFramesFor = component.MaxOverlap + minOverlap
 		}
 	}
-	if o.Is("audioOnly") {
+	if o.AudioOnly {
 		c.hasVideo, c.videoAt = true, math.MaxInt64
 	} else {
 		c.drawing.Go("video", func(ctx context.Context) error {
@@ -106,36 +102,14 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	output.OnPlaced = r.boundary.notePlacement
 	r.start(ctx, "composed audio", func() error { return mix.Run(ctx, r.seat, output, c.addAudio) })
 	r.start(ctx, "composed beginning", func() error { return c.awaitTrack(ctx) })
-	r.start(ctx, "composed flush", func() error {
-		tick := time.NewTicker(mediafile.FlushPeriod)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-tick.C:
-			}
-			if err := c.flush(); err != nil {
-				return err
-			}
-		}
-	})
+	r.start(ctx, "composed flush", func() error { return run.Every(ctx, mediafile.FlushPeriod, c.flush) })
 	return c, nil
 }
 
 // awaitTrack begins the file with the room's first track. The mix gives its audio only after waiting for that track.
 func (c *composed) awaitTrack(ctx context.Context) error {
-	for {
-		tracks, changed := c.recording.seat.Tracks()
-		if len(tracks) > 0 {
-			break
-		}
-
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-changed:
-		}
+	if !component.AwaitTrack(ctx, c.recording.seat) {
+		return nil
 	}
 
 	c.mu.Lock()
@@ -160,8 +134,13 @@ func (c *composed) addAudio(unit []byte, at int64, duration time.Duration) error
 }
 
 func (c *composed) add(s composedSample) error {
-	seat := c.recording.seat
-	tracks, _ := seat.Tracks()
+	r := c.recording
+	if !r.isOpen() && time.Since(r.clock.opened) > time.Duration(c.maxHold) {
+		r.seat.NoteLoss("disk", errSlowDisk)
+		r.awaitOpen()
+	}
+
+	tracks, _ := r.seat.Tracks()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasVideo = c.hasVideo || s.NALs != nil
@@ -194,6 +173,10 @@ func (c *composed) add(s composedSample) error {
 
 // write writes the held samples before a time. c.mu is held.
 func (c *composed) write(end int64) (err error) {
+	if !c.recording.isOpen() {
+		return nil
+	}
+
 	b := &c.recording.boundary
 	if b.overlaps && !c.spliced {
 		if b.begin.Load() == 0 {
@@ -301,6 +284,7 @@ func (c *composed) close(ctx context.Context, end int64) error {
 		seat.Log().Warn("The last frames of the composed video are missing: ffmpeg did not finish in time", "reason", err)
 		seat.NoteLoss("last frames", errLastFrames)
 	}
+	c.recording.awaitOpen()
 	err := c.writeLast(end)
 	return cmp.Or(err, c.mediaFile.close())
 }
@@ -311,7 +295,7 @@ func (c *composed) writeLast(end int64) error {
 	defer c.mu.Unlock()
 	c.closed = true
 	err := c.write(cmp.Or(end, math.MaxInt64))
-	if c.audio != nil && c.video == nil && !c.recording.sequence.options.Is("audioOnly") {
+	if c.audio != nil && c.video == nil && !c.recording.sequence.options.AudioOnly {
 		c.recording.seat.NoteLoss("no video", errNoVideo)
 	}
 	return err

@@ -3,13 +3,11 @@ package recording
 import (
 	"cmp"
 	"crypto/rand"
-	"errors"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -23,25 +21,13 @@ func (l *Library) Directory(room, part string) string {
 	return ""
 }
 
-// Directories is List for a caller that must miss no part: it fails if a room's directory is unreadable.
-func (l *Library) Directories() ([]Stored, error) {
-	for _, top := range []string{KeptFolder, Folder} {
-		rooms, _ := os.ReadDir(filepath.Join(l.Root, top)) // List reports that
-		for _, room := range rooms {
-			if _, err := os.ReadDir(filepath.Join(l.Root, top, room.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-				return nil, err
-			}
-		}
-	}
-	return l.List()
-}
-
 // Import stores a part from another node, where a new part would be. fill writes its files into a
 // directory below drafts, which List ignores. The part appears only when fill has succeeded.
 func (l *Library) Import(room, part, drafts string, log *slog.Logger, fill func(dir string) error) error {
 	if !plain(room) || !plain(part) || !strings.HasPrefix(part, partPrefix) {
 		return fs.ErrInvalid
 	}
+	defer l.Changed(room, part)
 	name := rand.Text()
 	draft := l.begin(drafts, name, log)
 	defer func() {

@@ -56,25 +56,24 @@ func (l *Library) exports(dir string) iter.Seq2[string, string] {
 	}
 }
 
-// exported is the absolute path of a file's link, or of the file itself if no link is there.
-// name is relative to Root, and the possible links are relative to ExportFolder.
-func (l *Library) exported(name string, links ...string) string {
-	name = filepath.Join(l.Root, name)
-	for _, to := range links {
-		link := filepath.Join(l.Root, ExportFolder, to)
-		own, _ := isExport(name, link) // the file itself is always a right answer
-		if own {
-			name = link
+// exported returns the absolute path and the key of the link that export has made last for a file, which is relative
+// to Root. Without a link it returns the file itself, and no key.
+func (l *Library) exported(file string) (location, key string) {
+	file = filepath.Join(l.Root, file)
+	location = file
+	part := filepath.Dir(file) // may be the mirror, which lacks the list
+	for _, dir := range l.find(filepath.Base(filepath.Dir(part)), filepath.Base(part)) {
+		for name, link := range l.exports(dir) {
+			own, _ := isExport(file, link) // the file itself is always a right answer
+			if own && name == filepath.Base(file) {
+				location = link
+				key, _ = filepath.Rel(filepath.Join(l.Root, ExportFolder), link) // it is below that
+			}
 		}
 	}
-	absolute, _ := filepath.Abs(name) // it fails only without a working directory
-	return absolute
-}
 
-// exportName is the path below ExportFolder of a result of exported.
-func (l *Library) exportName(location string) string {
-	folder, _ := filepath.Abs(filepath.Join(l.Root, ExportFolder)) // it fails only without a working directory
-	return strings.TrimPrefix(location, folder+string(filepath.Separator))
+	location, _ = filepath.Abs(location) // it fails only without a working directory
+	return location, key
 }
 
 // isExport reports whether a path below ExportFolder has a part's file. A move to another machine may have

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
@@ -53,10 +55,10 @@ func (d *drafts) remove() {
 
 // describeFiles names the files of a join. The first is the meeting file.
 func describeFiles(job ledger.Job, files []meetingfile.File) (list []ledger.File) {
-	name, key := readOrder(job.Order).name(), bucketKey(job)
+	name, key := readOrder(job.Order).name(), nameOf(job, time.Time{}).Key
 	stem := key
 	if len(job.Contested) > 0 { // an outage gives both recordings the same times
-		stem = rivalKey(key, job.Part)
+		stem = store.SecondKey(key, Started(job.Part))
 	}
 
 	for i, f := range files {
@@ -76,7 +78,7 @@ func describeFiles(job ledger.Job, files []meetingfile.File) (list []ledger.File
 
 func furtherName(first string, began time.Time) string {
 	extension, at := path.Ext(first), began.UTC()
-	return fmt.Sprintf("%s_from_%s%03d%s", strings.TrimSuffix(first, extension), at.Format(keyTime), at.Nanosecond()/1e6, extension)
+	return fmt.Sprintf("%s_from_%s%03d%s", strings.TrimSuffix(first, extension), at.Format("20060102150405"), at.Nanosecond()/1e6, extension)
 }
 
 func furtherNote(cause string, began int64) string {
@@ -94,7 +96,7 @@ func (j Joiner) reportFiles(d order, r ledger.Result, name, location string) []c
 	}
 
 	for _, f := range r.Further {
-		location := j.locate(d, f.Location, true, f.Key)
+		location, _ := j.locate(d, f.Location, true, f.Key)
 		files = append(files, component.File{Name: f.Key, Location: location, Began: f.Began, Duration: int64(f.Duration), Size: f.Size, Note: f.Note + ": " + f.Key})
 	}
 	return files

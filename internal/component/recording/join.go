@@ -44,7 +44,7 @@ func readOrder(text string) (d order) {
 }
 
 func (j Joiner) target(d order) *store.Target {
-	return cmp.Or(j.Uploads.Foreign(d.Options["credentials"]), j.Uploads.Environment())
+	return cmp.Or(j.Uploads.Foreign(d.Options.Credentials), j.Uploads.Environment())
 }
 
 // inputs are the composed files of a recording that can be read, and why others are missing.
@@ -93,7 +93,7 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 		return r, nil
 	}
 
-	// Deliver and hasRival read the recording's end from the file. After a failure they get a later time, which spares more.
+	// Deliver and exportKey read the recording's end from the file. After a failure they get a later time, which spares more.
 	_ = os.Chtimes(files.first, time.Time{}, endOf(result.Files))
 
 	list := describeFiles(job, result.Files)
@@ -102,7 +102,7 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 			return r, err
 		}
 		if i == 0 {
-			list[i].Key = j.Library.exportKey(f, job)
+			list[i].Key = j.Library.exportKey(nameOf(job, time.Time{}), j.foldersOf(job)...)
 		}
 		if j.target(d) == nil && d.Path != "" {
 			if err := j.Library.export(f, list[i].Name, list[i].Key); err != nil {
@@ -116,6 +116,14 @@ func (j Joiner) Join(ctx context.Context, job ledger.Job) (r ledger.Result, err 
 	return r, nil
 }
 
+func (j Joiner) foldersOf(job ledger.Job) []string {
+	dirs := j.Library.find(job.Room, job.Part)
+	for _, p := range job.Parts {
+		dirs = append(dirs, j.Library.find(job.Room, p.Name)...)
+	}
+	return dirs
+}
+
 // write needs as much space as the parts have. On a disk without it, the composed file of a
 // recording with one part becomes the meeting file: it plays, but some players seek slowly in it.
 func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, files *drafts) (r meetingfile.Result, err error) {
@@ -123,12 +131,12 @@ func (j Joiner) write(ctx context.Context, job ledger.Job, in inputs, files *dra
 	_ = os.Remove(files.first) // a crash may have left a link to the composed file
 	if spare, free := j.Space(); spare < uint64(max(in.size, 0)) {
 		r, err = meetingfile.Describe(in.sources[0])
-		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || isOgg(o) || r.WebM {
+		if free < journalSpace || len(in.parts) > 1 || in.parts[0] != job.Part || o.isOgg() || r.WebM {
 			return r, fmt.Errorf("the disk lacks the space for %d MiB", in.size>>20+1)
 		}
-		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(files.first), composedName), files.first))
+		return r, cmp.Or(err, os.Link(filepath.Join(filepath.Dir(files.first), ComposedName), files.first))
 	}
-	r, err = meetingfile.Join(ctx, files.create, in.sources, meetingfile.Options{Ogg: isOgg(o), NoAudio: o.Is("videoOnly"), NoVideo: o.Is("audioOnly")})
+	r, err = meetingfile.Join(ctx, files.create, in.sources, meetingfile.Options{Ogg: o.isOgg(), NoAudio: o.VideoOnly, NoVideo: o.AudioOnly})
 	return r, cmp.Or(err, files.close())
 }
 
@@ -137,7 +145,7 @@ func (j Joiner) find(ctx context.Context, job ledger.Job) (in inputs) {
 		if p.Empty || slices.Contains(job.Joined, p.Name) {
 			continue
 		}
-		source := func() (io.ReadSeekCloser, error) { return j.Open(ctx, job.Room, p.Name, composedName) }
+		source := func() (io.ReadSeekCloser, error) { return j.Open(ctx, job.Room, p.Name, ComposedName) }
 		responds := j.Responds(p.Node) // first, because the node may connect in between
 		switch file, err := source(); {
 		case err == nil:
@@ -170,21 +178,23 @@ func (j Joiner) Deliver(job ledger.Job) {
 		ended = info.ModTime()
 	}
 
-	to := destinationOf(job, ended)
+	to := nameOf(job, ended)
 	for _, further := range job.Further {
-		j.deliver(job, f, further.Name, destination{key: further.Key, headers: to.headers})
+		j.deliver(job, f, further.Name, store.Name{Key: further.Key, Origin: to.Origin})
 	}
 	j.deliver(job, f, name, to)
 }
 
 // deliver brings one file of a folder to a key.
-func (j Joiner) deliver(job ledger.Job, f *folder, name string, to destination) {
+func (j Joiner) deliver(job ledger.Job, f *folder, name string, to store.Name) {
 	d := readOrder(job.Order)
+	headers := d.Options.Credentials.Headers()
+	headers.Origin = to.Origin
 	prefix := path.Join(d.Prefix, job.Room, job.Part)
 	upload, err := j.Uploads.Begin(f.path, store.Entry{
 		Room: job.Room, Component: job.Component, Kind: ledger.MeetingKind, Mirror: f.mirrorName, Closed: true,
-		Prefix: prefix, Target: j.Uploads.Foreign(d.Options["credentials"]), Headers: to.headers, Local: j.target(d) == nil,
-		Selection: store.Selection{Only: name, Rename: name, To: to.key}, Alternative: to.alternative,
+		Prefix: prefix, Target: j.Uploads.Foreign(d.Options.Credentials), Headers: headers, Local: j.target(d) == nil,
+		Selection: store.Selection{Only: name, Rename: name, To: to.Key}, Alternative: to.Second,
 	})
 	if err == nil { // Begin has reported a failure
 		upload.Finish(nil)
@@ -193,10 +203,14 @@ func (j Joiner) deliver(job ledger.Job, f *folder, name string, to destination) 
 
 // Release implements ledger.Joiner.
 func (j Joiner) Release(room, part string) {
+	defer j.Library.Changed(room, part)
 	for _, dir := range j.Library.find(room, part) {
 		f := folder{path: dir}
-		f.remove(composedName)
+		f.remove(ComposedName)
 		f.remove(preliminaryName) // of a node that was killed while it stopped
+		if !hasListedFile(dir) {
+			f.remove(problemName)
+		}
 		f.removeIfEmpty()
 	}
 }
@@ -212,33 +226,33 @@ func (j Joiner) Notified(text string, r ledger.Result, o store.Outcome) {
 	if o.Retrying {
 		p.Stage = component.Ending
 	}
+	var key string
 	if r.Size > 0 {
-		part := filepath.Base(filepath.Dir(o.Location))
-		p.Location = j.locate(d, o.Location, o.Uploaded, d.Path, secondKey(d.Path, part), rivalKey(d.Path, part))
+		p.Location, key = j.locate(d, o.Location, o.Uploaded, o.Key)
 	}
 	if p.Location != "" && !o.Retrying {
-		p.Files = j.reportFiles(d, r, cmp.Or(o.Key, j.Library.exportName(p.Location)), p.Location)
+		p.Files = j.reportFiles(d, r, key, p.Location)
 	}
 	if r.Late { // the egress keeps its result
-		j.Progress.Report(d.Options, component.Progress{Component: o.Component, Files: p.Files})
+		j.Progress.Report(d.Options.Egress, component.Progress{Component: o.Component, Files: p.Files})
 		return
 	}
 	// A file that plays and is where the request wanted it has not failed, whatever it lacks. One without a link is still at o.Location.
-	arrived := p.Location != "" && (o.Uploaded || d.Path == "" || !strings.HasSuffix(p.Location, o.Location))
+	arrived := p.Location != "" && (key != "" || d.Path == "")
 	if arrived && p.Err != nil && !o.Retrying {
 		p.Err, p.NoMedia, p.Problem = nil, false, component.JoinProblems(o.Err.Error(), o.Problem)
 	}
-	j.Progress.Report(d.Options, p)
+	j.Progress.Report(d.Options.Egress, p)
 }
 
-// locate turns the location of an outcome into that of an egress; "": the file has not reached its bucket.
-// keys are those that the file may have below ExportFolder.
-func (j Joiner) locate(d order, location string, uploaded bool, keys ...string) string {
+// locate turns the location and the key of an outcome into those of an egress. The location is "" if the file has not
+// reached its bucket, and the key if it is only in its part's directory.
+func (j Joiner) locate(d order, location string, uploaded bool, key string) (_, _ string) {
 	switch target := j.target(d); {
 	case target == nil:
-		return j.Library.exported(location, keys...)
+		return j.Library.exported(location)
 	case uploaded:
-		return target.URL(strings.TrimPrefix(location, "s3://"+target.Bucket+"/"))
+		return target.URL(key), key
 	}
-	return ""
+	return "", ""
 }

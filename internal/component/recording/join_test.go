@@ -25,7 +25,7 @@ func TestJoinWaitsForSpace(t *testing.T) {
 	j.Open = func(_ context.Context, room, part, name string) (io.ReadSeekCloser, error) {
 		return j.Library.Open(room, part, name)
 	}
-	if err := os.WriteFile(filepath.Join(j.Library.begin("r", part, j.Logger).path, composedName), []byte("0"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(j.Library.begin("r", part, j.Logger).path, ComposedName), []byte("0"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	job := ledger.Job{Room: "r", Parts: []ledger.Part{{Name: part}}, Part: part}
@@ -105,7 +105,7 @@ func TestOwnBucketWithoutKeysOutlastsAMove(t *testing.T) {
 		if _, err := k.Check(o); err != nil {
 			t.Errorf("a node with the bucket %+v ends the recording: %v", own, err)
 		}
-		if got := (Joiner{Uploads: k.Uploads}).target(order{Options: o}); got != own {
+		if got := (Joiner{Uploads: k.Uploads}).target(order{Options: OptionsOf(o)}); got != own {
 			t.Errorf("a node with the bucket %+v delivers to %+v", own, got)
 		}
 		if err := k.CheckNew(t.Context(), o); !errors.Is(err, component.ErrS3Settings) {

@@ -20,51 +20,45 @@ import (
 
 const (
 	keepingOrder = `{"path":"talk.mp4","options":{"keepExisting":true}}`
-	keyWithTime  = "talk_20270101120100.mp4"
-	keyOfRival   = "talk_20270101120100000000.mp4"
+	keyWithTime  = "talk_20270101120100000000.mp4"
 )
 
-func TestKeysOfARecordingThatKeepsExistingFiles(t *testing.T) {
-	const part = "part_2027-01-01 12:01:00.000000Z"
-	for _, c := range []struct {
-		order, own, key, alternative string
-		lacking                      bool
-	}{
-		{order: keepingOrder, key: "talk.mp4", alternative: keyWithTime},
-		{order: keepingOrder, own: "talk.mp4", key: "talk.mp4"},
-		{order: keepingOrder, own: "talk_1.mp4", key: "talk_1.mp4"},
-		{order: keepingOrder, own: "talk.mp4", lacking: true, key: "talk.mp4", alternative: keyWithTime},
-		{order: `{"options":{"keepExisting":true}}`},
-		{order: `{"path":"talk.mp4"}`, own: "talk_1.mp4", key: "talk.mp4"},
-	} {
-		job := ledger.Job{Key: c.own, Order: c.order, Part: part, Lacking: c.lacking}
-		if key(job) != c.key || alternativeKey(job) != c.alternative {
-			t.Errorf("%+v: %q, else %q", c, key(job), alternativeKey(job))
-		}
-	}
-}
-
-func TestRequestedFileReplacesWhatEndedBeforeItsFirstPart(t *testing.T) {
+func TestNameOfAMeetingFile(t *testing.T) {
 	const first, last = "part_2027-01-01 12:00:00.000000Z", "part_2027-01-01 12:01:00.000000Z"
-	manifest := ledger.Manifest{Component: "c", Parts: []ledger.Part{{Name: first}, {Name: last}}}
-	job, ended := ledger.Job{Manifest: manifest, Order: `{"path":"talk.mp4"}`, Part: last}, Started(last).Add(time.Minute)
-
-	want := store.Origin{Writer: "c", Ended: ended.UnixMilli(), ReplacesUntil: Started(first).UnixMilli(), IfUnreadable: store.Spare}
-	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyOfRival, store.Headers{Origin: want}}) {
-		t.Errorf("a request: %+v", to)
-	}
-
-	job.Order, want.ReplacesUntil, want.IfUnreadable = keepingOrder, 0, ""
-	if to := destinationOf(job, ended); to != (destination{"talk.mp4", keyWithTime, store.Headers{Origin: want}}) {
-		t.Errorf("a room's egress: %+v", to)
+	const rest, egress = `{"path":"talk.mp4"}`, `{"path":"talk.mp4","options":{"egress":"e"}}`
+	for name, c := range map[string]struct {
+		job         ledger.Job
+		key, second string
+		replaces    bool
+		blindly     store.Caution
+	}{
+		"REST":                       {ledger.Job{Order: rest}, "talk.mp4", keyWithTime, true, store.Spare},
+		"after a preliminary file":   {ledger.Job{Order: rest, Key: "talk.mp4"}, "talk.mp4", keyWithTime, true, ""},
+		"after one with another key": {ledger.Job{Order: rest, Key: "talk_1.mp4"}, "talk.mp4", keyWithTime, true, store.Spare},
+		"an egress":                  {ledger.Job{Order: egress}, "talk.mp4", keyWithTime, true, ""},
+		"in a partition":             {ledger.Job{Order: egress, Key: "talk.mp4", Lacking: true}, "talk.mp4", keyWithTime, false, store.Avoid},
+		"a room's own egress":        {ledger.Job{Order: keepingOrder}, "talk.mp4", keyWithTime, false, store.Avoid},
+		"its preliminary file":       {ledger.Job{Order: keepingOrder, Key: "talk_1.mp4"}, "talk_1.mp4", "talk_1_20270101120100000000.mp4", true, ""},
+		"after its final file":       {ledger.Job{Order: egress, Joined: []string{first}}, keyWithTime, "", true, ""},
+		"without a path":             {ledger.Job{Order: `{"prefix":"p","options":{"egress":"e"}}`}, "p/r/" + last + "/meeting.mp4", "", true, ""},
+	} {
+		job, ended := c.job, Started(last).Add(time.Minute)
+		job.Room, job.Component, job.Part, job.Parts = "r", "c", last, []ledger.Part{{Name: first}, {Name: last}}
+		want := store.Name{Key: c.key, Second: c.second, Origin: store.Origin{Writer: "c", Ended: ended.UnixMilli(), IfUnreadable: c.blindly}}
+		if c.replaces {
+			want.Origin.ReplacesUntil = Started(first).UnixMilli()
+		}
+		if got := nameOf(job, ended); got != want {
+			t.Errorf("%s: %+v, want %+v", name, got, want)
+		}
 	}
 }
 
 func TestStoredManifestNamesItsOwnObject(t *testing.T) {
 	job := ledger.Job{Order: keepingOrder}
 	text, err := os.ReadFile("../../../testdata/formats/names-1/parts.json")
-	if err != nil || json.Unmarshal(text, &job.Manifest) != nil || key(job) != keyWithTime || alternativeKey(job) != "" {
-		t.Errorf("%s: %q, %v", text, key(job), err)
+	if err != nil || json.Unmarshal(text, &job.Manifest) != nil || nameOf(job, time.Now()).Key != "talk_20270101120100.mp4" {
+		t.Errorf("%s: %+v, %v", text, nameOf(job, time.Now()), err)
 	}
 }
 
@@ -96,7 +90,7 @@ func TestExportSparesAnEarlierRecording(t *testing.T) {
 		{keepingOrder, "talk.mp4", false, 0},
 		{keepingOrder, keyWithTime, true, 0},
 		{`{"path":"talk.mp4"}`, "talk.mp4", true, 0},
-		{`{"path":"talk.mp4"}`, keyOfRival, true, time.Second},
+		{`{"path":"talk.mp4"}`, keyWithTime, true, time.Second},
 	} {
 		j, job := lastPartOnly(t, false, nil)
 		job.Order = c.order
@@ -142,11 +136,11 @@ func TestImagesSpareThoseOfAnotherRecording(t *testing.T) {
 		keeps   bool
 		written time.Duration // the other image, after the start
 		want    string
-	}{{false, -time.Second, "still_"}, {false, time.Second, "still_20270101120000000000_"}, {true, -time.Second, "still_20270101120000_"}} {
+	}{{false, -time.Second, "still_"}, {false, time.Second, "still_20270101120000000000_"}, {true, -time.Second, "still_20270101120000000000_"}} {
 		l, keeps, want := &Library{Root: t.TempDir()}, c.keeps, c.want
-		q := &sequence{kind: Kind{Library: l}, order: order{ImagePrefix: "still_", Options: component.Options{component.KeepExistingOption: keeps}}}
+		q := &sequence{kind: Kind{Library: l}, order: order{ImagePrefix: "still_", Options: OptionsOf(component.Options{component.KeepExistingOption: keeps})}}
 		q.state.Began, q.seat = began, component.NewSeat(component.SeatOptions{})
-		if o := q.partHeaders().Origin; (o.ReplacesUntil == began.UnixMilli()) == keeps || (o.IfUnreadable == store.Spare) == keeps {
+		if o := q.imageName().Origin; (o.ReplacesUntil == began.UnixMilli()) == keeps || (o.IfUnreadable == store.Spare) == keeps {
 			t.Errorf("keeps: %t; the images have the origin %+v", keeps, o)
 		}
 
@@ -160,25 +154,8 @@ func TestImagesSpareThoseOfAnotherRecording(t *testing.T) {
 		if free, taken, later := r.imageKey("0"), r.imageKey("1"), r.imageKey("2"); free != "still_0" || taken != want+"1" || later != want+"2" {
 			t.Errorf("keeps: %t; the images are %s, %s and %s", keeps, free, taken, later)
 		}
-		if q.order.ImagePrefix = ""; q.alternativeImagePrefix() != "" {
+		if q.order.ImagePrefix = ""; q.imageName().Second != "" {
 			t.Error("images beside the part's files have an alternative")
-		}
-	}
-}
-
-func TestCautionOfAFileWhoseKeyIsUnreadable(t *testing.T) {
-	const rest, egress = `{"path":"talk.mp4"}`, `{"path":"talk.mp4","options":{"egress":"e"}}`
-	for name, c := range map[string]struct {
-		job  ledger.Job
-		want store.Caution
-	}{
-		"REST":                     {ledger.Job{Order: rest}, store.Spare},
-		"after a preliminary file": {ledger.Job{Order: rest, Key: "talk.mp4"}, ""},
-		"an egress":                {ledger.Job{Order: egress}, ""},
-		"in a partition":           {ledger.Job{Order: egress, Lacking: true}, store.Avoid},
-	} {
-		if to := destinationOf(c.job, time.Now()); to.headers.Origin.IfUnreadable != c.want || to.alternative == "" {
-			t.Errorf("%s: %+v", name, to)
 		}
 	}
 }
@@ -188,11 +165,11 @@ func TestRivalsShareNoKeyWithATime(t *testing.T) {
 	seen := map[string]bool{}
 	for _, part := range []string{"part_2027-01-01 12:01:00.010000Z", "part_2027-01-01 12:01:00.020000Z"} {
 		job := ledger.Job{Contested: []string{"id"}, Order: `{"path":"talk.mp4"}`, Part: part, Lacking: true}
-		seen[alternativeKey(job)] = true
+		seen[nameOf(job, time.Now()).Second] = true
 		seen[describeFiles(job, []meetingfile.File{{Began: 1}, {Began: 2}})[1].Key] = true
 
 		job.Joined = []string{"earlier"}
-		seen["late "+key(job)] = true
+		seen["late "+nameOf(job, time.Now()).Key] = true
 	}
 	if len(seen) != 6 {
 		t.Errorf("the keys are %v", seen)
@@ -207,7 +184,7 @@ func TestPreliminaryFileAvoidsAContestedKey(t *testing.T) {
 		}
 	})
 	job.Contested = readOrder(job.Order).keyIDs(j.Uploads)
-	if key, err := j.UploadPreliminary(t.Context(), job); key != keyOfRival || err != nil {
+	if key, err := j.UploadPreliminary(t.Context(), job); key != keyWithTime || err != nil {
 		t.Errorf("the key is %q: %v", key, err)
 	}
 }

@@ -49,7 +49,7 @@ func TestMeetingFileHasLateSpeech(t *testing.T) {
 				s.Speak(time.Duration(n)*packet, p)
 			}
 			<-c.Done
-			notes := sounds.Notes(decodeOpus(t, l.files(composedName)[0]), sounds.Rate)
+			notes := sounds.Notes(decodeOpus(t, l.files(ComposedName)[0]), sounds.Rate)
 			if want := int(stop / packet); len(notes) < want-1 || len(notes) > want+1 || sounds.Missing(notes) > 0 {
 				t.Fatalf("the file has %d of %d packets", len(notes), want)
 			}

@@ -44,9 +44,9 @@ type Library struct {
 	// AwaitsJoin reports whether a part belongs to a meeting file that is not complete. It may be nil.
 	AwaitsJoin func(room, part string) bool
 
-	mu      sync.Mutex
-	running map[[2]string]bool // by room and part
+	running sync.Map // has the PartName of each part that is being written
 	warning sync.Once
+	catalog catalog
 }
 
 // Stored is one part of a room's recording.
@@ -55,6 +55,7 @@ type Stored struct {
 	Started    time.Time
 	State      string
 	Files      []StoredFile
+	Problem    string // what the files lack
 }
 
 // StoredFile is a media file or the report.
@@ -74,13 +75,7 @@ func (l *Library) reserve(room, part string) string {
 
 // markRunning reports whether the part was not running.
 func (l *Library) markRunning(room, part string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.running == nil {
-		l.running = map[[2]string]bool{}
-	}
-	was := l.running[[2]string{room, part}]
-	l.running[[2]string{room, part}] = true
+	_, was := l.running.LoadOrStore(PartName{room, part}, true)
 	return !was
 }
 
@@ -88,6 +83,7 @@ func (l *Library) markRunning(room, part string) bool {
 // impossible, the part is in Folder alone: that may be the only persistent volume.
 func (l *Library) begin(room, part string, log *slog.Logger) *folder {
 	l.markRunning(room, part)
+	defer l.Changed(room, part)
 	dirs := l.dirs(room, part)
 	f := &folder{path: dirs[0], mirror: dirs[1], mirrorName: filepath.Join(Folder, room, part), open: map[*store.Appender]bool{}}
 	trial := filepath.Join(f.path, "link.new")
@@ -104,15 +100,13 @@ func (l *Library) begin(room, part string, log *slog.Logger) *folder {
 }
 
 func (l *Library) end(room, part string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.running, [2]string{room, part})
+	l.Changed(room, part)
+	l.running.Delete(PartName{room, part})
 }
 
 func (l *Library) isRunning(room, part string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.running[[2]string{room, part}]
+	_, is := l.running.Load(PartName{room, part})
+	return is
 }
 
 func (l *Library) dirs(room, part string) []string {
@@ -147,9 +141,10 @@ func listed(name string) bool {
 	return plain(name) && (name == reportName || slices.Contains([]string{".mp4", ".webm", ".msr", ".ogg", ".jpeg"}, filepath.Ext(name)))
 }
 
-// List returns the recordings with their files, the newest first.
+// List returns the recordings with their files, the newest first. It misses no part: it fails if a room's
+// directory is unreadable.
 func (l *Library) List() ([]Stored, error) {
-	names, err := l.Names("")
+	names, err := l.names("", isAbsent)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +159,12 @@ func (l *Library) List() ([]Stored, error) {
 }
 
 // Names returns the recordings of a room, or of all if room is "", in no order. They have no State and no Files.
-func (l *Library) Names(room string) (list []Stored, _ error) {
+func (l *Library) Names(room string) ([]Stored, error) {
+	return l.names(room, func(error) bool { return true })
+}
+
+// names skips a room's directory after an error that is tolerated. An upload may just have removed it.
+func (l *Library) names(room string, isTolerated func(error) bool) (list []Stored, _ error) {
 	seen := map[[2]string]bool{}
 	for _, top := range []string{KeptFolder, Folder} {
 		rooms, err := l.rooms(top, room)
@@ -172,17 +172,37 @@ func (l *Library) Names(room string) (list []Stored, _ error) {
 			return nil, err
 		}
 		for _, room := range rooms {
-			parts, _ := os.ReadDir(filepath.Join(l.Root, top, room)) // an upload may just have removed it
+			parts, err := partsIn(filepath.Join(l.Root, top, room))
+			if err != nil && !isTolerated(err) {
+				return nil, err
+			}
 			for _, part := range parts {
-				key := [2]string{room, part.Name()}
-				if part.IsDir() && strings.HasPrefix(part.Name(), partPrefix) && !seen[key] {
-					seen[key] = true
-					list = append(list, Stored{Room: room, Part: part.Name(), Started: Started(part.Name())})
+				if name := (PartName{room, part}); !seen[name] {
+					seen[name] = true
+					list = append(list, storedAs(name))
 				}
 			}
 		}
 	}
 	return list, nil
+}
+
+// partsIn lists the parts in a room's folder.
+func partsIn(dir string) (parts []string, _ error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() && strings.HasPrefix(e.Name(), partPrefix) {
+			parts = append(parts, e.Name())
+		}
+	}
+	return parts, err
+}
+
+// checkFolders fails if KeptFolder or Folder is unreadable.
+func (l *Library) checkFolders() error {
+	_, kept := l.rooms(KeptFolder, ".")
+	_, raw := l.rooms(Folder, ".")
+	return cmp.Or(kept, raw)
 }
 
 // rooms lists the names in KeptFolder or Folder. With a wanted one, it only checks that the folder is readable.
@@ -209,13 +229,11 @@ func (l *Library) Describe(room, part string) (Stored, error) {
 	if dirs := l.find(room, part); len(dirs) > 0 {
 		return l.describe(room, part, dirs[0]), nil
 	}
-	_, kept := l.rooms(KeptFolder, ".")
-	_, raw := l.rooms(Folder, ".")
-	return Stored{}, cmp.Or(kept, raw, fs.ErrNotExist)
+	return Stored{}, cmp.Or(l.checkFolders(), fs.ErrNotExist)
 }
 
 func (l *Library) describe(room, part, dir string) Stored {
-	s := Stored{Room: room, Part: part, State: StateFinished, Files: []StoredFile{}}
+	s := Stored{Room: room, Part: part, State: StateFinished, Files: []StoredFile{}, Problem: problemIn(dir)}
 	s.Started = Started(part)
 	if l.isRunning(room, part) {
 		s.State = StateRecording
@@ -262,6 +280,7 @@ func (l *Library) Delete(room, part string) error {
 		}
 	}
 
+	defer l.Changed(room, part)
 	var errs []error
 	for _, dir := range dirs {
 		errs = append(errs, store.RemoveFolder(dir))

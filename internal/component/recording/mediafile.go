@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
+	"sync/atomic"
 
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mediafile"
@@ -23,7 +24,9 @@ type mediaFile struct {
 	// began, if set, learns the time of the first sample, in Unix nanoseconds.
 	began func(int64)
 
-	mu     sync.Mutex
+	codec atomic.Pointer[string] // of its video; nil: it has none
+
+	mu     durable.Mutex
 	writer *mediafile.Writer
 	name   string
 	file   *store.Appender // nil until there is media
@@ -57,16 +60,20 @@ func (f *mediaFile) Replace(extension string, fill func(mediafile.File) error) e
 	return err
 }
 
-// takesCodec reports whether the file has no video yet, or one of this codec.
+// takesCodec reports whether the file has no video yet, or one of this codec. It does not wait for a writer.
 func (f *mediaFile) takesCodec(codec string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.writer.VideoCodec() == "" || strings.EqualFold(f.writer.VideoCodec(), codec)
+	own := f.codec.Load()
+	return own == nil || strings.EqualFold(*own, codec)
 }
 
 // copy writes the frames of an input. When ctx is done, it writes those that have arrived.
-func (g *gate) copy(ctx context.Context, in *component.Input, write func(component.Frame) error) error {
+// Until await returns, the packets stay in the tap's queue. If it reports false, they are dropped.
+func (g *gate) copy(ctx context.Context, in *component.Input, await func() bool, write func(component.Frame) error) error {
 	defer run.OnDone(ctx, run.EndNode, in.Stop)()
+	if !await() {
+		return nil
+	}
+
 	for {
 		frames, err := in.Read(context.WithoutCancel(ctx))
 		for _, frame := range frames {
@@ -112,7 +119,8 @@ func (f *mediaFile) add(in *component.Input, frame component.Frame) error {
 	if due {
 		in.RequestKeyFrame()
 	}
-	if f.writer.VideoCodec() != "" {
+	if f.video == nil && f.writer.VideoCodec() != "" {
+		f.codec.Store(new(f.writer.VideoCodec()))
 		describe(&f.video)
 	}
 	var problem error

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/mediafile"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	composedName = composedStem + ".mp4"
+	// ComposedName is the file that a part leaves on its disk for the meeting file.
+	ComposedName = composedStem + ".mp4"
 	meetingStem  = "meeting"
 	webmName     = meetingStem + ".webm"
 	stillStem    = "image"
@@ -26,41 +27,40 @@ const (
 
 // order says which meeting file a recording has, and where that goes. It is part of the format parts-2.
 type order struct {
-	Options     component.Options `json:"options"`
-	Prefix      string            `json:"prefix,omitempty"`      // of the parts in the bucket
-	Path        string            `json:"path,omitempty"`        // the key of the file; "": beside the last part's files
-	ImagePrefix string            `json:"imagePrefix,omitempty"` // likewise
-	WebM        bool              `json:"webm,omitempty"`        // see asWebM
+	Options     Options `json:"options"`
+	Prefix      string  `json:"prefix,omitempty"`      // of the parts in the bucket
+	Path        string  `json:"path,omitempty"`        // the key of the file; "": beside the last part's files
+	ImagePrefix string  `json:"imagePrefix,omitempty"` // likewise
+	WebM        bool    `json:"webm,omitempty"`        // see asWebM
 }
 
-// newOrder expands the paths. prefix is that of the node.
-func newOrder(o component.Options, room, prefix string, began time.Time) (order, error) {
-	d := order{Options: o, Prefix: cmp.Or(o.Text("pathPrefix"), prefix)}
+// prefixOf precedes the room's id in the keys of its parts.
+func (k Kind) prefixOf(o Options, room string) string {
+	return k.Uploads.Key(room, o.Credentials, cmp.Or(o.PathPrefix, k.Prefix))
+}
+
+// newOrder expands the paths.
+func (k Kind) newOrder(o Options, room string, began time.Time) (order, error) {
+	d := order{Options: o, Prefix: k.prefixOf(o, room)}
 	names := meetingfile.Names{RoomName: room, RoomID: room, Time: began}
-	if template := o.Text("filePath"); template != "" {
+	if template := o.FilePath; template != "" {
 		expanded, err := names.Path(template, filepath.Ext(d.name()))
-		if d.Path = meetingfile.Key(expanded); err != nil {
-			return d, fmt.Errorf("%w: filePath %w", component.ErrFilePath, err)
+		if d.Path = k.Uploads.Key(room, o.Credentials, meetingfile.Key(expanded)); err != nil {
+			return d, reason.Errorf(component.ErrFilePath, "filePath %w", err)
 		}
 	}
-	if template := o.Text("imagePrefix"); template != "" {
+	if template := o.ImagePrefix; template != "" {
 		expanded, err := names.Prefix(template)
-		if d.ImagePrefix = meetingfile.Key(expanded + "_"); err != nil {
-			return d, fmt.Errorf("%w: imagePrefix %w", component.ErrFilePath, err)
+		if d.ImagePrefix = k.Uploads.Key(room, o.Credentials, meetingfile.Key(expanded+"_")); err != nil {
+			return d, reason.Errorf(component.ErrFilePath, "imagePrefix %w", err)
 		}
 	}
 	return d, nil
 }
 
-func usesOpus(o component.Options) bool {
-	return o.Text("audioCodec") == "opus" || isOgg(o)
-}
-
-func isOgg(o component.Options) bool { return o.Is("audioOnly") && o.Text("container") != "mp4" }
-
 // name is that of the file in its part's directory.
 func (d order) name() string {
-	if isOgg(d.Options) {
+	if d.Options.isOgg() {
 		return meetingStem + ".ogg"
 	}
 	if d.WebM {
@@ -90,28 +90,25 @@ func newCopy(r *recording) *mediaFile {
 
 // prepareMeeting precedes the first part of a run.
 func (q *sequence) prepareMeeting() (err error) {
-	if !q.options.Is("meetingFile") {
+	if !q.options.MeetingFile {
 		return nil
 	}
 	if q.state.Began.IsZero() {
 		q.state.Began = time.Now()
 	}
-	q.progress.report(component.Progress{Stage: component.Starting})
 	q.seat.WatchProblem(func(component.ProblemState) { q.progress.report(component.Progress{}) })
-	q.order, err = newOrder(q.options, q.seat.Room(), q.kind.Prefix, q.state.Began)
+	q.order, err = q.kind.newOrder(q.options, q.seat.Room(), q.state.Began)
 	return err
 }
 
 // expectJoin precedes each part, and says which of its files are uploaded.
 func (q *sequence) expectJoin() (s store.Selection) {
-	if !q.options.Is("meetingFile") {
+	if !q.options.MeetingFile {
 		return s
 	}
 	text, _ := json.Marshal(q.order) // the options have come from JSON
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.state.Parts, string(text), q.order.keyIDs(q.kind.Uploads)...)
-	if s.Except = composedName; q.order.ImagePrefix != "" {
+	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.snapshot().Parts, string(text), q.order.keyIDs(q.kind.Uploads)...)
+	if s.Except = ComposedName; q.order.ImagePrefix != "" {
 		s.Rename, s.To = stillStem+"_", q.order.ImagePrefix
 	}
 	return s
@@ -126,7 +123,7 @@ func (r *recording) mark(ctx context.Context, t *sfu.Track) *sfu.Tap {
 	in, g := r.seat.Open(t, timeline.Recorded), r.boundary.newGate(t)
 	if !r.start(ctx, "mark", func() error {
 		defer in.Close()
-		return g.copy(ctx, in, func(component.Frame) error { return nil })
+		return g.copy(ctx, in, func() bool { return true }, func(component.Frame) error { return nil })
 	}) {
 		in.Close()
 	}

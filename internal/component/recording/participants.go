@@ -74,7 +74,7 @@ func (ps *participants) add(ctx context.Context, t *sfu.Track) *sfu.Tap {
 		if previous != nil {
 			<-previous.done // its track has ended, but it may have frames left
 		}
-		return gate.copy(ctx, in, func(frame component.Frame) error { return p.mediaFile.add(in, frame) })
+		return gate.copy(ctx, in, ps.recording.awaitOpen, func(frame component.Frame) error { return p.mediaFile.add(in, frame) })
 	}) {
 		end()
 	}
@@ -105,31 +105,23 @@ func (ps *participants) newFile(t *sfu.Track) *mediaFile {
 	}
 	ps.count++
 	file := newMediaFile(ps.recording, fmt.Sprintf("%s_%d_1", t.Owner(), ps.count), mediafile.Options{WebM: ps.webm})
-	if ps.recording.sequence.options.Is("meetingFile") {
+	if ps.recording.sequence.options.MeetingFile {
 		file.person = ps.recording.seat.Name(t.Owner())
 		file.stem = personalStem(time.Now(), ps.count, cmp.Or(file.person, t.Owner()), t.Screen())
 	}
 	return file
 }
 
-// run flushes the files until ctx is done, and closes those of participants who have not returned.
-func (ps *participants) run(ctx context.Context) error {
-	tick := time.NewTicker(mediafile.FlushPeriod)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		open, gone := ps.sweep(func(p *participant) bool { return p.running == 0 && time.Since(p.idleSince) >= returnWait })
-		for _, p := range gone {
-			ps.recording.fail(p.close())
-		}
-		for _, p := range open {
-			ps.recording.fail(p.flush())
-		}
+// flush also closes the files of participants who have not returned.
+func (ps *participants) flush() error {
+	open, gone := ps.sweep(func(p *participant) bool { return p.running == 0 && time.Since(p.idleSince) >= returnWait })
+	for _, p := range gone {
+		ps.recording.fail(p.close())
 	}
+	for _, p := range open {
+		ps.recording.fail(p.flush())
+	}
+	return nil
 }
 
 func (ps *participants) sweep(isGone func(*participant) bool) (open, gone []*participant) {

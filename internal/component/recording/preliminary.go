@@ -16,12 +16,9 @@ import (
 // preliminaryName is the file of UploadPreliminary. Uploads, copies and lists ignore its suffix.
 const preliminaryName = "preliminary" + unfinishedSuffix
 
-// ComposedName is the file that a part leaves on its disk for the meeting file.
-const ComposedName = composedName
-
 // HasComposed reports whether this node's disk has that file of a part.
 func (l *Library) HasComposed(room, part string) bool {
-	file, err := l.Open(room, part, composedName)
+	file, err := l.Open(room, part, ComposedName)
 	return err == nil && file.Close() == nil
 }
 
@@ -59,28 +56,28 @@ func (j Joiner) UploadPreliminary(ctx context.Context, job ledger.Job) (string, 
 	if result.WebM {
 		job.Order = asWebM(job.Order)
 	}
-	d, wanted := readOrder(job.Order), destinationOf(job, endOf(result.Files))
-	if slices.Contains(job.Contested, j.Uploads.KeyID(d.Options["credentials"], wanted.key)) {
-		wanted.headers.Origin.IfUnreadable = store.Avoid
+	d, wanted := readOrder(job.Order), nameOf(job, endOf(result.Files))
+	if slices.Contains(job.Contested, j.Uploads.KeyID(d.Options.Credentials, wanted.Key)) {
+		wanted.Origin.IfUnreadable = store.Avoid
+	}
+	if job.Lacking { // the requested key stays free for the whole file
+		wanted.Key, wanted.Second = cmp.Or(wanted.Second, wanted.Key), ""
 	}
 
-	to, alternative := wanted.key, wanted.alternative
-	if job.Lacking { // also in a store that cannot tell whether a key is taken
-		to, alternative = cmp.Or(alternative, to), ""
-	}
-
-	put := func(i int, key, alternative string) (string, error) {
-		key, err := store.Put(ctx, *j.target(d), wanted.headers, files.name(i), key, alternative)
+	target := cmp.Or(j.Uploads.Guarded(job.Room, j.Uploads.Foreign(d.Options.Credentials)), j.Uploads.Environment())
+	put := func(i int, to store.Name) (string, error) {
+		key, err := store.Put(ctx, *target, d.Options.Credentials.Headers(), files.name(i), to)
 		if err != nil {
 			return "", fmt.Errorf("cannot upload %s: %w", key, err)
 		}
 		return key, nil
 	}
-	if to, err = put(0, to, alternative); err != nil {
+	to, err := put(0, wanted)
+	if err != nil {
 		return "", err
 	}
 	for i, further := range describeFiles(job, result.Files)[1:] {
-		if _, err := put(i+1, further.Key, ""); err != nil {
+		if _, err := put(i+1, store.Name{Key: further.Key, Origin: wanted.Origin}); err != nil {
 			return to, err
 		}
 	}

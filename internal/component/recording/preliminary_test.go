@@ -40,7 +40,7 @@ func lastPartOnly(t *testing.T, lost bool, bucket http.HandlerFunc) (Joiner, led
 	}
 	media, err := os.ReadFile(samples[0])
 	if err == nil {
-		err = os.WriteFile(filepath.Join(j.Library.begin("r", second, log).path, composedName), media, 0o644)
+		err = os.WriteFile(filepath.Join(j.Library.begin("r", second, log).path, ComposedName), media, 0o644)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func lastPartOnly(t *testing.T, lost bool, bucket http.HandlerFunc) (Joiner, led
 
 // The object under the requested key may be the only copy of the lost part.
 func TestPreliminaryFileThatLacksAPartGetsASecondKey(t *testing.T) {
-	for lost, want := range map[bool]string{false: "talk.mp4", true: "talk_20270101120100.mp4"} {
+	for lost, want := range map[bool]string{false: "talk.mp4", true: keyWithTime} {
 		paths := make(chan string, 1)
 		j, job := lastPartOnly(t, lost, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodHead {
@@ -77,7 +77,7 @@ func TestPreliminaryFileThatLacksAPartGetsASecondKey(t *testing.T) {
 }
 
 func TestFinalFileThatLacksAPartGetsAnAlternativeKey(t *testing.T) {
-	for lost, want := range map[bool]string{false: keyOfRival, true: keyWithTime} {
+	for _, lost := range []bool{false, true} {
 		// The refusal keeps the journal on disk.
 		j, job := lastPartOnly(t, lost, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 		result, err := j.Join(t.Context(), job)
@@ -91,7 +91,7 @@ func TestFinalFileThatLacksAPartGetsAnAlternativeKey(t *testing.T) {
 		if err == nil {
 			err = json.Unmarshal(text, &journal)
 		}
-		if err != nil || journal.Selection.To != "talk.mp4" || journal.Alternative != want || (journal.Headers.Origin.ReplacesUntil == 0) != lost {
+		if err != nil || journal.Selection.To != "talk.mp4" || journal.Alternative != keyWithTime || (journal.Headers.Origin.ReplacesUntil == 0) != lost {
 			t.Errorf("lost: %t; the journal is %s: %v", lost, text, err)
 		}
 	}

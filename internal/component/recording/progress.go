@@ -10,7 +10,7 @@ import (
 // progress reports the stage of a run with its current problem, in the order of their changes.
 type progress struct {
 	seat     *component.Seat
-	options  component.Options
+	egress   string
 	reporter component.Reporter
 
 	mu    sync.Mutex
@@ -31,5 +31,5 @@ func (g *progress) report(p component.Progress) {
 	if p.Stage < component.Ending {
 		p.Problem, p.Lasting = problem.Current, len(problem.Lasting)
 	}
-	g.reporter.Report(g.options, p)
+	g.reporter.Report(g.egress, p)
 }

@@ -5,15 +5,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"path"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
+	"github.com/fjord-media/fjord/internal/component/media/mediafile"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/media/timeline"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
@@ -39,16 +41,17 @@ type Kind struct {
 }
 
 // Check implements component.Kind.
-func (k Kind) Check(o component.Options) (map[string]any, error) {
-	prefix := o.Text("pathPrefix")
-	switch given := o["credentials"] != nil; {
-	case given && k.Environment && o.Text("filePath") == "":
+func (k Kind) Check(options component.Options) (map[string]any, error) {
+	o := OptionsOf(options)
+	prefix := o.PathPrefix
+	switch given := o.Credentials != nil; {
+	case given && k.Environment && o.FilePath == "":
 		return nil, component.ErrTwoCredentials
 	case prefix != "" && k.Prefix != "":
 		return nil, component.ErrTwoPrefixes
-	case !given && !k.Environment && !playable(o):
+	case !given && !k.Environment && !o.playable():
 		return nil, component.ErrNoCredentials
-	case o.Is("compose") && !component.CopiesTrack(o) && k.FFmpeg == "":
+	case o.Compose && !o.CopiesTrack() && k.FFmpeg == "":
 		return nil, component.ErrNoFFmpeg
 	case k.HasSpace != nil && !k.HasSpace(k.Library.Root):
 		return nil, component.ErrNoDiskSpace
@@ -56,22 +59,27 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 	if err := store.CheckPrefix(prefix); err != nil {
 		return nil, err
 	}
-	if _, err := newOrder(o, "room", k.Prefix, time.Now()); err != nil {
-		return nil, err
-	}
-	if err := store.HeadersOf(o["credentials"]).Check(); err != nil {
-		return nil, err
-	}
-	warning, err := k.Uploads.CheckBucket(o, "credentials", cmp.Or(prefix, k.Prefix))
+	room := options.Room()
+	d, err := k.newOrder(o, room, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	properties := map[string]any{"subscribeMode": cmp.Or(o.Text("subscribeMode"), "auto")}
-	if o.Is("compose") && !o.Is("meetingFile") {
+	if err := k.Uploads.CheckKeys(room, o.Credentials, path.Join(d.Prefix, room), d.Path, d.ImagePrefix); err != nil {
+		return nil, err
+	}
+	warning, err := k.Uploads.CheckBucket(room, o.Output, "credentials", o.Credentials, d.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	properties := map[string]any{"subscribeMode": cmp.Or(o.SubscribeMode, "auto")}
+	if o.Compose && !o.MeetingFile {
 		properties["compose"] = true
 	}
-	if o.Is("meetingFile") {
+	if o.MeetingFile {
 		properties["meetingFile"] = true
+	}
+	if o.Host {
+		properties[component.HostOption] = true
 	}
 	if warning != "" {
 		properties["problem"] = warning
@@ -81,29 +89,24 @@ func (k Kind) Check(o component.Options) (map[string]any, error) {
 
 // CheckNew is for component.Admit. Without an encoder it refuses only an egress, because other recordings
 // have the participants' videos in their own files, and report the missing encoder as their problem.
-func (k Kind) CheckNew(ctx context.Context, o component.Options) error {
-	if err := k.Uploads.CheckNew("credentials", o["credentials"]); err != nil {
+func (k Kind) CheckNew(ctx context.Context, given component.Options) error {
+	o := OptionsOf(given)
+	if err := k.Uploads.CheckNew("credentials", o.Credentials); err != nil {
 		return err
 	}
-	if o.Text(component.EgressOption) == "" || !ComposesVideo(o) {
+	if o.Egress == "" || !o.composesVideo() {
 		return nil
 	}
 	if err := k.Probe.Faults().Encoder; err != nil {
-		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
+		return reason.Errorf(component.ErrNoFFmpeg, "%w", err)
 	}
 	return nil
-}
-
-// playable reports whether the format is one that players open, and not Fishjam's.
-func playable(o component.Options) bool {
-	return o.Text("format") == "mp4" || o.Text("format") == "webm"
 }
 
 // recording is one part that is being written.
 type recording struct {
 	seat     *component.Seat
 	problems *component.Problems
-	folder   *folder
 	report   report
 	images   chan []byte // that wait for a checkpoint
 	// imagePrefix is set once the requested one has turned out to be taken.
@@ -111,9 +114,13 @@ type recording struct {
 	// participants is nil for Fishjam's format.
 	participants *participants
 
+	// These are set when opened is closed, see awaitOpen.
+	opened chan struct{}
+	folder *folder
+	upload *store.Upload
+	name   string
+
 	sequence    *sequence
-	upload      *store.Upload
-	name        string
 	resumed     bool          // an earlier part has had a track
 	endPrevious func() ending // nil: no earlier part is running
 	boundary    boundary
@@ -164,11 +171,11 @@ func (r *recording) record(stop context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop)) // writers continue to the boundary
 	if r.participants != nil {
 		defer r.participants.close()
-		r.start(ctx, "flush", func() error { return r.participants.run(ctx) })
+		r.start(ctx, "flush", func() error { return run.Every(ctx, mediafile.FlushPeriod, r.participants.flush) })
 	}
 	var emptied, end int64 // when the last track left; the same once no publisher has returned
 	var file *composed
-	if o := r.sequence.options; (o.Is("compose") || o.Is("meetingFile")) && !component.CopiesTrack(o) {
+	if o := r.sequence.options; o.composes() {
 		var err error
 		if file, err = r.compose(ctx); err != nil {
 			r.fail(err)
@@ -200,7 +207,7 @@ func (r *recording) record(stop context.Context) {
 			gaveUp = nil
 			r.seat.Set(component.Waiting, nil)
 		}
-		if r.sequence.options.Is("meetingFile") && r.seat.HasPeers() {
+		if r.sequence.options.MeetingFile && r.seat.HasPeers() {
 			recorded, rejoin = true, r.rejoinWait()
 		}
 		readers.Follow(tracks, r.seat.Permits, func(t *sfu.Track) *sfu.Tap {
@@ -213,7 +220,7 @@ func (r *recording) record(stop context.Context) {
 		select {
 		case <-stop.Done():
 			// The mix is behind the room's clock, so without lingering a meeting file would lack its last words.
-			if <-followed; (r.continues() || r.sequence.options.Is("meetingFile")) && r.hasTakenOver() {
+			if <-followed; (r.continues() || r.sequence.options.MeetingFile) && r.hasTakenOver() {
 				justEnded := r.seat.Selector != nil && recorded // it ends right after its last track
 				r.boundary.linger(ctx, r.seat.Now(), func() bool { return (len(tracks) == 0 && !justEnded) || file.complete() })
 			}
@@ -227,7 +234,7 @@ func (r *recording) record(stop context.Context) {
 }
 
 func (r *recording) rejoinWait() time.Duration {
-	if r.sequence.options.Is("meetingFile") {
+	if r.sequence.options.MeetingFile {
 		return emptyWait
 	}
 	return rejoinWait
@@ -236,7 +243,7 @@ func (r *recording) rejoinWait() time.Duration {
 // keepsRunning reports whether the recording continues in a room without tracks.
 func (r *recording) keepsRunning() bool {
 	o := r.sequence.options
-	return o.Is("meetingFile") && (o["stopWhenEmpty"] == false || r.seat.HasPeers())
+	return o.MeetingFile && (!o.StopWhenEmpty || r.seat.HasPeers())
 }
 
 // add starts to record a track. It returns nil if only the meeting file has the track.
@@ -244,13 +251,16 @@ func (r *recording) add(ctx context.Context, t *sfu.Track) *sfu.Tap {
 	if r.participants != nil {
 		return r.participants.add(ctx, t)
 	}
-	if playable(r.sequence.options) {
+	if r.sequence.options.playable() {
 		return r.mark(ctx, t)
 	}
 	tap, gate := r.seat.Tap(t, timeline.Recorded), r.boundary.newGate(t)
 	if !r.start(ctx, "track", func() error {
 		defer tap.Close()
 		defer run.OnDone(ctx, run.EndNode, tap.Ended)() // what waits for a retransmission is written too
+		if !r.awaitOpen() {
+			return nil
+		}
 		return r.writeRaw(ctx, tap, gate)
 	}) {
 		tap.Close()

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -27,6 +28,8 @@ type track struct {
 	Origin    string `json:"origin"`
 	Name      string `json:"name,omitempty"` // with meetingFile
 	sfu.Identity
+	// Wraps counts how often End has passed Start, which that of a video does after 13 hours. It is new in extents-1.
+	Wraps int64 `json:"timestamp_wraps,omitempty"`
 
 	sampled int64 // when its first packet was
 }
@@ -42,16 +45,22 @@ func newTrack(s *component.Seat, t *sfu.Track, timestamp uint32, sampled int64) 
 // spanning is the entry of a file that covers an interval around the track's first packet. Its
 // timestamps begin at 0, as those of the file do.
 func (t track) spanning(start, end int64) track {
-	t.Start, t.End = 0, uint32(int64(math.Round(time.Duration(end-start).Seconds()*float64(t.ClockRate))))
+	t.Start = 0
+	t.setTicks(int64(math.Round(time.Duration(end-start).Seconds() * float64(t.ClockRate))))
 	t.Wallclock, t.sampled = t.Wallclock+start-t.sampled, start
 	return t
 }
+
+// ticks is the length of the file in units of its clock.
+func (t track) ticks() int64 { return t.Wraps<<32 + int64(t.End-t.Start) }
+
+func (t *track) setTicks(ticks int64) { t.End, t.Wraps = t.Start+uint32(ticks), ticks>>32 }
 
 // report says what each file of a recording is. The zero value is empty.
 type report struct {
 	mu      sync.Mutex
 	tracks  map[string]*track // by file
-	changed bool              // the list of files, since takeChange
+	changed atomic.Bool       // a file has been added or removed since the last checkpoint
 }
 
 func (r *report) add(file string, t track) {
@@ -60,7 +69,9 @@ func (r *report) add(file string, t track) {
 	if r.tracks == nil {
 		r.tracks = map[string]*track{}
 	}
-	r.changed = r.changed || r.tracks[file] == nil
+	if r.tracks[file] == nil {
+		r.changed.Store(true)
+	}
 	r.tracks[file] = &t
 }
 
@@ -68,23 +79,15 @@ func (r *report) remove(file string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.tracks, file)
-	r.changed = true
-}
-
-// takeChange reports whether a file has been added or removed since the last call.
-func (r *report) takeChange() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	changed := r.changed
-	r.changed = false
-	return changed
+	r.changed.Store(true)
 }
 
 // extend notes the newest RTP timestamp of a file.
 func (r *report) extend(file string, timestamp uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tracks[file].End = timestamp
+	t := r.tracks[file]
+	t.setTicks(t.ticks() + int64(int32(timestamp-t.End)))
 }
 
 // marshal returns nil while there is no file.

@@ -34,7 +34,7 @@ type state struct {
 type sequence struct {
 	kind     Kind
 	seat     *component.Seat
-	options  component.Options
+	options  Options
 	order    order // with a meeting file
 	progress progress
 
@@ -46,8 +46,9 @@ type sequence struct {
 func (Kind) Overlaps() {}
 
 // Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	q := &sequence{kind: k, seat: s, options: o, progress: progress{seat: s, options: o, reporter: k.Progress}}
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := OptionsOf(given)
+	q := &sequence{kind: k, seat: s, options: o, progress: progress{seat: s, egress: o.Egress, reporter: k.Progress}}
 	s.Restore(&q.state)
 	jumped := time.Duration(q.state.Ending.Wallclock-k.wallclock(time.Now())) >= minJump // back to before the previous part's end
 	q.state.Ending = ending{}
@@ -59,26 +60,29 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		endPrevious = q.takeOver
 	}
 	for {
-		r, upload, err := q.begin(endPrevious, jumped)
-		if err != nil {
-			return err
-		}
+		r := q.newPart(endPrevious, jumped)
 		partCtx, stop := context.WithCancel(ctx)
 		done := make(chan struct{})
 		var end ending
 		write := func(context.Context) error {
 			defer close(done)
 			defer stop()
-			end = q.write(partCtx, r, upload)
+			end = q.write(partCtx, r)
 			return nil
 		}
-		if !s.Go("part", write) {
+		started := s.Go("part", write)
+		q.open(r) // meanwhile, the part taps its tracks
+		if !started {
 			_ = write(ctx) // closes the empty part
+		}
+		if r.upload == nil {
+			<-done
+			return r.failure
 		}
 		select {
 		case <-done:
 			return r.failure
-		case <-upload.Split():
+		case <-r.upload.Split():
 			jumped = false
 		case <-r.clockJumps:
 			jumped = true
@@ -100,6 +104,9 @@ func (q *sequence) takeOver() ending {
 		return ending{cutOff: cutOff}
 	}
 	q.update(func(s *state) { s.Parts, s.Stills = slices.Concat(last.Parts, s.Parts), last.Stills })
+	if cutOff { // its marks would make this part skip media that it may not have received
+		return ending{cutOff: true}
+	}
 	return last.Ending
 }
 
@@ -130,38 +137,86 @@ func nextName(earlier []ledger.Part, now time.Time) string {
 	return now.Add(rand.N(spread)).UTC().Format(partLayout)
 }
 
-// begin creates the directory and the journal of a part.
-func (q *sequence) begin(endPrevious func() ending, clockJumped bool) (*recording, *store.Upload, error) {
-	k, s, o := q.kind, q.seat, q.options
+// newPart does not use the disk.
+func (q *sequence) newPart(endPrevious func() ending, clockJumped bool) *recording {
+	s, o := q.seat, q.options
 	r := &recording{seat: s, sequence: q, problems: component.NewProblems(s), endPrevious: endPrevious, boundary: boundary{seat: s, overlaps: endPrevious != nil}}
-	r.images = make(chan []byte, maxWaitingImages)
+	r.images, r.opened = make(chan []byte, maxWaitingImages), make(chan struct{})
 	r.clock, r.clockJumps = q.newClock(clockJumped), make(chan struct{})
-	q.update(func(s *state) {
-		r.name, r.resumed = k.Library.reserve(q.seat.Room(), nextName(s.Parts, time.Now())), s.Recorded
-		s.Parts = append(s.Parts, k.Ledger.NewPart(r.name))
-	})
-	r.folder = k.Library.begin(s.Room(), r.name, s.Log())
-	if component.CopiesTrack(o) {
+	r.resumed = q.snapshot().Recorded
+	if o.CopiesTrack() {
 		r.participants = &participants{recording: r, only: newCopy(r)}
-	} else if playable(o) && o["participantFiles"] != false {
-		r.participants = &participants{recording: r, webm: o.Text("format") == "webm"}
+	} else if o.playable() && o.ParticipantFiles {
+		r.participants = &participants{recording: r, webm: o.Format == "webm"}
 	}
-	target := k.Uploads.Foreign(o["credentials"])
+	return r
+}
+
+func (q *sequence) snapshot() state {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	s := q.state
+	s.Parts = slices.Clone(s.Parts)
+	return s
+}
+
+// open creates the directory and the journal of a part. The ledger is on disk before the journal, and
+// that before any media, so a restarted node knows what to do with every file.
+func (q *sequence) open(r *recording) {
+	defer close(r.opened)
+	k, s, o := q.kind, q.seat, q.options
+	if o.MeetingFile { // the node takes one report at a time, so the taps must not wait for this
+		q.progress.report(component.Progress{Stage: component.Starting})
+	}
+
+	r.name = k.Library.reserve(s.Room(), nextName(q.snapshot().Parts, time.Now()))
+	q.update(func(s *state) { s.Parts = append(s.Parts, k.Ledger.NewPart(r.name)) })
+	selection := q.expectJoin()
+	if len(q.snapshot().Parts) > 1 {
+		k.Ledger.Flush()
+	}
+
+	r.folder = k.Library.begin(s.Room(), r.name, s.Log())
+	target := k.Uploads.Foreign(o.Credentials)
+	images, headers := q.imageName(), o.Credentials.Headers()
+	headers.Origin = images.Origin
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
 		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
-		Prefix: path.Join(cmp.Or(o.Text("pathPrefix"), k.Prefix), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
-		Selection: q.expectJoin(), Alternative: q.alternativeImagePrefix(), Headers: q.partHeaders(),
+		Prefix: path.Join(k.prefixOf(o, s.Room()), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
+		Selection: selection, Alternative: images.Second, Headers: headers,
 	})
 	if err != nil {
 		r.folder.removeIfEmpty()
 		k.Library.end(s.Room(), r.name)
+		r.fail(err)
 	}
-	return r, upload, err
+	r.upload = upload
+}
+
+// awaitOpen precedes any use of the part's folder. It reports false if there is none.
+func (r *recording) awaitOpen() bool {
+	<-r.opened
+	return r.upload != nil
+}
+
+// isOpen is awaitOpen without waiting.
+func (r *recording) isOpen() bool {
+	select {
+	case <-r.opened:
+		return r.upload != nil
+	default:
+		return false
+	}
 }
 
 // write records a part until ctx is done, and queues its upload.
-func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload) (end ending) {
+func (q *sequence) write(ctx context.Context, r *recording) (end ending) {
 	defer func() {
+		if !r.awaitOpen() { // Uploads.Begin has reported that
+			return
+		}
+
+		upload := r.upload
 		q.kind.Library.end(q.seat.Room(), r.name)
 		failure := cmp.Or(r.failure, component.Failure(ctx))
 		if r.continues() {
@@ -176,8 +231,11 @@ func (q *sequence) write(ctx context.Context, r *recording, upload *store.Upload
 		upload.NoteProblem(q.seat.Problem().Past)
 		upload.Finish(failure)
 	}()
-	r.upload = upload
 	r.record(ctx)
+	if !r.awaitOpen() {
+		return end
+	}
+
 	r.fail(r.checkpoint(true))
 	if r.boundary.end.Load() != 0 {
 		end = r.boundary.ending()

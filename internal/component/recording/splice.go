@@ -26,6 +26,8 @@ type mark struct {
 	Millis int64 `json:"m"`
 	// Owner is trackKey.owner. It is the format marks-1.
 	Owner uint32 `json:"o,omitzero"`
+	// Connection is trackKey.connection. It is the format marks-2.
+	Connection uint16 `json:"c,omitzero"`
 }
 
 // find returns the index of the last unit that the previous part has, or -1. That part has ended at

@@ -5,8 +5,6 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
-
-	"github.com/fjord-media/fjord/internal/component"
 )
 
 // hidden replaces a stream key wherever users or logs see its URL.
@@ -57,11 +55,8 @@ func parse(text string) (a address, err error) {
 	return a, nil
 }
 
-// addresses reads the option urls.
-func addresses(o component.Options) (list []address, err error) {
-	urls, _ := o["urls"].([]any)
-	for _, v := range urls {
-		text, _ := v.(string)
+func addresses(urls []string) (list []address, err error) {
+	for _, text := range urls {
 		a, err := parse(text)
 		if err != nil {
 			return nil, err

@@ -1,6 +1,8 @@
 package rtmp
 
 import (
+	"cmp"
+
 	"github.com/bluenviron/gortmplib"
 	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/message"
@@ -19,13 +21,13 @@ const (
 const defaultAudioBitrate = 128 // of the AAC encoder
 
 // metadataOf is the object of onMetaData. Its rates are upper limits, and its bitrates are in kbit/s.
-func metadataOf(o component.Options) amf0.Object {
+func metadataOf(o component.Encoding) amf0.Object {
 	video := roomvideo.FormatOf(o).Limits()
 	number := func(key string, value int) amf0.ObjectEntry { return amf0.ObjectEntry{Key: key, Value: float64(value)} }
 	return amf0.Object{
 		number("width", video.Width), number("height", video.Height), number("framerate", video.FrameRate),
 		number("videocodecid", codecH264), number("videodatarate", video.Bitrate),
-		number("audiocodecid", codecAAC), number("audiodatarate", o.Or("audioBitrate", defaultAudioBitrate)),
+		number("audiocodecid", codecAAC), number("audiodatarate", cmp.Or(o.AudioBitrate, defaultAudioBitrate)),
 		number("audiosamplerate", sound.Rate), {Key: "stereo", Value: true},
 	}
 }

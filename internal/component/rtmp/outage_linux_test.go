@@ -78,7 +78,7 @@ func TestOutagesOfAConnection(t *testing.T) {
 			a, err := parse("rtmp://" + listener.Addr().String() + "/live/abcd")
 			must(t, err)
 			d := newDestination(a, Kind{}.Allow, &mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: 48000, ChannelConfig: 2}, func() {})
-			d.metadata, d.continues = metadataOf(component.Options{}), func() bool { return false }
+			d.metadata, d.continues = metadataOf(component.Encoding{}), func() bool { return false }
 			group := run.NewGroup(t.Context(), "stream", nil)
 			defer func() { must(t, group.StopAndWait(context.WithoutCancel(t.Context()))) }()
 			group.Go("destination", d.run)

@@ -37,7 +37,7 @@ func (st *stream) changed() {
 	st.state.WasLive = st.state.WasLive || live
 	p := st.progress()
 	st.seat.Save(st.state)
-	st.Progress.Report(st.options, p)
+	st.Progress.Report(st.egress, p)
 }
 
 // progress also updates the state. Nothing counts as lasting before the stream has been live, because
@@ -118,5 +118,5 @@ func (st *stream) end(ctx context.Context, failure error) {
 		}
 	}
 	p.NoMedia = p.Err == nil && !st.state.WasLive
-	st.Progress.Report(st.options, p)
+	st.Progress.Report(st.egress, p)
 }

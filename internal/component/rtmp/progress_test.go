@@ -22,7 +22,7 @@ type offline struct {
 func (offline) AddEndpoint(sfu.Endpoint) error { return nil }
 
 func (o offline) Run(ctx context.Context, s *component.Seat, options component.Options) error {
-	st := o.newStream(s, options)
+	st := o.newStream(s, component.Decode(options, component.Output{}).Egress)
 	for range 2 {
 		st.destinations = append(st.destinations, newDestination(address{shown: "url"}, o.Allow, nil, st.changed))
 	}

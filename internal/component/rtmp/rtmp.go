@@ -13,11 +13,13 @@ import (
 	mp4codecs "github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/roomvideo"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 const (
@@ -40,32 +42,40 @@ type Kind struct {
 	firstWait time.Duration // 0: the constant firstWait
 }
 
+type options struct {
+	component.Output
+	component.Encoding
+	URLs []string `json:"urls"`
+}
+
 // Check implements component.Kind.
-func (k Kind) Check(o component.Options) (map[string]any, error) {
-	list, err := addresses(o)
+func (k Kind) Check(given component.Options) (map[string]any, error) {
+	o := component.Decode(given, options{})
+	list, err := addresses(o.URLs)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", component.ErrStreamURL, err)
+		return nil, reason.Errorf(component.ErrStreamURL, "%w", err)
 	case k.FFmpeg == "":
 		return nil, component.ErrNoFFmpeg
 	case sound.PlayerCodec == "opus":
-		return nil, fmt.Errorf("%w: RTMP needs AAC, and this program was built without it", component.ErrStreamURL)
+		return nil, reason.Errorf(component.ErrStreamURL, "RTMP needs AAC, and this program was built without it")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), checkTime)
 	defer cancel()
 	var shown []any
+	owner := project.Of(given.Room())
 	for _, a := range list {
-		if shown = append(shown, a.shown); k.Allow.Refuses(ctx, a.url.Hostname()) {
-			return nil, fmt.Errorf("%w: %s is not allowed by FJ_RTMP_ALLOW", component.ErrStreamURL, a.url.Hostname())
+		if shown = append(shown, a.shown); owner.Addresses(k.Allow).Refuses(ctx, a.url.Hostname()) {
+			return nil, reason.Errorf(component.ErrStreamURL, "%s", owner.AddressRefusal(a.url.Hostname(), "FJ_RTMP_ALLOW"))
 		}
 	}
-	return map[string]any{"urls": shown, "live": false, "subscribeMode": o.Text("subscribeMode")}, nil
+	return map[string]any{"urls": shown, "live": false, "subscribeMode": o.SubscribeMode}, nil
 }
 
 // CheckNew is for component.Admit.
 func (k Kind) CheckNew(context.Context, component.Options) error {
 	if err := k.Probe.Faults().Encoder; err != nil {
-		return fmt.Errorf("%w: %w", component.ErrNoFFmpeg, err)
+		return reason.Errorf(component.ErrNoFFmpeg, "%w", err)
 	}
 	return nil
 }
@@ -82,7 +92,7 @@ type state struct {
 type stream struct {
 	Kind
 	seat     *component.Seat
-	options  component.Options
+	egress   string
 	problems *component.Problems
 
 	mu           sync.Mutex
@@ -95,8 +105,8 @@ type stream struct {
 	audioAt      int64  // of the newest unit
 }
 
-func (k Kind) newStream(s *component.Seat, o component.Options) *stream {
-	st := &stream{Kind: k, seat: s, options: o, problems: component.NewProblems(s)}
+func (k Kind) newStream(s *component.Seat, egress string) *stream {
+	st := &stream{Kind: k, seat: s, egress: egress, problems: component.NewProblems(s)}
 	s.Restore(&st.state)
 	st.earlier = st.state.Problem
 	return st
@@ -104,15 +114,16 @@ func (k Kind) newStream(s *component.Seat, o component.Options) *stream {
 
 // Run implements component.Kind. The run on the previous node has closed its connections, because
 // servers refuse a second publisher with the same key.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (err error) {
-	st := k.newStream(s, o)
-	k.Progress.Report(o, component.Progress{Component: s.ID(), Stage: component.Starting})
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) (err error) {
+	o := component.Decode(given, options{})
+	st := k.newStream(s, o.Egress)
+	k.Progress.Report(o.Egress, component.Progress{Component: s.ID(), Stage: component.Starting})
 	defer func() { st.end(ctx, err) }()
-	list, err := addresses(o)
+	list, err := addresses(o.URLs)
 	if err != nil {
 		return err
 	}
-	mix, err := roommix.NewEncoded(o, false)
+	mix, err := roommix.NewEncoded(o.Encoding, false)
 	if err != nil {
 		return err
 	}
@@ -121,8 +132,8 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 		if len(list) > 1 { // URLs may differ only in their keys
 			a.shown = fmt.Sprintf("destination %d, %s", i+1, a.shown)
 		}
-		d := newDestination(a, k.Allow, &aac.Config, st.changed)
-		d.metadata, d.continues = metadataOf(o), s.Suspended
+		d := newDestination(a, project.Of(s.Room()).Addresses(k.Allow), &aac.Config, st.changed)
+		d.metadata, d.continues = metadataOf(o.Encoding), s.Suspended
 		st.destinations = append(st.destinations, d)
 	}
 	s.WatchProblem(func(component.ProblemState) { st.changed() })
@@ -131,7 +142,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) (
 	}
 	s.Go("audio", func(ctx context.Context) error { return mix.Run(ctx, s, roommix.Broadcast(roommix.Paced), st.addAudio) })
 	s.Go("first connection", st.awaitFirst)
-	format := roomvideo.FormatOf(o)
+	format := roomvideo.FormatOf(o.Encoding)
 	format.ConstantBitrate = true
 	return roomvideo.Run(ctx, s, roomvideo.Options{
 		Problems: st.problems, FFmpeg: k.FFmpeg, ConstantSize: true, Live: true, Placeholders: true, Load: k.Load, Format: format, Emit: st.addVideo,

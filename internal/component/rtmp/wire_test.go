@@ -58,7 +58,7 @@ func receiveStream(t *testing.T, o component.Options, continues bool) (metadata 
 	a, err := parse("rtmp://" + listener.Addr().String() + "/live/abcd")
 	check(err)
 	d := newDestination(a, Kind{}.Allow, &mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: 48000, ChannelConfig: 2}, func() {})
-	d.metadata, d.continues = metadataOf(o), func() bool { return continues }
+	d.metadata, d.continues = metadataOf(component.Decode(o, component.Encoding{})), func() bool { return continues }
 	group := run.NewGroup(t.Context(), "stream", nil)
 	defer func() { check(group.StopAndWait(context.WithoutCancel(t.Context()))) }()
 	group.Go("destination", d.run)

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/gortmplib"
 	"github.com/bluenviron/gortmplib/pkg/amf0"
 	"github.com/bluenviron/gortmplib/pkg/message"
@@ -53,7 +55,7 @@ func (s *Stream) Run(ctx context.Context, seat *component.Seat, _ component.Opti
 	defer run.OnDone(ctx, run.EndNode, func() { _ = s.conn.Close() })()
 	t := &tracks{seat: seat, source: ingest.NewSource(device, seat, s.transcoders, func(err error) error { return err })}
 	defer t.close()
-	s.limited.N, s.chunks.limit, s.chunks.in = math.MaxInt64, component.MaxUnitBytes, bufio.NewReaderSize(s.chunks.in, readBuffer)
+	s.limited.N, s.chunks.limit, s.chunks.in = math.MaxInt64, accessunit.MaxUnitBytes, bufio.NewReaderSize(s.chunks.in, readBuffer)
 	switch err := s.receive(ctx, t); {
 	case ctx.Err() != nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
 		return nil

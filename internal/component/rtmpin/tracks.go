@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/gortmplib/pkg/message"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 
@@ -82,7 +84,7 @@ func (t *tracks) writeVideo(ctx context.Context, tag []byte) (err error) {
 	var unit [][]byte
 	switch data := tag[header:]; message.VideoType(tag[1]) {
 	case message.VideoTypeConfig:
-		if unit = component.AVCRecordSets(data); unit != nil {
+		if unit = accessunit.AVCRecordSets(data); unit != nil {
 			t.lengthSize = 1 + int(data[4]&3)
 		}
 	case message.VideoTypeAU:
@@ -123,7 +125,7 @@ func splitNALs(data []byte, lengthSize int) (unit [][]byte, _ error) {
 		for _, b := range data[:lengthSize] {
 			size = size<<8 | int64(b)
 		}
-		if data = data[lengthSize:]; size > int64(len(data)) || len(unit) == component.MaxUnitNALs {
+		if data = data[lengthSize:]; size > int64(len(data)) || len(unit) == accessunit.MaxUnitNALs {
 			return nil, errFrame
 		}
 		if size > 0 {

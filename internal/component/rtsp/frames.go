@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpfragmented"
 	"github.com/bluenviron/gortsplib/v5/pkg/format/rtpmjpeg"
 	"github.com/pion/rtp"
 
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/ingest"
 )
 
@@ -32,7 +33,7 @@ func newVideoCodec(f format.Format) *videoCodec {
 	case *format.H264:
 		return &videoCodec{ingest.H264, &nalFrames{}}
 	case *format.H265:
-		return &videoCodec{ingest.H265, &nalFrames{component.Assembler{H265: true}}}
+		return &videoCodec{ingest.H265, &nalFrames{accessunit.Assembler{H265: true}}}
 	case *format.MJPEG:
 		return &videoCodec{ingest.MJPEG, &wholeFrames{
 			create: func() (frameDecoder, error) {
@@ -54,7 +55,7 @@ func newVideoCodec(f format.Format) *videoCodec {
 }
 
 // nalFrames receives H264 and H265.
-type nalFrames struct{ assembler component.Assembler }
+type nalFrames struct{ assembler accessunit.Assembler }
 
 func (n *nalFrames) reset() { n.assembler.Reset() }
 
@@ -79,9 +80,9 @@ type wholeFrames struct {
 func (w *wholeFrames) reset() { w.decoder, w.packets, w.size = nil, 0, 0 }
 
 func (w *wholeFrames) push(p *rtp.Packet, emit func(ingest.Frame)) (err error) {
-	if w.packets, w.size = w.packets+1, w.size+len(p.Payload); w.packets > component.MaxUnitPackets || w.size > component.MaxUnitBytes {
+	if w.packets, w.size = w.packets+1, w.size+len(p.Payload); w.packets > accessunit.MaxUnitPackets || w.size > accessunit.MaxUnitBytes {
 		w.reset()
-		return fmt.Errorf("a frame has more than %d packets or %d MiB", component.MaxUnitPackets, component.MaxUnitBytes>>20)
+		return fmt.Errorf("a frame has more than %d packets or %d MiB", accessunit.MaxUnitPackets, accessunit.MaxUnitBytes>>20)
 	}
 	if w.decoder == nil {
 		if w.decoder, err = w.create(); err != nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/pion/rtp/codecs"
 
 	"github.com/fjord-media/fjord/internal/component"
@@ -57,7 +59,7 @@ func runFFmpeg(t *testing.T, input []byte, args string) []byte {
 func encode(t *testing.T, options string) (frames [][][]byte) {
 	t.Helper()
 	stream := testkit.EncodeClip(t, strings.Fields("-f lavfi -i testsrc2=320x240:r=25 -frames:v 40 -c:v libx264 -preset veryfast -pix_fmt yuv420p -bf 0 -g 10 -sc_threshold 0 -threads 1 "+options+" -f h264 -")...)
-	for units := component.NewAnnexB(bytes.NewReader(stream)); ; {
+	for units := accessunit.NewAnnexB(bytes.NewReader(stream)); ; {
 		unit, err := units.Next()
 		if err != nil {
 			return frames

@@ -4,6 +4,7 @@ package rtsp
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math"
 	"time"
 
@@ -22,21 +23,32 @@ const (
 // Kind is the component type "rtsp".
 type Kind struct{ Transcoders *ffmpeg.Transcoders }
 
+type options struct {
+	SourceURI         string `json:"sourceUri"`
+	RTPPort           int    `json:"rtpPort"`
+	ReconnectDelay    int    `json:"reconnectDelay"` // in milliseconds
+	KeepAliveInterval int    `json:"keepAliveInterval"`
+	PierceNAT         bool   `json:"pierceNat"`
+	Transport         string `json:"transport"`
+	Fingerprint       string `json:"certificateFingerprint"`
+}
+
+func optionsOf(given component.Options) options {
+	return component.Decode(given, options{RTPPort: defaultPort, ReconnectDelay: defaultDelay, KeepAliveInterval: 15000, PierceNAT: true})
+}
+
 // Check implements component.Kind.
-func (Kind) Check(o component.Options) (map[string]any, error) {
-	source, err := parse(o.Text("sourceUri"))
+func (Kind) Check(given component.Options) (map[string]any, error) {
+	o := optionsOf(given)
+	source, err := parse(o.SourceURI)
 	if err != nil {
 		return nil, err
 	}
 	properties := map[string]any{
-		"sourceUri": source.shown, "rtpPort": o.Or("rtpPort", defaultPort), "reconnectDelay": o.Or("reconnectDelay", defaultDelay),
-		"keepAliveInterval": o.Or("keepAliveInterval", 15000), "pierceNat": o["pierceNat"] == nil || o.Is("pierceNat"),
+		"sourceUri": source.shown, "rtpPort": o.RTPPort, "reconnectDelay": o.ReconnectDelay, "keepAliveInterval": o.KeepAliveInterval, "pierceNat": o.PierceNAT,
+		"transport": o.Transport, "certificateFingerprint": o.Fingerprint,
 	}
-	for _, name := range []string{"transport", "certificateFingerprint"} { // Fishjam's responses lack them
-		if value := o.Text(name); value != "" {
-			properties[name] = value
-		}
-	}
+	maps.DeleteFunc(properties, func(_ string, value any) bool { return value == "" }) // Fishjam's responses lack the last two
 	return properties, nil
 }
 
@@ -52,14 +64,15 @@ type camera struct {
 }
 
 // Run implements component.Kind.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	source, err := parse(o.Text("sourceUri"))
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := optionsOf(given)
+	source, err := parse(o.SourceURI)
 	if err != nil {
 		return err
 	}
 	c := &camera{
 		source: source, seat: s, transcoders: k.Transcoders,
-		port: o.Or("rtpPort", defaultPort), transport: o.Text("transport"), fingerprint: o.Text("certificateFingerprint"),
+		port: o.RTPPort, transport: o.Transport, fingerprint: o.Fingerprint,
 	}
 	c.tracks = ingest.NewSource(device, s, k.Transcoders, c.redact)
 	s.Go("watchdog", c.tracks.Watchdog.Run)
@@ -68,7 +81,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 		if ctx.Err() != nil {
 			return nil
 		}
-		wait := time.Duration(min(o.Or("reconnectDelay", defaultDelay), math.MaxInt32)) * time.Millisecond
+		wait := time.Duration(min(o.ReconnectDelay, math.MaxInt32)) * time.Millisecond
 		err = c.redact(err)
 		c.tracks.Watchdog.Disconnected(err)
 		s.Log().Warn("camera is not there", "host", c.host(), "reason", err, slog.Duration("next_try_in", wait))

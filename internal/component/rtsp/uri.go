@@ -13,6 +13,7 @@ import (
 
 	"github.com/bluenviron/gortsplib/v5/pkg/base"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -33,8 +34,8 @@ type source struct {
 // parse reads a URI as users type it: with blanks around it, or with reserved characters in
 // the password. Its errors quote nothing of the URI.
 func parse(given string) (source, error) {
-	invalid := func(reason string) (source, error) {
-		return source{}, fmt.Errorf("%w: %s", component.ErrSourceURI, reason)
+	invalid := func(fault string) (source, error) {
+		return source{}, reason.Errorf(component.ErrSourceURI, "%s", fault)
 	}
 	if len(given) > maxURI {
 		return invalid(fmt.Sprintf("it is longer than %d bytes", maxURI))

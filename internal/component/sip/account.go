@@ -12,6 +12,7 @@ import (
 	"github.com/emiago/sipgo/sip"
 
 	"github.com/fjord-media/fjord/internal/base/lazyregexp"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -81,18 +82,16 @@ func (a account) user() string {
 	})
 }
 
-func read(o component.Options) (account, error) {
-	given, _ := o["registrarCredentials"].(map[string]any)
-	fields := component.Options(given)
-	address, secure := strings.CutPrefix(strings.TrimSpace(fields.Text("address")), "sips:")
+func read(o options) (account, error) {
+	address, secure := strings.CutPrefix(strings.TrimSpace(o.Registrar.Address), "sips:")
 	a := account{
-		host: strings.TrimPrefix(address, "sip:"), username: strings.TrimSpace(fields.Text("username")), password: fields.Text("password"),
-		transport: cmp.Or(o.Text("transport"), overUDP), fingerprint: o.Text("certificateFingerprint"), register: o["register"] == nil || o.Is("register"),
+		host: strings.TrimPrefix(address, "sip:"), username: strings.TrimSpace(o.Registrar.Username), password: o.Registrar.Password,
+		transport: cmp.Or(o.Transport, overUDP), fingerprint: o.Fingerprint, register: o.Register == nil || *o.Register,
 	}
 	if secure || a.fingerprint != "" {
-		a.transport = cmp.Or(o.Text("transport"), overTLS)
+		a.transport = cmp.Or(o.Transport, overTLS)
 		if a.transport != overTLS {
-			return a, fmt.Errorf("%w: a sips: address or a certificateFingerprint needs the transport tls", component.ErrRegistrar)
+			return a, reason.Errorf(component.ErrRegistrar, "a sips: address or a certificateFingerprint needs the transport tls")
 		}
 	}
 	if host, port, err := net.SplitHostPort(a.host); err == nil {

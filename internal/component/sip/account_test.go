@@ -35,7 +35,7 @@ func TestCredentialsAreChecked(t *testing.T) {
 		if !errors.Is(err, c.want) || strings.Contains(fmt.Sprint(properties, err), "Zq") {
 			t.Errorf("%.30q at %.30q: %v, %v", c.username, c.address, properties, err)
 		}
-		if a, _ := read(o); a.password != c.password {
+		if a, _ := read(component.Decode(o, options{})); a.password != c.password {
 			t.Errorf("Check changed the password to %q", a.password)
 		}
 	}
@@ -46,7 +46,7 @@ func TestUsernameIsEscaped(t *testing.T) {
 		"+49301234": "+49301234", " room\n": "room", "ann@example.com": "ann%40example.com", "ann%40example.com": "ann%40example.com",
 		`a b>"c:\`: "a%20b%3E%22c%3A%5C", "100%": "100%25", "jö": "j%C3%B6",
 	} {
-		if a, err := read(credentials("pbx", username, "")); err != nil || a.user() != want {
+		if a, err := read(component.Decode(credentials("pbx", username, ""), options{})); err != nil || a.user() != want {
 			t.Errorf("%q: %q, %v", username, a.user(), err)
 		}
 	}
@@ -57,7 +57,7 @@ func FuzzAccount(f *testing.F) {
 	f.Add("sip:pbx.example:5070", "ann@example.com")
 	f.Add("pbx", "room\r\nX-Extra: yes")
 	f.Fuzz(func(t *testing.T, address, username string) {
-		a, err := read(credentials(address, username, ""))
+		a, err := read(component.Decode(credentials(address, username, ""), options{}))
 		if err != nil {
 			return
 		}
@@ -77,7 +77,7 @@ func TestTransportOfAccount(t *testing.T) {
 	} {
 		o := credentials(c.address, "room", "")
 		o["transport"], o["certificateFingerprint"] = c.transport, c.fingerprint
-		if a, err := read(o); (err != nil) != (c.want == "") || err == nil && a.transport != c.want {
+		if a, err := read(component.Decode(o, options{})); (err != nil) != (c.want == "") || err == nil && a.transport != c.want {
 			t.Errorf("%+v: %s, %v", c, a.transport, err)
 		}
 	}

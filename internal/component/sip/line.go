@@ -3,7 +3,6 @@ package sip
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/roommix"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
@@ -93,7 +93,7 @@ func (a *Agent) openLine() (*line, error) {
 		}
 		_ = l.rtp.Close()
 	}
-	return nil, fmt.Errorf("%w: no pair of UDP ports from %d to %d is free", component.ErrCallLimit, firstPort, lastPort)
+	return nil, reason.Errorf(component.ErrCallLimit, "no pair of UDP ports from %d to %d is free", firstPort, lastPort)
 }
 
 // Close frees the ports.

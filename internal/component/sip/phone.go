@@ -89,12 +89,11 @@ type Outgoing struct {
 }
 
 func (o Outgoing) account() (account, error) {
-	credentials := map[string]any{"address": o.Address, "username": o.Username, "password": o.Password}
 	sum, err := hex.DecodeString(strings.ReplaceAll(o.Fingerprint, ":", ""))
 	if o.Fingerprint != "" && (err != nil || len(sum) != sha256.Size) {
 		return account{}, errors.New("certificateFingerprint must be a SHA-256 fingerprint of 64 hexadecimal digits")
 	}
-	a, err := read(component.Options{"registrarCredentials": credentials, "transport": o.Transport, "certificateFingerprint": hex.EncodeToString(sum), "register": false})
+	a, err := read(options{Registrar: registrarOption{o.Address, o.Username, o.Password}, Transport: o.Transport, Fingerprint: hex.EncodeToString(sum), Register: new(false)})
 	a.authUsername = strings.TrimSpace(o.AuthUsername)
 	if len(a.authUsername) > maxCredential || strings.ContainsFunc(a.authUsername, unicode.IsControl) {
 		return a, fmt.Errorf("authUsername may have %d bytes, and no control characters", maxCredential)

@@ -16,19 +16,29 @@ import (
 // Kind is the component type "sip".
 type Kind struct{ Agent *Agent }
 
+type options struct {
+	Registrar   registrarOption `json:"registrarCredentials"`
+	CallerID    string          `json:"callerId"`
+	Transport   string          `json:"transport"`
+	Fingerprint string          `json:"certificateFingerprint"`
+	Register    *bool           `json:"register"` // nil: true
+}
+
+type registrarOption struct{ Address, Username, Password string }
+
 // Check implements component.Kind.
-func (Kind) Check(o component.Options) (map[string]any, error) {
+func (Kind) Check(given component.Options) (map[string]any, error) {
+	o := component.Decode(given, options{})
 	if _, err := read(o); err != nil {
 		return nil, err
 	}
-	given, _ := o["registrarCredentials"].(map[string]any)
-	shown := maps.Clone(given)
-	shown["password"] = "********" // other nodes read the properties, and Fishjam shows them as they are
-	properties := map[string]any{"registrarCredentials": shown}
-	for _, name := range []string{"callerId", "transport", "register"} {
-		if o[name] != nil { // without them the properties are Fishjam's
-			properties[name] = o[name]
-		}
+
+	// Other nodes read the properties, and Fishjam shows them as they are.
+	shown := map[string]any{"address": o.Registrar.Address, "username": o.Registrar.Username, "password": "********"}
+	properties := map[string]any{"registrarCredentials": shown, "callerId": o.CallerID, "transport": o.Transport}
+	maps.DeleteFunc(properties, func(_ string, value any) bool { return value == "" }) // without them the properties are Fishjam's
+	if o.Register != nil {
+		properties["register"] = *o.Register
 	}
 	return properties, nil
 }
@@ -37,8 +47,9 @@ func (Kind) Check(o component.Options) (map[string]any, error) {
 func (k Kind) Reserve() (io.Closer, error) { return k.Agent.openLine() }
 
 // Run implements component.Kind: it ends with the call.
-func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) error {
+func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
 	s.ReportLostCall()
+	o := component.Decode(given, options{})
 	account, err := read(o)
 	if err != nil {
 		return err
@@ -58,7 +69,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, o component.Options) e
 			}
 			ready, calls = nil, s.Calls()
 		case dialed := <-calls:
-			callerID, _ := component.PhoneNumber(o.Text("callerId")) // it is valid or absent
+			callerID, _ := component.PhoneNumber(o.CallerID) // it is valid or absent
 			return runCall(ctx, s, p, dialed, callerID)
 		case <-s.HungUp():
 			return nil

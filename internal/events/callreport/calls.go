@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
 // callGap is how long a room has to be empty for the next join to begin another call.
@@ -23,7 +24,8 @@ type Call struct {
 // Participant is an identity, or a peer that has none.
 type Participant struct {
 	room.Participant
-	Quality     room.Quality      `json:"quality"` // of all connections
+	Quality     room.Quality      `json:"quality"`         // of all connections
+	Rating      overview.Rating   `json:"rating,omitzero"` // the worst of all connections; zero if nothing was measured
 	Connections []room.Connection `json:"connections"`
 }
 
@@ -75,6 +77,7 @@ func callsOf(reports []room.PeerReport) []Call {
 		for i := range call.Participants {
 			p := &call.Participants[i]
 			p.Quality.LongestOutage = p.Quality.LongestOutage.Longer(longestBreak(p.Connections))
+			p.Rating = ratingOf(p.Quality).Worse(p.Rating)
 		}
 		calls = append(calls, call.Call)
 	}
@@ -105,6 +108,7 @@ func (g *growingCall) add(c room.Connection) {
 	p := &g.Participants[i]
 	c.ClientName = cmp.Or(c.ClientName, p.ClientName)
 	p.Participant, p.Quality = c.Participant, p.Quality.Then(c.Quality)
+	p.Rating = p.Rating.Worse(connectionRating(c))
 	c.Participant, c.RoomName = room.Participant{}, ""
 	p.Connections = append(p.Connections, c)
 }

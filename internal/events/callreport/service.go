@@ -46,11 +46,15 @@ type Service struct {
 	Options
 	store   *store
 	standby standby
+	ratings ratings
 }
 
 // New makes one. Run has to follow.
 func New(o Options) *Service {
-	return &Service{Options: o, store: newStore(o.Limit, o.Retention), standby: standby{copies: map[string]liveCopy{}}}
+	return &Service{
+		Options: o, store: newStore(o.Limit, o.Retention), standby: standby{copies: map[string]liveCopy{}},
+		ratings: ratings{worst: map[string]keptRating{}},
+	}
 }
 
 // Usage is the state of this node's store.
@@ -58,7 +62,7 @@ func (s *Service) Usage() Usage { return s.store.read() }
 
 // Ended takes a connection of this node that has ended. It does not block.
 func (s *Service) Ended(r room.PeerReport) {
-	r.Connection.Node = s.Cluster.Self().Node
+	r.Connection.Node, r.Connection.WorstRating = s.Cluster.Self().Node, s.ratings.worstOf(r.Connection.ID)
 	s.finish(r)
 }
 
@@ -75,9 +79,8 @@ func (s *Service) Restore(r room.PeerReport, own bool) { s.store.add(r, own, tim
 func (s *Service) NoteEviction(until time.Time) {
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
-	if until.After(s.store.usage.EvictedUntil) {
-		s.store.usage.EvictedUntil = until.UTC()
-	}
+	s.store.usage.EvictedUntil = latest(s.store.usage.EvictedUntil, until.UTC())
+	s.store.evictedEarlier = latest(s.store.evictedEarlier, until.UTC())
 }
 
 // EndedElsewhere takes the report of another node. It does not block.
@@ -89,7 +92,8 @@ func (s *Service) EndedElsewhere(r room.PeerReport) {
 func (s *Service) live() []room.PeerReport {
 	reports, node := s.Connections(), s.Cluster.Self().Node
 	for i := range reports {
-		reports[i].Connection.Node = node
+		c := &reports[i].Connection
+		c.Node, c.WorstRating = node, s.ratings.worstOf(c.ID)
 	}
 	return reports
 }

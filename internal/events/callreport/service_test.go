@@ -176,7 +176,7 @@ func TestCallsAndParticipants(t *testing.T) {
 		time.Sleep(retention - 21*time.Hour)
 		l.run(time.Second)
 		a.expect("ana:left", "ana:room_ended", first)
-		if list := b.Rooms(t.Context(), "R", 0, 1); len(list.Rooms) != 1 || list.Rooms[0] != (ListedRoom{RoomID: "other"}) || !list.More {
+		if list := b.Rooms(t.Context(), "ANA", 0, 1); len(list.Rooms) != 1 || list.Rooms[0] != (ListedRoom{RoomID: "other"}) || !list.More {
 			t.Errorf("first page: %+v", list)
 		}
 		if list := b.Rooms(t.Context(), "", 1, 5); len(list.Rooms) != 1 || list.Rooms[0].RoomID != "r" || list.More {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
@@ -83,8 +84,7 @@ func (r Replay) own(request readRequest) (s share) {
 	for _, stream := range r.Log.Streams() {
 		s.Streams = append(s.Streams, stream.ID)
 	}
-	usage := r.Log.Usage()
-	s.EvictedUntil, s.ExpiredUntil = usage.EvictedUntil, usage.ExpiredUntil
+	s.EvictedUntil, s.ExpiredUntil = r.Log.EvictedUntil(request.Rooms), r.Log.Usage().ExpiredUntil
 	return s
 }
 
@@ -106,10 +106,10 @@ func (r Replay) End(ctx context.Context) Page {
 	return Page{Next: end, Missing: missing}
 }
 
-// Read returns up to limit events of a room, or with "" of all rooms.
+// Read returns up to limit events of a room, or with "" of all rooms. It obeys project.Only.
 func (r Replay) Read(ctx context.Context, after Cursor, room string, limit int) Page {
-	began := time.Now()
-	shares, missing := r.gather(ctx, readRequest{eventlog.Query{From: after.next, Room: room}, limit, r.Verbatim})
+	began, rooms := time.Now(), project.FilterIn(ctx)
+	shares, missing := r.gather(ctx, readRequest{eventlog.Query{From: after.next, Room: room, Rooms: rooms}, limit, r.Verbatim})
 	page := Page{Missing: missing, EvictedUntil: evictedAfter(after, shares), Next: Cursor{began, map[eventlog.StreamID]uint64{}}}
 	page.Records, page.More = mergeShares(shares, limit)
 	maps.Copy(page.Next.next, after.next)
@@ -124,6 +124,7 @@ func (r Replay) Read(ctx context.Context, after Cursor, room string, limit int) 
 			page.Next.time = time.UnixMicro(record.Time)
 		}
 	}
+	page.Records = slices.DeleteFunc(page.Records, func(r eventlog.Record) bool { return rooms.Hides(r.Room) })
 	return page
 }
 

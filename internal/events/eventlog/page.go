@@ -50,6 +50,7 @@ type content struct {
 	present, hooked, routine slots
 	size                     usage
 	rooms                    []uint16 // hashes, so that a query for one room skips most pages
+	shares                   []share
 }
 
 // usage is in bytes.
@@ -63,6 +64,7 @@ func (u *usage) replace(before, after usage) {
 func roomHash(room string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(room))) }
 
 func (c *content) add(r Record) {
+	before := c.size
 	c.data = appendRecord(c.data, r)
 	c.present |= r.slot()
 	if r.URL != "" {
@@ -73,6 +75,7 @@ func (c *content) add(r Record) {
 		c.size.routine += len(c.data) - c.size.all
 	}
 	c.size.all = len(c.data)
+	c.addShare(r, before)
 	if hash := roomHash(r.Room); !slices.Contains(c.rooms, hash) {
 		c.rooms = append(c.rooms, hash)
 	}
@@ -107,6 +110,7 @@ func (s *stream) search(number uint64) (int, bool) {
 type index struct {
 	streams map[StreamID]*stream
 	size    usage
+	sizeOf  map[owner]usage
 	version uint64
 	unsaved map[PageKey]bool // true: its records have changed, and not only its marks
 }
@@ -145,6 +149,7 @@ func (x *index) remove(p *page) {
 
 func (x *index) setContent(p *page, c content) {
 	x.size.replace(p.size, c.size)
+	x.replaceShares(p.shares, c.shares)
 	p.content = c
 	p.Seen |= c.present
 	x.touch(p)

@@ -1,9 +1,12 @@
 package eventlog
 
 import (
+	"cmp"
 	"iter"
 	"math/bits"
 	"slices"
+
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Get returns a record. It may wait for the disk.
@@ -30,6 +33,7 @@ type Query struct {
 	Room      string              `json:",omitzero"` // empty: all
 	Essential bool                `json:",omitzero"` // only that class
 	Pending   bool                `json:",omitzero"` // only those whose webhook is not settled
+	Rooms     project.Filter      `json:",omitzero"`
 }
 
 // Read returns records in the order of their stamps. It holds one page of each stream in memory, and
@@ -69,7 +73,7 @@ func (l *Log) firstMatches(q Query, from Position) []Record {
 		if p == nil {
 			return nil
 		}
-		records := slices.DeleteFunc(l.load(p, want), func(r Record) bool { return q.Room != "" && r.Room != q.Room })
+		records := slices.DeleteFunc(l.load(p, want), func(r Record) bool { return q.Room != "" && r.Room != q.Room || q.Rooms.Hides(r.Room) })
 		if len(records) > 0 {
 			return records
 		}
@@ -89,11 +93,14 @@ func (l *Log) firstCandidate(q Query, from Position) (*page, slots) {
 		return nil, 0
 	}
 	i, _ := s.search(from.page().Page)
-	hash := roomHash(q.Room)
+	hash, only := roomHash(q.Room), ownerOf(*cmp.Or(q.Rooms.Only, new(project.ID)))
 	for _, p := range s.pages[i:] {
 		want := p.present
 		if p.PageKey == from.page() {
 			want &^= from.slot() - 1
+		}
+		if q.Rooms.Only != nil {
+			want &= p.slotsOf(func(o owner) bool { return o == only })
 		}
 		if q.Essential {
 			want &^= p.routine

@@ -6,12 +6,16 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/diskspace"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // evictions counts the records that the size limit has removed.
 type evictions struct {
 	routine, essential int64
 	until              int64 // Time of the newest
+	// These are set by the first eviction of this process.
+	earlier int64 // until, before that
+	untilOf map[owner]int64
 }
 
 // Usage is the state of a log.
@@ -83,7 +87,8 @@ func (l *Log) limit() (bytes int, advice string) {
 	return l.opts.Limit, "raise FJ_EVENT_LOG_SIZE"
 }
 
-// shrink enforces the size limit. It frees a twentieth more, so that it runs rarely.
+// shrink enforces the size limit. It frees a twentieth more, so that it runs rarely. Only the projects
+// that have the most lose records, and the rooms without a project count as one.
 func (l *Log) shrink() {
 	limit, advice := l.limit()
 	if l.Usage().Bytes <= limit {
@@ -91,20 +96,31 @@ func (l *Log) shrink() {
 	}
 	size, count := &l.index.size, l.evictions.count
 	fits := func() bool { return size.all <= limit-limit/20 }
+	fair := l.fairSize(limit - limit/20)
+	isLarge := func(o owner) bool { return l.index.sizeOf[o].all > fair }
 	// Routine records keep a quarter, or a log that is full of old joins would hold none of them.
-	routineFits := func() bool { return fits() || size.routine <= limit/4 }
-	l.remove(removal{func(p *page) slots { return p.routine &^ p.pending() }, routineFits, count})
-	l.remove(removal{func(p *page) slots { return p.routine }, routineFits, count})
-	l.remove(removal{func(p *page) slots { return p.present &^ p.pending() }, fits, count})
-	l.remove(removal{func(p *page) slots { return p.routine }, fits, count})
-	l.remove(removal{func(p *page) slots { return p.present }, fits, count})
+	hasSpareRoutine := func(o owner) bool { return isLarge(o) && l.index.sizeOf[o].routine > (fair+fair/19)/4 }
+	evict := func(of func(owner) bool, kind func(*page) slots) {
+		l.remove(removal{func(p *page) slots { return kind(p) & p.slotsOf(of) }, fits, count})
+	}
+
+	evict(hasSpareRoutine, func(p *page) slots { return p.routine &^ p.pending() })
+	evict(hasSpareRoutine, func(p *page) slots { return p.routine })
+	evict(isLarge, func(p *page) slots { return p.present &^ p.pending() })
+	evict(isLarge, func(p *page) slots { return p.routine })
+	evict(isLarge, func(p *page) slots { return p.present })
 	u := l.Usage()
 	l.problems.Log(slog.LevelWarn, advice, "The event log is full, and drops events before their retention ends; "+advice,
 		"limit_mib", limit>>20, "track_and_metadata_events", u.EvictedRoutine, "other_events", u.EvictedEssential)
 }
 
 func (e *evictions) count(r Record) {
-	e.until = max(e.until, r.Time)
+	if e.untilOf == nil {
+		e.earlier, e.untilOf = e.until, map[owner]int64{}
+	}
+	of := ownerOf(project.Of(r.Room))
+	e.until, e.untilOf[of] = max(e.until, r.Time), max(e.untilOf[of], r.Time)
+
 	if r.Class == Routine {
 		e.routine++
 	} else {
@@ -154,11 +170,11 @@ func (l *Log) removeFrom(p *page, pass removal) (undelivered []Record) {
 	return undelivered
 }
 
-// beginRemoval reports whether the pass must remove more. If so, the page takes no further records.
+// beginRemoval reports whether the pass must remove records of a page. If so, the page takes no further records.
 func (l *Log) beginRemoval(p *page, pass removal) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	enough := pass.enough()
+	enough := pass.enough() || pass.victims(p) == 0
 	if !enough && l.isTail(p) {
 		l.tail.endPage()
 	}

@@ -28,7 +28,7 @@ func BoundaryOf(r eventlog.Record) Boundary {
 	}
 	b := BoundaryOfBody(r.Message)
 	var d detail
-	if b == RoomBegins && json.Unmarshal(r.Detail, &d) == nil && d.Restored {
+	if b == RoomBegins && len(r.Detail) > 0 && json.Unmarshal(r.Detail, &d) == nil && d.Restored {
 		return RoomResumes
 	}
 	return b

@@ -96,6 +96,13 @@ func partCount(r room.Recording) *uint32 {
 	return new(uint32(r.PartCount))
 }
 
+func ifKnown(n int64) *uint64 {
+	if n <= 0 {
+		return nil
+	}
+	return new(uint64(n))
+}
+
 func problemOf(r room.Recording) *string {
 	if r.Problem == "" {
 		return nil
@@ -108,7 +115,7 @@ func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
 	case room.RecordingFinished:
 		m.Content = &pb.ServerMessage_RecordingFinished_{RecordingFinished: &pb.ServerMessage_RecordingFinished{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			PartCount: partCount(e.Recording), Problem: problemOf(e.Recording),
+			PartCount: partCount(e.Recording), Problem: problemOf(e.Recording), DurationMs: ifKnown(e.Duration.Milliseconds()), Size: ifKnown(e.Size),
 		}}
 	case room.RecordingFailed:
 		m.Content = &pb.ServerMessage_RecordingFailed_{RecordingFailed: &pb.ServerMessage_RecordingFailed{

@@ -58,7 +58,7 @@ func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
 		latest = t.Session
 	}
 	var lostAt time.Time
-	if p.Presence.Reason != room.Left {
+	if !p.Presence.Reason.IsLeave() {
 		lostAt = time.UnixMilli(p.DisconnectedAt)
 	}
 	return t.Check(latest, p.Presence.Connected, lostAt, now)

@@ -33,13 +33,15 @@ func (s Passes) hostedEarlier(p *PeerState) bool {
 	if !p.isHost() || p.Visible() || p.Pass.Value.Void {
 		return false
 	}
+
+	end, hasEnded := time.UnixMicro(s.meeting.State.LastEnd()), !s.inMeeting(p)
 	if why := p.Removed.Value; why != nil {
-		return why.Ended
+		end, hasEnded = time.UnixMilli(why.At), why.Ended
 	}
 
-	absence := time.UnixMicro(s.meeting.State.LastEnd()).Sub(time.UnixMilli(p.awaySince()))
-	hadLostPass := p.Marked(admit.MarkRevoked) && absence >= admit.Grace
-	return !s.inMeeting(p) && !hadLostPass
+	// A restart keeps a peer for longer than its pass, so also one that the end has removed may have lost that.
+	hadLostPass := p.Marked(admit.MarkRevoked) && end.Sub(time.UnixMilli(p.awaySince())) >= admit.Grace
+	return hasEnded && !hadLostPass
 }
 
 // hasMovedOut reports whether the backend can move a participant back past the lock.
@@ -100,10 +102,10 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 		return list
 	}
 
-	list = s.meeting.State.Admitted(now.UnixMicro())
+	list, isVisitor := s.meeting.State.Admitted(now.UnixMicro()), s.visiting(now)
 	for _, p := range slices.AppendSeq(slices.Clone(s.index.away), s.Tombstones()) {
 		a, isAway := s.absentee(p, now)
-		if isAway && !a.Ended && !s.isVisitor(p, now) {
+		if isAway && !a.Ended && !isVisitor(p) {
 			list = append(list, a)
 		}
 	}
@@ -111,10 +113,18 @@ func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
 	return list
 }
 
-// isVisitor reports whether a peer is listed as waiting, or has a host's decision in place of its pass.
-func (s Passes) isVisitor(p *PeerState, now time.Time) bool {
-	id, m := admit.VisitorID(p.ID, p.class.subject), s.meeting.State
-	return m.Knows(id, now.UnixMicro()) && !m.HasGivenUp(id, now.UnixMicro())
+// visiting returns a test for the peers that are listed as waiting, or have a host's decision in place of their passes.
+func (s Passes) visiting(now time.Time) func(*PeerState) bool {
+	m := s.meeting.State
+	counts := func(id string) bool { return m.Knows(id, now.UnixMicro()) && !m.HasGivenUp(id, now.UnixMicro()) }
+
+	named := map[*PeerState]bool{} // a stored tombstone has only a hash of its identity
+	for id, v := range m.Visitors {
+		if v.Identity != "" && counts(id) {
+			named[s.holderOf("", v.Identity)] = true
+		}
+	}
+	return func(p *PeerState) bool { return named[p] || counts(admit.VisitorID(p.ID, p.class.subject)) }
 }
 
 // removeAway is RemovePeer for an entry of Away that has no peer. It reports whether there is one.
@@ -130,9 +140,11 @@ func (e gate) removeAway(id string, why Removal) bool {
 		return false
 	}
 
-	// An admitted visitor may also have a lapsed pass, which Away lists under the same entry.
+	// An admitted visitor may also have a lapsed pass or have been moved out, which Away lists under the same entry.
 	var holders []Peer
-	if holder := e.Passes().holderOf("", identity); identity != "" && e.Passes().standing(holder, e.Now) == admit.Lapsed {
+	holder := e.Passes().holderOf("", identity)
+	hasOtherRight := identity != "" && holder != nil && (e.Passes().standing(holder, e.Now) == admit.Lapsed || e.Passes().hasMovedOut(holder))
+	if hasOtherRight {
 		holders = append(holders, voided(e.Edit, holder.Peer))
 	}
 	e.commitMeeting(change, holders...)

@@ -233,3 +233,16 @@ func TestSampleOfTheLastEnd(t *testing.T) {
 		t.Errorf("it reads as %+v: %v", s, err)
 	}
 }
+
+// See docs/develop/formats.md.
+func TestSampleOfMutedAll(t *testing.T) {
+	var m Meeting
+	text, err := os.ReadFile("../../../testdata/formats/muted-all-1/meeting.json")
+	if err == nil {
+		err = json.Unmarshal(text, &m)
+	}
+
+	if s := m.State; err != nil || !s.MutedAll() || !s.Visitors["guest"].Viewer {
+		t.Errorf("it reads as %+v: %v", s, err)
+	}
+}

@@ -80,7 +80,8 @@ func (s *Record) refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
 	excess := grant.Effective(cfg.Permissions.Effective(), cfg.Entry.Grants) & withdrawnFrom(cfg, d)
 	former := s.lastOf(cfg.Identity.Subject)
 	returns := former.evicted() && cfg.Issued >= former.Tokens.Issued
-	return cfg.IssuedUntil(d.Summary().Outdated) || excess != 0 && !returns
+	wasRemoved := former != nil && former.removedByRequest() && former.Tokens.Undated != 0 && former.Tokens.Undated == cfg.Entry.OwnUndated()
+	return wasRemoved || cfg.IssuedUntil(d.Summary().Outdated) || excess != 0 && !returns
 }
 
 // evictedMark is an entry of Muted, which names no track. It marks the tombstone of a restricted peer that

@@ -148,7 +148,7 @@ func (s *Record) records(self Node, peers []string) map[string][]byte {
 }
 
 func stored(s *Record, p *PeerState) storedPeer {
-	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason == room.Left}
+	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason.IsLeave()}
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
 	}

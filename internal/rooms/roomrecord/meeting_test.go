@@ -63,7 +63,8 @@ func TestHostsSessionOutlastsItsPeer(t *testing.T) {
 	if err := d.edit().RemovePeer("removed", ""); err != nil || d.mayReturn("removed") || returns("removed") == nil {
 		t.Errorf("a removed host keeps its session: %v", err)
 	}
-	if d.pass(2 * time.Minute); d.mayReturn("late") || returns("late") == nil {
+	d.pass(2 * time.Minute)
+	if d.mayReturn("late") || returns("late") == nil {
 		t.Error("a session lasts for more than an hour without its peer")
 	}
 }

@@ -45,8 +45,12 @@ func (e ending) afterMeeting(found *PeerState) (p Peer, differs bool) {
 		p.Presence = Presence{Generation: e.Stamp(), Seat: p.Presence.Seat, Metadata: p.Presence.Metadata, Reason: room.Removed}
 		p.DisconnectedAt = e.Now.UnixMilli()
 		p = voided(e.Edit, p)
-	case p.Pass.Value.Moved, found.awaitsReconnect() && !p.Pass.Value.Void: // a further start would date its absence later
+	case !p.canReturn(): // an earlier end has removed it, and a host keeps that meeting's recordings
+		return p, len(muted) > 0
+	case p.Pass.Value.Moved:
 		p = voided(e.Edit, p)
+	case found.awaitsReconnect(): // the disks may have it as connected, so a further start would date its absence later
+		p.DisconnectedAt = found.leftAt()
 	default:
 		return p, len(muted) > 0
 	}

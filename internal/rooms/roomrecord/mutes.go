@@ -34,7 +34,7 @@ func (p *Peer) muteSource(source string, muted Register[bool]) {
 }
 
 // muteSources carries out admit.Mute, admit.Unmute or admit.UnmuteMicrophones. room.ErrPeerNotFound.
-func muteSources(e *Edit, c admit.Command) error {
+func muteSources(e *Edit, c admit.Command, change admit.Meeting) error {
 	muted := write(e, c.Tool == admit.Mute)
 	if c.Tool != admit.UnmuteMicrophones {
 		return e.ChangePeer(c.Target, func(p *Peer) error {
@@ -52,6 +52,6 @@ func muteSources(e *Edit, c admit.Command) error {
 			changed = append(changed, p)
 		}
 	}
-	e.commit(e.Header, changed...)
+	e.commitMeeting(change, changed...)
 	return nil
 }

@@ -154,7 +154,7 @@ func tellRemoval(tell func(room.Event), id room.ID, p Peer, why *Removal, revoke
 		tell(room.PeerDisconnected{ID: id, Peer: p.ID, Identity: p.identity(), Reason: reason})
 	}
 	requested := why != nil && !why.Superseded && (!why.Ended || revoked == 0) // or it would revoke all tokens up to then
-	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: requested})
+	tell(room.PeerDeleted{ID: id, Peer: p.ID, Identity: p.identity(), Revoked: revoked, Requested: requested, Undated: p.Tokens.Undated})
 }
 
 func tellTracks(tell func(room.Event), id room.ID, owner room.Endpoint, before, after []Track) {

@@ -91,7 +91,11 @@ func (s Passes) holderOf(guest, subject string) *PeerState {
 // arrival adds what the room knows to a request.
 func (e gate) arrival(a admit.Arrival, holder *PeerState) admit.Arrival {
 	a.Standing, a.HostPresent = e.Passes().standing(holder, e.Now), e.index.hosts > 0
-	if holder != nil && holder.removedByRequest() {
+
+	// The merge of two rooms of one id can date the life later, and then the record of the move decides.
+	hasMoveOnRecord := holder != nil && holder.Pass.Value.Moved
+	leftEarlierLife := a.MovedOut < time.UnixMicro(e.Life.At.Time).UnixMilli() && !hasMoveOnRecord
+	if leftEarlierLife || (holder != nil && holder.removedByRequest()) {
 		a.MovedOut = 0
 	}
 	return a
@@ -191,3 +195,6 @@ func setExempt(e *Edit, a room.SetExempt) error {
 		return nil
 	})
 }
+
+// HasCutPeers reports whether StoreCutPeers has work left.
+func (s Passes) HasCutPeers() bool { return !s.cutUntil.IsZero() }

@@ -26,7 +26,7 @@ func (e *Edit) Tick() (roomIsDue bool) {
 		}
 	}
 	ending{e}.endMissedMeeting()
-	gate{e}.storeCutPeers()
+	StoreCutPeers(e)
 
 	for p := range e.index.timeouts.takeDue(e.Now) {
 		e.timeOut(p)
@@ -41,10 +41,14 @@ func (e *Edit) Tick() (roomIsDue bool) {
 	return roomIsDue || e.outlivedInvitations()
 }
 
-// storeCutPeers rewrites the peers that a stop has cut, once their time to reconnect is over. The disk still has
-// them as connected, so each further start would renew their passes.
-func (e gate) storeCutPeers() {
-	if e.cutUntil.IsZero() || e.Now.Before(e.cutUntil) {
+// StoreCutPeers rewrites the peers that a stop has cut, once their time to reconnect is over. The disk still has
+// them as connected, so each further start would renew their passes. Each node calls it for its own disk.
+func StoreCutPeers(e *Edit) {
+	if e.cutUntil.IsZero() {
+		return
+	}
+	if e.Now.Before(e.cutUntil) {
+		e.wake(e.cutUntil)
 		return
 	}
 

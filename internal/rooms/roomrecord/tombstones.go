@@ -110,7 +110,7 @@ func (p *Peer) strip(revocation bool) Peer {
 	}
 	if revocation {
 		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: p.Identity.Value.Subject}}
-		bare.Tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead, Changed: p.Tokens.Changed})
+		bare.Tokens.Merge(room.TokenTimes{Issued: p.Tokens.Issued, Ahead: p.Tokens.Ahead, Changed: p.Tokens.Changed, Undated: p.Tokens.Undated})
 	}
 	return bare
 }

@@ -7,35 +7,50 @@ import (
 	"regexp"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 )
 
-// The service accounts in the options of components are sealed on the way to the disk, and opened on the way
-// back. So nodes with different keys can continue each other's components. Other options, such as passwords and S3
-// keys, are plain text. Sealing them would gain little, because by default the state file also has the key.
+// The secrets in the options of components are sealed on the way to the disk, and opened on the way
+// back. So nodes with different keys can continue each other's components.
 
-const accountKey = `"` + component.GoogleAccountField + `":"`
+const (
+	// secretNames has the URLs of cameras and streams, because they contain passwords and stream keys.
+	secretNames = component.GoogleAccountField + `|secretAccessKey|sessionToken|password|sourceUri|urls`
+	jsonString  = `"(?:[^"\\]|\\.)*"`
+)
 
-// accountField cannot match within a JSON string, whose quotes are escaped.
-var accountField = regexp.MustCompile(accountKey + `(?:[^"\\]|\\.)*"`)
+var (
+	// secretField has a string or a list of strings. It cannot match within a JSON string, whose quotes are escaped.
+	secretField = regexp.MustCompile(`[{,]"(?:` + secretNames + `)":(?:` + jsonString + `|\[(?:` + jsonString + `,?)+)`)
+	secretValue = regexp.MustCompile(jsonString)
+)
 
-// changeAccounts gives change the text between the quotes of each account. It leaves its argument as it is.
-func changeAccounts(records map[string][]byte, change func(text []byte) []byte) map[string][]byte {
+// changeSecrets gives change the text between the quotes of each secret. It leaves its argument as it is.
+func changeSecrets(records map[string][]byte, change func(text []byte) []byte) map[string][]byte {
 	record := records[roomrecord.ComponentsRecord]
-	if !bytes.Contains(record, []byte(accountKey)) {
+	if !secretField.Match(record) {
 		return records
 	}
 
+	changeValue := func(quoted []byte) []byte {
+		if text := quoted[1 : len(quoted)-1]; len(text) > 0 {
+			return []byte(`"` + string(change(text)) + `"`)
+		}
+		return quoted
+	}
+
 	records = maps.Clone(records)
-	records[roomrecord.ComponentsRecord] = accountField.ReplaceAllFunc(record, func(field []byte) []byte {
-		return []byte(accountKey + string(change(field[len(accountKey):len(field)-1])) + `"`)
+	records[roomrecord.ComponentsRecord] = secretField.ReplaceAllFunc(record, func(field []byte) []byte {
+		name, values, _ := bytes.Cut(field, []byte(":"))
+		return []byte(string(name) + ":" + string(secretValue.ReplaceAllFunc(values, changeValue)))
 	})
 	return records
 }
 
-// sealed stores no account that it cannot seal. Its component then reports component.SealedPrefix after a restart.
+// sealed stores no secret that it cannot seal. Its component then has component.SealedPrefix after a restart.
 func (r Rooms) sealed(records map[string][]byte) map[string][]byte {
-	return changeAccounts(records, func(text []byte) []byte {
+	return changeSecrets(records, func(text []byte) []byte {
 		if bytes.HasPrefix(text, []byte(component.SealedPrefix)) {
 			return text
 		}
@@ -48,9 +63,9 @@ func (r Rooms) sealed(records map[string][]byte) map[string][]byte {
 	})
 }
 
-// opened leaves an account sealed that no key opens, so that its room still starts.
+// opened leaves a secret sealed that no key opens, so that its room still starts.
 func (r Rooms) opened(records map[string][]byte) map[string][]byte {
-	return changeAccounts(records, func(text []byte) []byte {
+	return changeSecrets(records, func(text []byte) []byte {
 		encoded, isSealed := bytes.CutPrefix(text, []byte(component.SealedPrefix))
 		secret, err := base64.StdEncoding.AppendDecode(nil, encoded)
 		sealer := r.Store.Sealer()
@@ -58,10 +73,44 @@ func (r Rooms) opened(records map[string][]byte) map[string][]byte {
 			return text
 		}
 
-		account, err := sealer.Unseal(secret)
+		plain, err := sealer.Unseal(secret)
 		if err != nil {
 			return text
 		}
-		return []byte(account)
+		return []byte(plain)
 	})
+}
+
+// Reseal writes each secret again, because it may be clear text or have a former key, and its room may not change
+// for months. It precedes the start of the rooms, and returns those with a secret that no key opens.
+func (r Rooms) Reseal() (unreadable []room.ID, err error) {
+	found := map[room.ID][]byte{}
+	err = r.Each(func(id room.ID, records map[string][]byte) error {
+		hasSecret, isSealed := false, false
+		changeSecrets(records, func(text []byte) []byte {
+			hasSecret, isSealed = true, isSealed || bytes.HasPrefix(text, []byte(component.SealedPrefix))
+			return text
+		})
+
+		if hasSecret {
+			found[id] = bytes.Clone(records[roomrecord.ComponentsRecord])
+		}
+		if isSealed {
+			unreadable = append(unreadable, id)
+		}
+		return nil
+	})
+	if err != nil || len(found) == 0 {
+		return unreadable, err
+	}
+
+	_, err = r.Store.Sealer().Seal("") // without a key, the writes would erase the secrets
+	if err != nil {
+		return unreadable, err
+	}
+
+	for id, record := range found {
+		r.Update(id, map[string][]byte{roomrecord.ComponentsRecord: record})
+	}
+	return unreadable, nil
 }

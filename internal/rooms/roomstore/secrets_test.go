@@ -3,9 +3,11 @@ package roomstore
 import (
 	"encoding/hex"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -30,7 +32,7 @@ func (k keySealer) Unseal(sealed []byte) (string, error) {
 	return string(secret), err
 }
 
-func TestServiceAccountsAreSealedOnDisk(t *testing.T) {
+func TestSecretsAreSealedOnDisk(t *testing.T) {
 	const plain = `[{"egressGoogleAccount":"{\"key\":\"secret\\\\\"}","bucket":"a"},{"egressGoogleAccount":"secret"},{"name":"\"egressGoogleAccount\":\"text\""}]`
 	r := open(t, "")
 	write := func(put func(room.ID, map[string][]byte), text string) {
@@ -77,4 +79,47 @@ func TestServiceAccountsAreSealedOnDisk(t *testing.T) {
 
 	r.Store.UseSealer(keySealer(""))
 	write(r.Update, plain)
+}
+
+func TestResealCoversWhatAnEarlierReleaseHasStored(t *testing.T) {
+	const plain = `[{"credentials":{"secretAccessKey":"hunter2","sessionToken":""}},{"urls":["rtmp://a/hunter2","rtmp://b/\"],hunter2"],"n":1},` +
+		`{"sourceUri":"rtsp://a:hunter2@b"},{"registrarCredentials":{"address":"a","password":"hunter2"}},{"a\"password":"kept"}]`
+	r := open(t, "")
+	r.Store.Update(statestore.Records, "talk", map[string][]byte{roomrecord.ComponentsRecord: []byte(plain)})
+	reseal := func(key keySealer) (stored string, unreadable []room.ID, err error) {
+		table(t, r, statestore.Records)
+		r.Store.UseSealer(key)
+		unreadable, err = r.Reseal()
+		return string(table(t, r, statestore.Records)["talk"][roomrecord.ComponentsRecord]), unreadable, err
+	}
+
+	if stored, _, err := reseal(""); err == nil || stored != plain {
+		t.Errorf("without a key, the disk has %s: %v", stored, err)
+	}
+
+	stored, unreadable, err := reseal("first")
+	if err != nil || unreadable != nil || strings.Contains(stored, "hunter2") || strings.Count(stored, `"sealed:`) != 5 {
+		t.Errorf("the disk has %s: %v, %v", stored, unreadable, err)
+	}
+	if again, unreadable, _ := reseal("other"); again != stored || len(unreadable) != 1 {
+		t.Errorf("with another key, the disk has %s: %v", again, unreadable)
+	}
+
+	r.Store.UseSealer(keySealer("first"))
+	if records, err := r.Records("talk"); err != nil || string(records[roomrecord.ComponentsRecord]) != plain {
+		t.Errorf("read %s: %v", records[roomrecord.ComponentsRecord], err)
+	}
+}
+
+// See docs/develop/formats.md.
+func TestSampleOfSealedOptionsOpens(t *testing.T) {
+	text, err := os.ReadFile("../../../testdata/formats/secrets-1/options.json")
+	must(t, err)
+	r := open(t, "")
+	r.Store.UseSealer(store.New(t.Context(), store.Options{Root: t.TempDir(), Key: []byte("a key that no server has")}))
+
+	got := string(r.opened(map[string][]byte{roomrecord.ComponentsRecord: text})[roomrecord.ComponentsRecord])
+	if strings.Count(got, "secret") != 4 || !strings.Contains(got, `"urls":["rtmp://a.example/live/key"]`) {
+		t.Errorf("read %s", got)
+	}
 }

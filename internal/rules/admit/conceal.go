@@ -33,7 +33,7 @@ func ConcealKey(key string) string {
 }
 
 // Add raises the time of a key, with or without a concealed identity. OnChange and Page get the concealed key.
-func (d *Deletions) Add(key string, until int64) { d.Revocations.Add(ConcealKey(key), until) }
+func (d *Deletions) Add(key string, until int64) { d.add(ConcealKey(key), until, rankOf(key)) }
 
 // Until is 0 for a key without a revocation.
 func (d *Deletions) Until(key string) int64 { return d.Revocations.Until(ConcealKey(key)) }

@@ -3,6 +3,7 @@ package admit
 import (
 	"cmp"
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -49,13 +50,22 @@ type Token struct {
 	Room, Subject string
 	Issued        int64
 	Signed        int64     // see Entry.Signed
+	Undated       int64     // see Entry.OwnUndated
 	Asks          grant.Set // a result of grant.Effective
 }
 
 // Refuses reports whether a token is refused although its identity may have a peer. The room, which
 // knows that, refuses further ones.
 func (d *Deletions) Refuses(t Token) bool {
+	if t.Undated != 0 && d.Until(UndatedKey(t.Room, t.Subject, t.Undated)) != 0 {
+		return true
+	}
 	return t.Issued <= d.Until(SubjectKey(t.Room, t.Subject)) && d.RefusesNewPeer(t)
+}
+
+// UndatedKey revokes the tokens of a removed identity that have an Entry.Undated. Its time is that of the removal.
+func UndatedKey(room, subject string, undated int64) string {
+	return SubjectKey(room, subject) + "\nexp " + strconv.FormatInt(undated, 10)
 }
 
 // RefusesNewPeer reports whether a token is refused if its identity has no peer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -32,6 +33,14 @@ type deletion struct {
 // SubjectKey is the key of a removed peer. It is stored, and unambiguous because neither part has control characters.
 func SubjectKey(room, subject string) string { return room + "\n" + subject }
 
+// rankOf drops deleted rooms before removed users, which are decisions against someone.
+func rankOf(key string) rank {
+	if strings.Contains(key, "\n") {
+		return lasting
+	}
+	return expendable
+}
+
 // WholeSecond reports whether the iat of a token, in Unix milliseconds, is rounded down to a second,
 // as most JWT libraries write it.
 func WholeSecond(issued int64) bool { return issued != 0 && issued%1000 == 0 }
@@ -54,7 +63,7 @@ func (d *Deletions) Revokes(room string, issued int64) bool {
 // displace. Otherwise each would displace the next one to be copied, and the last ones this node's newest.
 func (d *Deletions) Merge(entries []Revocation[string]) {
 	for _, r := range entries {
-		if oldest, full := d.nextDropped(); !full || ByAge(r, oldest) > 0 || d.Until(r.Key) != 0 {
+		if oldest, full := d.displaced(r.Key, rankOf(r.Key)); !full || ByAge(r, oldest) > 0 || d.Until(r.Key) != 0 {
 			d.Add(r.Key, r.Until)
 		}
 	}

@@ -6,7 +6,7 @@ const lastEnd = "lastEnd"
 
 // end voids all decisions about guests, also those that this node has yet to receive. Those who wait keep waiting.
 func (m Meeting) end(now int64) Meeting {
-	at := max(now, m.LastEnd()+1)
+	at := max(now, m.LastEnd()+1, m.Settings[mutedAll].At)
 	for _, v := range m.Visitors { // another node's clock may be ahead
 		at = max(at, v.At+1)
 	}

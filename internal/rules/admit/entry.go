@@ -36,11 +36,22 @@ type Entry struct {
 	// Signed is set for a refresh token, to the time of the backend's token that it continues. It may have
 	// been signed while a withdrawal was in flight, so its own time does not order it.
 	Signed int64
+	// Undated is the exp of a backend's token that has no date, in Unix seconds. Nothing else tells that token from a
+	// later one. A refresh token has that of the token which it continues.
+	Undated int64 `json:",omitzero"`
 	// Decided is what Deletions has about the identity.
 	Decided grant.Summary
 	// MovedOut is set while the backend moves a participant back, to when it has moved it out of this room, in
 	// Unix milliseconds. It passes the lock and the waiting room, unless a host has ended the meeting since.
 	MovedOut int64 `json:",omitzero"`
+}
+
+// OwnUndated is Undated, or 0 for a refresh token, which has a date of its own.
+func (e Entry) OwnUndated() int64 {
+	if e.Signed != 0 {
+		return 0
+	}
+	return e.Undated
 }
 
 // Arrival is a request to enter.
@@ -98,7 +109,7 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	}
 
 	isNewcomer := !a.Exempt && !a.Hidden && a.Standing == NoPass
-	if isNewcomer && (m.On(JoinMuted) || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)) {
+	if isNewcomer && (m.On(JoinMuted) || m.MutedAll() || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)) {
 		d.Marks = append(d.Marks, MarkMuted)
 	}
 	return d
@@ -115,7 +126,7 @@ func (m Meeting) wait(id string, a Arrival, now int64) Decision {
 		return Decision{Err: ErrWaitingRoomFull}
 	default:
 		v = m.next(id, waiting, now)
-		v.Name, v.Identity = a.Name, a.Identity
+		v.Name, v.Identity, v.Viewer = a.Name, a.Identity, a.Hidden
 	}
 	return Decision{Err: ErrWaiting, Change: changeOf(id, v)}
 }

@@ -2,6 +2,7 @@ package admit
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -59,5 +60,59 @@ func TestDeletionReachesADistantNode(t *testing.T) {
 func TestRemovedPeerHasAKeyOfItsOwn(t *testing.T) {
 	if key := SubjectKey("a", "bc"); key == "abc" || key == SubjectKey("ab", "c") {
 		t.Errorf("%q also revokes other tokens", key)
+	}
+}
+
+func TestFullListDropsDeletedRoomsBeforeRemovedUsers(t *testing.T) {
+	var d Deletions
+	d.Limit = 20
+	d.Add(SubjectKey("r", "ana"), 1)
+	for i := range 100 {
+		d.Add(fmt.Sprint("room", i), 2)
+	}
+	if d.Until(SubjectKey("r", "ana")) == 0 || d.Until("room80") != 0 || d.Until("room81") == 0 {
+		t.Errorf("after many rooms: %v", d.Latest(99))
+	}
+
+	for i := range 100 {
+		d.Add(SubjectKey("r", fmt.Sprint(i)), 3)
+	}
+	d.Add("new", 4)
+	all, _ := d.Page(0, 99)
+	if len(all) != 20 || all[0].Key != "room99" || all[19].Key != "new" {
+		t.Errorf("after many users, the newest rooms must stay: %v", all)
+	}
+
+	var copied Deletions
+	copied.Limit = 20
+	for i := range 20 {
+		copied.Add(fmt.Sprint("later", i), 9)
+	}
+	copied.Merge(all)
+	if copied.Until(SubjectKey("r", "99")) == 0 {
+		t.Errorf("a list full of rooms ignores the users of another node: %v", copied.Latest(99))
+	}
+}
+
+func TestFloodOfOneProjectDropsOnlyItsOwnRevocations(t *testing.T) {
+	const loud, quiet = "loud_paaaaaaaaaa--", "quiet_paaaaaaaaaa--"
+	var list Deletions
+	list.Limit = 20
+	kept := []string{quiet + "room", SubjectKey(quiet+"room", "anna"), "room"}
+	for _, key := range kept {
+		list.Add(key, 1)
+	}
+	for i := range 100 {
+		list.Add(SubjectKey(loud+"room", fmt.Sprint(i)), 10)
+	}
+	list.Merge([]Revocation[string]{{quiet + "older", 2}})
+
+	for _, key := range append(kept, quiet+"older", SubjectKey(loud+"room", "99")) {
+		if list.Until(key) == 0 {
+			t.Errorf("%q is dropped", key)
+		}
+	}
+	if all, _ := list.Page(0, 100); len(all) != 20 {
+		t.Errorf("the list has %d entries", len(all))
 	}
 }

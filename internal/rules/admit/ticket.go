@@ -27,7 +27,7 @@ var ErrNoSession = roomerr.New("no_session", 0, "", "the token has expired, and 
 // ErrNoDialect refuses a client whose signaling protocol the room's node lacks.
 var ErrNoDialect = roomerr.New("no_dialect", 0, "", "the node of the room does not have the client's dialect")
 
-// OtherDevice is the reason of the removal that a replaced client is sent.
+// OtherDevice is the reason of the removal that a replaced client is sent. Fjord's client has the same text.
 const OtherDevice = "joined on another device"
 
 // Ticket is what a room learns of the token of a connection. It goes between nodes as JSON.

@@ -46,7 +46,7 @@ func Name(id string, attributes map[string]string) string {
 const AuxiliaryMark = "fjordAuxiliary"
 
 // MaxBytes bounds the sum of all names and values.
-const MaxBytes = 512 << 10
+const MaxBytes = 3 << 20
 
 // Size is what MaxBytes bounds.
 func Size(attributes map[string]string) (size int) {
@@ -65,6 +65,19 @@ func Apply(attributes, changes map[string]string) map[string]string {
 		return nil
 	}
 	return result
+}
+
+// Changes returns what Apply needs to turn one set of attributes into another. It is never nil.
+func Changes(from, to map[string]string) map[string]string {
+	changes := map[string]string{}
+	for _, attributes := range []map[string]string{from, to} {
+		for name := range attributes {
+			if from[name] != to[name] {
+				changes[name] = to[name]
+			}
+		}
+	}
+	return changes
 }
 
 // Encode is the form in which attributes are comparable, and cross between nodes.

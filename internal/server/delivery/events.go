@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventcluster"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // events is a node's event log, and its exchange with the other nodes.
@@ -22,6 +23,9 @@ type events struct {
 	// translated: the node sends webhooks in LiveKit's format.
 	translated bool
 }
+
+// translates reports whether a room may have webhooks in LiveKit's format.
+func (e *events) translates(room string) bool { return e.translated || project.Of(room) != "" }
 
 func (e *events) collectors() []prometheus.Collector {
 	evicted := func(kind string, read func(eventlog.Usage) int64) prometheus.Collector {
@@ -62,7 +66,7 @@ func (e *events) unfinishedRoom(ctx context.Context, id string) (open *notificat
 func (e *events) unfinishedTranslations(ctx context.Context, id string) httpapi.LiveKitUnfinished {
 	open, replay := httpapi.LiveKitUnfinished{}, e.replay
 	replay.Verbatim = true
-	for page := (eventcluster.Page{More: e.translated}); page.More && ctx.Err() == nil; {
+	for page := (eventcluster.Page{More: e.translates(id)}); page.More && ctx.Err() == nil; {
 		page = replay.Read(ctx, page.Next, id, eventcluster.MaxPage)
 		for _, r := range page.Records {
 			open.Add(r)

@@ -45,7 +45,7 @@ func (l *lostRooms) refuseLostRooms() {
 func (l *lostRooms) translateLostRoom(e room.Event) {
 	crash, _ := e.(room.RoomCrashed)
 	lost, ok := errors.AsType[*room.LostRoomError](crash.Reason)
-	if !ok || l.hooks.Translator == nil {
+	if !ok || !l.events.translates(string(crash.ID)) {
 		return
 	}
 	l.group.GoOwned("lost room", nil, func(ctx context.Context) error {

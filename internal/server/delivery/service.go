@@ -22,6 +22,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/roomactor"
+	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
@@ -58,6 +59,8 @@ type Options struct {
 	// The rooms and the cluster start later, because their events need somewhere to go. Cluster returns nil until then.
 	Rooms   func() *roomactor.Local
 	Cluster func() *cluster.Cluster
+	// Projects returns nil until they are opened, which precedes ReadEventLog.
+	Projects func() *projects.Registry
 }
 
 // distributed is false until the Erlang node has started.
@@ -113,12 +116,14 @@ func (s *Service) SetRun() { s.events.log.SetRun(s.opts.Nodes.Self()) }
 func (s *Service) Start() {
 	s.previous.close()
 	s.exchangeEvents()
+	s.opts.Group.GoRestarting("webhooks of projects", s.followProjects(s.Hooks.Projects.Registry().Changes()))
 }
 
 // Handlers respond to the requests of other nodes.
 func (s *Service) Handlers() cluster.Questions {
 	questions := cluster.Questions{
 		questionRetryWebhooks:    s.serveWebhookRetry,
+		questionGiveUpWebhooks:   s.serveGiveUp,
 		eventcluster.RequestCopy: s.events.copier.Receive,
 		eventcluster.RequestRead: s.events.replay.Serve,
 	}

@@ -24,19 +24,31 @@ func (s *Service) newWebhooks(ctx context.Context) *httpapi.Webhooks {
 		Logger:  s.opts.Logger.Slog("webhook"),
 		Allow:   httpapi.AddressRule{Public: allow.Public, Prefixes: allow.Prefixes, Hosts: allow.Hosts},
 		Secrets: s.opts.WebhookSecrets, Topics: cfg.WebhookTopics, JSON: onlyJSON, Log: s.events.log, RetryFor: cfg.WebhookRetryTime,
-		DefaultURL: string(cfg.WebhookURL), OldURL: string(cfg.OldWebhookURL),
+		DefaultURL: string(cfg.WebhookURL), OldURL: string(cfg.OldWebhookURL), Projects: s.opts.Projects,
 	}))
 }
 
-// withLiveKitWebhooks needs no URL, because this node may adopt the webhooks of one that has it.
+// withLiveKitWebhooks needs no URL and no key, because projects have their own.
 func (s *Service) withLiveKitWebhooks(o httpapi.WebhookOptions) httpapi.WebhookOptions {
-	if keys := s.opts.LiveKitKeys; len(keys) > 0 {
-		o.Translator = &httpapi.LiveKitWebhooks{Keys: keys, URL: string(s.opts.Config.LiveKit.WebhookURL)}
-		for _, url := range s.opts.Config.LiveKit.WebhookURLs() {
-			o.TranslatedURLs = append(o.TranslatedURLs, string(url))
-		}
+	o.Translator = &httpapi.LiveKitWebhooks{Keys: s.opts.LiveKitKeys, URL: string(s.opts.Config.LiveKit.WebhookURL), Projects: o.Projects}
+	for _, url := range s.opts.Config.LiveKit.WebhookURLs() {
+		o.TranslatedURLs = append(o.TranslatedURLs, string(url))
 	}
 	return o
+}
+
+// followProjects applies a project's new URL or secret at once to the webhooks that wait.
+func (s *Service) followProjects(changes <-chan struct{}) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-changes:
+				s.Hooks.ProjectsChanged()
+			}
+		}
+	}
 }
 
 // Precede comes before Notify, and before any other use of the event.
@@ -81,7 +93,7 @@ func (s *Service) SpanningWebhooks() cluster.WebhookSender {
 
 // translate takes the events of this node's rooms that do not span.
 func (s *Service) translate(e room.Event, send bool) {
-	if s.Hooks.Translator != nil && !room.OutlivesRoom(e) {
+	if s.events.translates(string(e.Room())) && !room.OutlivesRoom(e) {
 		appendAll(s.Hooks, s.Hooks.Translator.Translate(e, s.opts.Rooms().Header(e.Room()), send))
 	}
 }

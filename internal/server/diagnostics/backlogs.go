@@ -20,12 +20,20 @@ func reportedBacklogs(all []httpapi.WebhookBacklog) (list []overview.Backlog) {
 		if b.LastError != "" || b.Oldest >= overview.BacklogWarningAge {
 			list = append(list, overview.Backlog{
 				Receiver: b.Origin, Waiting: b.Waiting, SetAside: b.SetAside, OldestSeconds: int(b.Oldest / time.Second),
-				LastError: printableError(b.LastError), FailedAt: timeOf(b.FailedAt),
+				LastError: printableError(b.LastError), FailedAt: timeOf(b.FailedAt), Rooms: backlogRooms(b),
 			})
 		}
 	}
 	overview.SortBacklogs(list)
 	return list[:min(len(list), maxBacklogs)]
+}
+
+func backlogRooms(b httpapi.WebhookBacklog) []overview.BacklogRoom {
+	var rooms []overview.BacklogRoom
+	for id, r := range b.Rooms {
+		rooms = append(rooms, overview.BacklogRoom{RoomID: string(id), Waiting: r.Waiting, OldestSeconds: int(r.Oldest / time.Second)})
+	}
+	return overview.OldestRooms(rooms)
 }
 
 // printableError keeps a receiver's control characters from the terminal of fjord check.

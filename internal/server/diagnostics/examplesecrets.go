@@ -2,9 +2,14 @@ package diagnostics
 
 import (
 	"context"
+	"errors"
+	"net/netip"
 
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/wire/overview"
+	"github.com/fjord-media/fjord/node"
 )
 
 func publicSecretProblems(_ context.Context, s *Reporter) []overview.Problem {
@@ -28,7 +33,11 @@ func PublicSecrets(cfg config.Config) (list []overview.Problem) {
 	}
 
 	for _, e := range cfg.ExampleSecrets() {
-		consequence := " is a public example value, so anyone can " + e.Allows + "."
+		consequence := " " + string(e.Flaw) + ", so anyone can " + e.Allows + "."
+		if e.Flaw == config.FlawShort {
+			consequence = " " + string(e.Flaw) + ", so whoever guesses it can " + e.Allows + "."
+		}
+
 		switch {
 		case e.Old:
 			warn(e.Variable, e.Variable+"_OLD"+consequence, "Finish the rotation, unset it, and restart.")
@@ -41,4 +50,22 @@ func PublicSecrets(cfg config.Config) (list []overview.Problem) {
 			"Set it to the output of `openssl rand -hex 32`, the same on all nodes, and restart.")
 	}
 	return list
+}
+
+// CookieRefuses reports whether this node refuses nodes at an address, because its cookie is too weak.
+func CookieRefuses(cfg config.Config, addr netip.Addr) bool {
+	addr = addr.Unmap()
+	return addressrule.IsPublic(addr) && cfg.KeepsCookiePrivate() && !machine.HasAddress(machine.System{}, addr)
+}
+
+// ownRefusal is the reason for which this node has not dialled another, or "" if it has.
+func ownRefusal(cfg config.Config, err error) string {
+	refused, ok := errors.AsType[*node.NameRefusedError](err)
+	switch {
+	case !ok || !refused.Addr.IsValid():
+		return ""
+	case CookieRefuses(cfg, refused.Addr):
+		return overview.WeakCookie
+	}
+	return overview.NotAllowed
 }

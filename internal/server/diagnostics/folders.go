@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/room"
@@ -42,7 +44,7 @@ func otherDiskProblems(_ context.Context, s *Reporter) []overview.Problem {
 		folders = append(folders, recording.Folder, recording.KeptFolder, recording.ExportFolder)
 	}
 	if slices.Contains(s.in.Config.ComponentsUsed, room.ComponentHLS) {
-		folders = append(folders, hls.RecordingsFolder, hls.TemporaryFolder)
+		folders = append(folders, hls.RecordingsFolder, spool.Folder)
 	}
 
 	base := s.in.Config.ResourcesBasePath

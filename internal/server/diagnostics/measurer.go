@@ -83,6 +83,9 @@ func (m *measurer) measure(now time.Time) map[string]float64 {
 	m.total, m.latency = stats.Total, stats.Path.Latency
 	found := m.measurePeers(stats.Rooms, elapsed, first)
 	m.nameRooms(found)
+	if m.s.in.Measured != nil {
+		m.s.in.Measured(found, now)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.peers, m.delay = found, values["delayP99"]

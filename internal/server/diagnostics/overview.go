@@ -1,9 +1,11 @@
 package diagnostics
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -101,7 +103,7 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	_ = g.Wait() // never fails
 	r.Problems = slices.Concat(r.Problems, visibilityProblems(v.s.in.Config.Dist, nodes), v.s.conflicts.problems())
 	for _, n := range nodes {
-		s := sighting(n)
+		s := sighting(v.s.in.Config, n)
 		if err := wrong[s.Node]; err != nil {
 			s.Reason, s.Detail, s.At = node.ReasonOf(err), err.Error(), silent(err)
 		}
@@ -123,6 +125,7 @@ func (v overviews) self(ctx context.Context) overview.Node {
 	n := overview.Node{
 		Node: v.s.name(), Kind: "fjord", Release: v.s.in.Version, Address: v.s.in.Config.Host, State: overview.NodeUp, Since: timeOf(v.s.in.Started),
 		Rooms: &usage.Rooms, Peers: &peers, ForwardedTracks: &usage.ForwardedTracks, Instance: v.s.in.Instance,
+		DrainFlags: drainFlags(v.s.name(), v.s.in.Config.Port),
 	}
 	switch {
 	case !v.s.in.Rooms.Draining():
@@ -141,17 +144,25 @@ func (v overviews) self(ctx context.Context) overview.Node {
 	return n
 }
 
+func drainFlags(name string, port int) string {
+	if name == "" {
+		return fmt.Sprintf("--port=%d", port)
+	}
+	return fmt.Sprintf("--node=%s --port=%d", name, port)
+}
+
 // sighting is another node as this one sees it.
-func sighting(n cluster.NodeReport) overview.Sighting {
+func sighting(cfg config.Config, n cluster.NodeReport) overview.Sighting {
 	s := overview.Sighting{
 		Node: n.PeerStatus.Node, State: n.State.String(), Since: timeOf(n.Since), Kind: kindOf(n), Release: n.Version, Address: n.Address,
 		Missing: n.Missing, Gone: n.Delisted && n.State != cluster.Up, Left: n.Left && n.State != cluster.Up, Hidden: n.Hidden,
 	}
+	s.Stopped = s.Left && n.Stopped
 	if n.Usage != nil {
 		s.Usage = &overview.Usage{ForwardedTracks: n.Usage.ForwardedTracks, Rooms: n.Usage.Rooms}
 	}
 	if n.State != cluster.Up && n.Reason.Err != nil {
-		s.Reason, s.Detail, s.At = n.Reason.Kind, n.Reason.Err.Error(), silent(n.Reason.Err)
+		s.Reason, s.Detail, s.At = n.Reason.Kind, cmp.Or(ownRefusal(cfg, n.Reason.Err), n.Reason.Err.Error()), silent(n.Reason.Err)
 		s.Registered = n.Reason.Registered()
 	}
 	return s

@@ -41,6 +41,8 @@ type Inputs struct {
 	FFmpeg   *ffmpeg.Probe // nil if no component needs the program, or there is none
 	Webhooks *httpapi.Webhooks
 	OldToken *OldTokenUse
+	// Measured gets each measurement of the peers. It may be nil.
+	Measured func([]overview.Peer, time.Time)
 	// CookieSigns reports whether the node accepts a signing key that is derived from the API token and the cookie.
 	CookieSigns func() bool
 

@@ -14,7 +14,11 @@ const (
 	// overview has two seconds to answer.
 	reverseDialLimit = 1200 * time.Millisecond
 	// reverseDialEvery is how often a way is tried at most, however many people look.
-	reverseDialEvery   = 30 * time.Second
+	reverseDialEvery = 30 * time.Second
+	// reverseRedial replaces it after a failure, so that a check soon passes once the port is open.
+	reverseRedial = 5 * time.Second
+	// reverseDialLatest is the latest start that leaves a dial enough of reverseDialLimit to prove a failure.
+	reverseDialLatest  = 200 * time.Millisecond
 	reverseDialsAtOnce = 16
 )
 
@@ -34,6 +38,7 @@ type reverseDial struct {
 func (w *reverseDials) check(ctx context.Context, nodes []cluster.NodeReport, reach func(ctx context.Context, name string) error) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, reverseDialLimit)
 	defer cancel()
+	began := time.Now()
 	known := map[string]reverseDial{} // without nodes that have gone
 	var g run.Parallel
 	g.SetLimit(reverseDialsAtOnce)
@@ -53,7 +58,13 @@ func (w *reverseDials) check(ctx context.Context, nodes []cluster.NodeReport, re
 			if ctx.Err() != nil {
 				return nil // next time
 			}
-			way := reverseDial{time.Now(), reach(ctx, name)}
+			way := reverseDial{tried: time.Now()}
+			way.err = reach(ctx, name)
+			wasCutShort := way.err != nil && way.tried.Sub(began) > reverseDialLatest
+			if wasCutShort {
+				return nil
+			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			known[name] = way
@@ -78,5 +89,8 @@ func (w *reverseDials) before(name string) (reverseDial, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	way, ok := w.known[name]
+	if way.err != nil {
+		return way, time.Since(way.tried) < reverseRedial
+	}
 	return way, ok && time.Since(way.tried) < reverseDialEvery
 }

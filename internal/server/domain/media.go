@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/base/textfile"
 	"github.com/fjord-media/fjord/internal/config"
+	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -35,6 +36,9 @@ type MediaSocket interface {
 
 // Media keeps the advertised media addresses in line with FJ_WEBRTC_TURN_IP, FJ_DOMAIN or FJ_HOST.
 type Media struct {
+	// Projects may be nil, and is set before Attach. Their keys count as LiveKit's.
+	Projects *projects.Registry
+
 	cfg               config.Config
 	log               *slog.Logger
 	lookup            Lookup
@@ -122,6 +126,10 @@ func (m *Media) Attach(ctx context.Context, socket MediaSocket) {
 
 // Run follows the records and the interfaces until ctx ends.
 func (m *Media) Run(ctx context.Context) error {
+	if len(m.views) == 0 && m.Projects != nil && m.Projects.AwaitUse(ctx) {
+		m.publish(false)
+	}
+
 	for len(m.views) > 0 {
 		select {
 		case <-ctx.Done():
@@ -248,7 +256,8 @@ func (m *Media) reachable(addr netip.Addr) []netip.Addr {
 // on the same network reach livekit-server without it, because that sends its own connectivity checks.
 // Without LiveKit's keys, clients get only the configured addresses, as from Fishjam.
 func (m *Media) behindNAT(list []netip.Addr) []netip.Addr {
-	if len(m.cfg.LiveKit.Keys) == 0 || m.followsName() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
+	hasKeys := len(m.cfg.LiveKit.Keys) > 0 || m.Projects.Used()
+	if !hasKeys || m.followsName() || m.cfg.WebRTC.TurnListenIP.IsLoopback() || len(list) >= maxAdvertised {
 		return nil
 	}
 	c := choice{records: usable(list), own: m.own()}

@@ -72,7 +72,7 @@ func remedyFor(kind string) string {
 	case overview.UnsharedNotification:
 		return "A recording waits for a node that has one of its parts, or for disk space: see the server's log."
 	case overview.UnsharedRecord:
-		return "SIP trunks and rules stay with a connected node that has sip in FJ_COMPONENTS_USED, and egresses and ingresses with one that has FJ_LIVEKIT_KEYS."
+		return "SIP trunks and rules stay with a connected node that has sip in FJ_COMPONENTS_USED, and other records with any connected node."
 	case overview.UnsharedSource:
 		return "Copy the source files to another server's " + recordings.SourcesFolder + "."
 	case overview.UnsharedRecording, overview.UnsharedStream:

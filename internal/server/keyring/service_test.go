@@ -22,6 +22,7 @@ func TestLevelOfAMissingKey(t *testing.T) {
 		"well-known token on loopback":          {map[string]string{"FJ_SERVER_API_TOKEN": "development", "FJ_DIST_COOKIE": "c"}, "[info]"},
 		"default cookie, open to all":           {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_IP": "0.0.0.0"}, "[error]"},
 		"default cookie, behind a proxy":        {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_HOST": "media.example.com"}, "[error]"},
+		"a trial, open to all":                  {map[string]string{"FJ_SERVER_API_TOKEN": "development", "FJ_IP": "0.0.0.0"}, "[warning]"},
 		"development mode":                      {nil, "[info]"},
 		"secrets, open to all":                  {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_DIST_COOKIE": "c", "FJ_IP": "0.0.0.0"}, "[warning]"},
 		"a key":                                 {map[string]string{"FJ_SERVER_API_TOKEN": "t", "FJ_IP": "0.0.0.0", "FJ_SECRET_KEY_BASE": "k"}, ""},

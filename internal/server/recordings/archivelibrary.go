@@ -12,11 +12,20 @@ type archiveLibrary struct{ *recording.Library }
 
 func (l archiveLibrary) Names(room string) ([]archive.Recording, error) {
 	stored, err := l.Library.Names(room)
+	return allArchived(stored), err
+}
+
+func (l archiveLibrary) Newest(limit int, also map[[2]string]bool, inRoom func(string) bool) (_ []archive.Recording, omitted int, _ error) {
+	stored, omitted, err := l.Library.Newest(limit, also, inRoom)
+	return allArchived(stored), omitted, err
+}
+
+func allArchived(stored []recording.Stored) []archive.Recording {
 	list := make([]archive.Recording, len(stored))
 	for i, s := range stored {
 		list[i] = archived(s)
 	}
-	return list, err
+	return list
 }
 
 func (l archiveLibrary) Describe(room, part string) (archive.Recording, error) {
@@ -25,7 +34,7 @@ func (l archiveLibrary) Describe(room, part string) (archive.Recording, error) {
 }
 
 func archived(s recording.Stored) archive.Recording {
-	r := archive.Recording{Room: s.Room, Part: s.Part, Started: s.Started, State: archive.State(s.State)}
+	r := archive.Recording{Room: s.Room, Part: s.Part, Started: s.Started, State: archive.State(s.State), Problem: s.Problem}
 	for _, f := range s.Files {
 		r.Files = append(r.Files, archive.File(f))
 	}

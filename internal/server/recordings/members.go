@@ -3,17 +3,17 @@ package recordings
 import (
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/segments"
 )
 
 // members counts a node as down if it may still run. One that has shut down writes nothing.
-func (s *Service) members() hls.Members {
+func (s *Service) members() segments.Members {
 	self, cluster := s.opts.Nodes.Self().Node, s.opts.Cluster()
 	if self == "" {
-		return hls.Members{Count: 1}
+		return segments.Members{Count: 1}
 	}
 	if cluster == nil { // the node is starting, and knows nothing of the others
-		return hls.Members{Count: 2, Down: 1}
+		return segments.Members{Count: 2, Down: 1, Slot: segments.SlotOf(self, nil)}
 	}
 
 	down := s.opts.Nodes.Silent()
@@ -29,5 +29,5 @@ func (s *Service) members() hls.Members {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	return hls.Members{Count: len(names), Down: len(down), Rank: slices.Index(names, self)}
+	return segments.Members{Count: len(names), Down: len(down), Slot: segments.SlotOf(self, names)}
 }

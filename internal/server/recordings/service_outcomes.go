@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
+
+	"github.com/fjord-media/fjord/internal/component/segments"
 
 	"github.com/fjord-media/fjord/internal/component/hls"
+	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/hostrec"
@@ -13,12 +17,28 @@ import (
 
 // settle takes every outcome of this node's uploads.
 func (s *Service) settle(o store.Outcome) {
+	s.Library.Changed(o.Room, o.Part) // an upload deletes its directory
 	if o.Kind == store.KindSegments {
-		hls.ReportOutcome(s.opts.Progress, o)
+		segments.ReportOutcome(s.opts.Progress, o)
 	} else {
+		s.keepProblem(o)
 		s.Ledger.Settle(o)
 	}
 	s.unreported.drop(o) // the ledger has stored it, if it has not reported it
+}
+
+func (s *Service) keepProblem(o store.Outcome) {
+	if err := s.Library.KeepProblem(o); err != nil {
+		s.main.Warn("Cannot store the problem of a recording with its files", "room_id", o.Room, "component_id", o.Component, "reason", err)
+	}
+}
+
+// durationOf implements store.Options.Duration.
+func durationOf(kind string, files map[string]string) time.Duration {
+	if kind == room.ComponentHLS {
+		return hls.Duration(files)
+	}
+	return recording.Duration(files)
 }
 
 // RecordingOutcome notifies backends that a recording is complete or has failed. It waits for the state file.
@@ -26,6 +46,7 @@ func (s *Service) RecordingOutcome(o store.Outcome) {
 	if o.Err == nil && o.Problem != "" {
 		s.main.Warn("A recording has finished, but lacks media", "room_id", o.Room, "component_id", o.Component, "reason", o.Problem)
 	}
+	s.keepProblem(o)
 	s.unreported.replace(o, func() {
 		for _, e := range outcomeEvents(o, cmp.Or(o.Address, s.opts.Config.Host)) {
 			s.opts.Publish(o.Webhook, e)
@@ -48,7 +69,7 @@ func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 		}
 		return append(events, room.RecordingFailed{Recording: r, Reason: valid(o.Err.Error()), Retrying: o.Retrying})
 	}
-	return append(events, room.RecordingFinished{Recording: r})
+	return append(events, room.RecordingFinished{Recording: r, Duration: o.Duration, Size: o.Size})
 }
 
 // noteHostRecording does not block. It need not succeed, because a host's request also reads the event log.

@@ -5,6 +5,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/component/segments"
+	"github.com/fjord-media/fjord/internal/component/storage/spool"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fjord-media/fjord/internal/component/hls"
@@ -18,17 +22,18 @@ const DrainedUploadTime = 20 * time.Second
 
 // UploadFolders are where journals can be, below FJ_RESOURCES_BASE_PATH.
 func UploadFolders() []string {
-	return []string{hls.TemporaryFolder, hls.RecordingsFolder, recording.KeptFolder, recording.Folder}
+	return []string{spool.Folder, hls.RecordingsFolder, recording.KeptFolder, recording.Folder}
 }
 
 func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	cfg := s.opts.Config
 	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep}
-	o.Paused, o.Conclusion = s.Streams.Leftovers.Adopt, s.Streams.Runs.Conclusion
+	o.Paused = func(up *store.Upload, e store.Entry) { s.Streams.Leftovers.Adopt(up, e, segments.EgressOf(e)) }
+	o.Conclusion, o.Duration = s.Runs.Conclusion, durationOf
 	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
 		o.Key = []byte(cfg.SecretKeyBase)
 	}
-	o.OldKeys = s.opts.OldKeys
+	o.OldKeys, o.Allow, o.IsProject = s.opts.OldKeys, addressrule.Rule(cfg.S3Allow), s.opts.IsProject
 	o.Google = store.GoogleURLs{Token: cfg.GCP.TokenURL, Storage: cfg.GCP.StorageURL}
 	if s3 := cfg.S3; s3.Used() {
 		o.Environment = &store.Target{

@@ -94,13 +94,11 @@ func (s *streams) streamsOtherLife(ctx context.Context, id string, life int64, f
 // sweep stores or deletes what earlier runs have left of streams that have ended.
 func (s *streams) sweep(ctx context.Context) error {
 	for {
-		select {
-		case <-ctx.Done():
+		if !run.Sleep(ctx, run.UntilAligned(time.Second)) {
 			return nil
-		case <-time.After(run.UntilAligned(time.Second)):
 		}
 		s.relay.Expire()
-		s.Leftovers.Sweep(sweepTolerance, s.Runs, func(id, component string) bool {
+		s.Leftovers.Sweep(sweepTolerance, s.runs.KnowsOfEnd, func(id, component string) bool {
 			r, err := s.opts.Cluster().Service().Get(room.WithAttendingPeers(ctx), room.ID(id))
 			known := err == nil || errors.Is(err, room.ErrNotFound)
 			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })

@@ -8,8 +8,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/storage/ledger"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
@@ -29,7 +31,7 @@ type unreported struct {
 	log         *slog.Logger
 }
 
-// storedOutcome is the format outcomes-1.
+// storedOutcome is the format outcomes-2.
 type storedOutcome struct {
 	Journal     string `json:"journal"` // relative to the root
 	Room        string `json:"room"`
@@ -44,13 +46,24 @@ type storedOutcome struct {
 	Continued   bool   `json:"continued,omitempty"`
 	Excepted    bool   `json:"excepted,omitempty"`
 	NothingElse bool   `json:"nothingElse,omitempty"`
+	// File and Key are new in outcomes-2.
+	File string `json:"file,omitempty"`
+	Key  string `json:"key,omitempty"`
+	// Extent is new in extents-1.
+	store.Extent
 }
 
 func (s storedOutcome) outcome() store.Outcome {
 	o := store.Outcome{
 		Room: s.Room, Component: s.Component, Kind: s.Kind, Part: s.Part, Location: s.Location, Webhook: s.Webhook, Problem: s.Problem,
-		Uploaded: s.Uploaded, Continued: s.Continued, Excepted: s.Excepted, NothingElse: s.NothingElse,
+		Uploaded: s.Uploaded, Continued: s.Continued, Excepted: s.Excepted, NothingElse: s.NothingElse, Extent: s.Extent, File: s.File, Key: s.Key,
 	}
+
+	lacksKey := s.Kind == ledger.MeetingKind && s.Uploaded && s.Key == ""
+	if lacksKey { // outcomes-1 has it only after the bucket
+		_, o.Key, _ = strings.Cut(strings.TrimPrefix(s.Location, "s3://"), "/")
+	}
+
 	switch s.Failure {
 	case "":
 	case store.ErrNoMedia.Error():
@@ -61,19 +74,21 @@ func (s storedOutcome) outcome() store.Outcome {
 	return o
 }
 
-func outcomeName(o store.Outcome) string { return path.Join(o.Kind, o.Room, o.Component, o.Part) }
+func outcomeName(o store.Outcome) string {
+	return path.Join(o.Kind, o.Room, o.Component, o.Part, o.File)
+}
 
 // keep is store.Options.Ending.
 func (u unreported) keep(journal string, o store.Outcome) {
 	s := storedOutcome{
 		Room: o.Room, Component: o.Component, Kind: o.Kind, Part: o.Part, Location: o.Location, Webhook: o.Webhook, Problem: o.Problem,
-		Uploaded: o.Uploaded, Continued: o.Continued, Excepted: o.Excepted, NothingElse: o.NothingElse,
+		Uploaded: o.Uploaded, Continued: o.Continued, Excepted: o.Excepted, NothingElse: o.NothingElse, Extent: o.Extent, File: o.File, Key: o.Key,
 	}
 	s.Journal, _ = filepath.Rel(u.root, journal) // journals are below the root
 	if o.Err != nil {
 		s.Failure = o.Err.Error()
 	}
-	text, _ := json.Marshal(s) // strings and booleans
+	text, _ := json.Marshal(s) // plain data
 	u.state.Put(statestore.Outcomes, unreportedGroup, outcomeName(o), text)
 	u.await(o)
 }

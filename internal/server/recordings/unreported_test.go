@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -66,15 +67,61 @@ func TestOutcomeWithAJournalIsLeftToItsUpload(t *testing.T) {
 	}
 }
 
-func TestFormatOutcomes1(t *testing.T) {
-	sample, err := os.ReadFile("../../../testdata/formats/outcomes-1/outcome.json")
+// checkFormat requires that an outcome is stored as a format's sample, and that a restart reports it unchanged.
+func checkFormat(t *testing.T, format, record string, o store.Outcome) {
+	t.Helper()
+	sample, err := os.ReadFile("../../../testdata/formats/" + format + "/outcome.json")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	u := openUnreported(t, t.TempDir())
-	u.keep(filepath.Join(u.root, sampleJournal), sampleOutcome)
-	written, _ := u.state.Get(statestore.Outcomes, "unreported", "recording/r/c/part_1")
-	if string(written) != strings.TrimSpace(string(sample)) || !slices.Equal(u.resumed(), []store.Outcome{sampleOutcome}) {
+	u.keep(filepath.Join(u.root, sampleJournal), o)
+	written, _ := u.state.Get(statestore.Outcomes, "unreported", record)
+	if string(written) != strings.TrimSpace(string(sample)) || !slices.Equal(u.resumed(), []store.Outcome{o}) {
 		t.Errorf("the record is %s, and gives %+v", written, u.resumed())
+	}
+}
+
+func TestFormatOutcomes1(t *testing.T) {
+	checkFormat(t, "outcomes-1", "recording/r/c/part_1", sampleOutcome)
+}
+
+func TestFormatExtents1(t *testing.T) {
+	o := store.Outcome{Room: "r", Component: "c", Kind: "recording", Part: "part_1", Location: "s3://b/r/part_1", Uploaded: true}
+	o.Extent = store.Extent{Duration: 90 * time.Second, Size: 5 << 30}
+	checkFormat(t, "extents-1", "recording/r/c/part_1", o)
+}
+
+var meetingOutcome = store.Outcome{
+	Room: "r", Component: "c", Kind: "meeting", Part: "part_1", Location: "s3://b/r/lesson.mp4", Uploaded: true, File: "meeting.mp4", Key: "r/lesson.mp4",
+}
+
+func TestFormatOutcomes2(t *testing.T) {
+	checkFormat(t, "outcomes-2", "meeting/r/c/part_1/meeting.mp4", meetingOutcome)
+}
+
+func TestMeetingFileOfOutcomes1HasItsKey(t *testing.T) {
+	stored := meetingOutcome
+	stored.File, stored.Key = "", ""
+
+	u := openUnreported(t, t.TempDir())
+	u.keep(filepath.Join(u.root, sampleJournal), stored)
+	if got := u.resumed(); len(got) != 1 || got[0].Key != meetingOutcome.Key {
+		t.Errorf("it gives %+v", got)
+	}
+}
+
+func TestEachFileOfAMeetingKeepsItsOutcome(t *testing.T) {
+	further := meetingOutcome
+	further.File, further.Key, further.Location = "further.mp4", "r/further.mp4", "s3://b/r/further.mp4"
+
+	u := openUnreported(t, t.TempDir())
+	u.keep(filepath.Join(u.root, sampleJournal), further)
+	u.keep(filepath.Join(u.root, sampleJournal), meetingOutcome)
+	u.drop(meetingOutcome)
+	u.await(further)
+	if got := u.resumed(); !slices.Equal(got, []store.Outcome{further}) {
+		t.Errorf("the next start reports %+v", got)
 	}
 }

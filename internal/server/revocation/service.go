@@ -29,14 +29,12 @@ const decisionLimit = 1500 * time.Millisecond
 type Options struct {
 	// Admission has the lists, and refuses the tokens.
 	Admission *httpapi.Admission
-	// RevokesTokens is set if backends sign tokens, which outlast their rooms.
-	RevokesTokens bool
-	Logger        *slog.Logger
-	Store         *statestore.Store // nil: the node runs in memory
-	Nodes         nodes.Cluster
-	Margin        func() time.Duration // see cluster.Cluster.Margin
-	CatchUp       *nodes.CatchUp
-	Group         *run.Group
+	Logger    *slog.Logger
+	Store     *statestore.Store // nil: the node runs in memory
+	Nodes     nodes.Cluster
+	Margin    func() time.Duration // see cluster.Cluster.Margin
+	CatchUp   *nodes.CatchUp
+	Group     *run.Group
 }
 
 // Service keeps the revocations of one node.
@@ -73,9 +71,25 @@ func (s *Service) Handlers() cluster.Questions {
 
 // Notify takes the events of all nodes' rooms.
 func (s *Service) Notify(e room.Event) {
-	if deleted, ok := e.(room.PeerDeleted); ok && deleted.Requested && deleted.Revoked != 0 && s.opts.RevokesTokens {
-		s.early.note(earlyRemovals, admit.SubjectKey(string(deleted.ID), deleted.Identity.Subject))
+	deleted, ok := e.(room.PeerDeleted)
+	if !ok || !deleted.Requested || deleted.Revoked == 0 || !s.opts.Admission.Revocable(deleted.ID) {
+		return
 	}
+
+	s.early.note(earlyRemovals, admit.SubjectKey(string(deleted.ID), deleted.Identity.Subject))
+	if deleted.Undated != 0 {
+		s.revokeUndated(deleted)
+	}
+}
+
+// revokeUndated also tells the other nodes, whose event may lack Undated. Until then, the room refuses the token.
+func (s *Service) revokeUndated(deleted room.PeerDeleted) {
+	deletions, key := &s.opts.Admission.Deletions, admit.UndatedKey(string(deleted.ID), deleted.Identity.Subject, deleted.Undated)
+	deletions.Add(key, deleted.Revoked)
+	s.opts.Group.GoOwned("send a revocation", nil, func(ctx context.Context) error {
+		deletions.Sync(ctx, key)
+		return nil
+	})
 }
 
 // Run applies the corrections of the clock, until ctx is done.
@@ -116,9 +130,7 @@ func (s *Service) keepRevocations(a *httpapi.Admission) error {
 	})
 	s.copier = &revocationCopier{cluster: s.opts.Nodes, deletions: &a.Deletions, removals: &a.Removals, copied: map[nodes.Run]int{}}
 	s.opts.CatchUp.Register(questionRemovals, s.copier.copyRemovals)
-	if s.opts.RevokesTokens {
-		s.opts.CatchUp.Register(questionRevocations, s.copier.copyRevocations)
-	}
+	s.opts.CatchUp.Register(questionRevocations, s.copier.copyRevocations)
 	return err
 }
 

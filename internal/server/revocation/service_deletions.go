@@ -11,6 +11,10 @@ import (
 
 // RevokeRoom is cluster.Options.Revoke.
 func (s *Service) RevokeRoom(ctx context.Context, id room.ID, until int64) {
+	if !s.opts.Admission.Revocable(id) {
+		return
+	}
+
 	deletions := &s.opts.Admission.Deletions
 	deletions.Add(string(id), until)
 	s.early.note(earlyRemovals, string(id))

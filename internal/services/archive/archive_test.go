@@ -42,6 +42,22 @@ func (n *testNode) Names(room string) (names []Recording, _ error) {
 	return names, nil
 }
 
+func (n *testNode) Newest(limit int, also map[[2]string]bool, inRoom func(string) bool) (names []Recording, omitted int, _ error) {
+	for _, r := range slices.SortedFunc(slices.Values(n.stored), newestFirst) {
+		switch name := (Recording{Room: r.Room, Part: r.Part, Started: r.Started}); {
+		case inRoom != nil && !inRoom(r.Room):
+		case also[[2]string{r.Room, r.Part}]:
+			names = append(names, name)
+		case limit > 0:
+			names, limit = append(names, name), limit-1
+		default:
+			omitted++
+		}
+	}
+	n.named += len(names)
+	return names, omitted, nil
+}
+
 func (n *testNode) Describe(room, part string) (Recording, error) {
 	n.described++
 	for _, r := range n.stored {

@@ -1,7 +1,9 @@
 package archive
 
 import (
+	"errors"
 	"io/fs"
+	"slices"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -72,6 +74,26 @@ func TestDeletionOfACopiedStreamWithoutSpanning(t *testing.T) {
 		expect(t, "after its return", archive.DeleteStream(t.Context(), "r", false), nil)
 		if a.hasStream("r") || c.hasStream("r") || !b.hasStream("r") {
 			t.Errorf("routed: %t; a, b and c have the stream: %t, %t, %t", routed, a.hasStream("r"), b.hasStream("r"), c.hasStream("r"))
+		}
+	}
+}
+
+func TestIncompleteDeletionNamesItsNodes(t *testing.T) {
+	archive, a, b, c, _ := threeNodes(t)
+	c.err = nodes.ErrSilent
+	for _, n := range []*testNode{a, b} {
+		n.record("r", n.Name, 1, Finished)
+		n.stream("r")
+	}
+	archive.Own.Continued = func(string) []Recording {
+		parts := []Part{{Name: "a", Node: "a", State: Unavailable}, {Name: "b", Node: "b", State: Unavailable}, {Name: "c", Node: "c", State: Unavailable}}
+		return []Recording{{Room: "r", Component: "id", Part: "a", State: Finished, Parts: parts}}
+	}
+
+	for what, err := range map[string]error{"parts": archive.Delete(t.Context(), "r", "a", false), "stream": archive.DeleteStream(t.Context(), "r", false)} {
+		e, _ := errors.AsType[*NodeError](err)
+		if e == nil || !slices.Equal(e.DeletedOn, []string{"a", "b"}) || len(e.Missing) != 1 || e.Missing[0].Node != "c" {
+			t.Errorf("%s: %#v", what, err)
 		}
 	}
 }

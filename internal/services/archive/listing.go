@@ -23,17 +23,16 @@ func (n *Node) list(r request) (listing, error) { return n.listFrom(r, 0) }
 // offset up to the request's limit.
 func (n *Node) listFrom(r request, offset int) (listing, error) {
 	continued := n.continued(r)
-	directories, err := n.directories(r, continued)
+	directories, omitted, err := n.directories(r, continued)
 	if err != nil {
 		return listing{}, err
 	}
 	all := n.whole(continued, r.Part, directories)
-	search, named := strings.ToLower(r.Search), string(room.Resolve(r.Search))
-	all = slices.DeleteFunc(all, func(found Recording) bool {
-		return found.Room != named && !strings.Contains(strings.ToLower(found.Room), search)
-	})
+	if inRoom := r.searched(); inRoom != nil {
+		all = slices.DeleteFunc(all, func(found Recording) bool { return !inRoom(found.Room) })
+	}
 	slices.SortFunc(all, newestFirst)
-	l := listing{Recordings: []Recording{}, Total: len(all)}
+	l := listing{Recordings: []Recording{}, Total: len(all) + omitted}
 	for i, found := range all {
 		if found.Component != "" {
 			l.Continued = append(l.Continued, found.Component)
@@ -56,19 +55,58 @@ func (n *Node) listFrom(r request, offset int) (listing, error) {
 	return l, nil
 }
 
-// directories returns those that a request is about. Without request.Only they count as Finished, and
-// have no files.
-func (n *Node) directories(r request, continued []Recording) (list []Recording, err error) {
-	if n.Library == nil {
-		return nil, nil
+// searched selects the rooms of a search and of a project. It is nil for all rooms.
+func (r request) searched() func(id string) bool {
+	if r.Search == "" && r.Rooms.Only == nil {
+		return nil
 	}
-	if len(r.Only) == 0 {
+
+	search, isNamed := strings.ToLower(r.Search), r.named()
+	return func(id string) bool {
+		exact := isNamed(id)
+		isWanted := r.Exact == nil || *r.Exact == exact
+		return !r.Rooms.Hides(id) && isWanted && (exact || strings.Contains(strings.ToLower(id), search))
+	}
+}
+
+// named selects the rooms that have the search as their whole id or name.
+func (r request) named() func(id string) bool {
+	name := r.Search
+	if r.Rooms.Only != nil {
+		name = r.Rooms.Only.Room(name)
+	}
+
+	named := string(room.Resolve(name))
+	return func(id string) bool { return id == named || r.Rooms.Names(r.Search, id) }
+}
+
+// directories returns those that a request is about, but only counts some that are beyond its limit. Without
+// request.Only they count as Finished, and have no files.
+func (n *Node) directories(r request, continued []Recording) (list []Recording, omitted int, err error) {
+	switch {
+	case n.Library == nil:
+	case len(r.Only) > 0:
+		list, err = n.namedDirectories(r, continued)
+		return list, 0, err
+	case r.Room != "":
 		list, err = n.Library.Names(r.Room)
-		for i := range list {
-			list[i].State = Finished
+	default:
+		parts := map[[2]string]bool{}
+		for _, found := range continued {
+			for _, p := range found.Parts {
+				parts[[2]string{found.Room, p.Name}] = true
+			}
 		}
-		return list, err
+		list, omitted, err = n.Library.Newest(r.Limit, parts, r.searched())
 	}
+
+	for i := range list {
+		list[i].State = Finished
+	}
+	return list, omitted, err
+}
+
+func (n *Node) namedDirectories(r request, continued []Recording) (list []Recording, _ error) {
 	names := slices.Clone(r.Only)
 	for _, found := range continued {
 		names = append(names, found.partNames()...)
@@ -100,7 +138,7 @@ func (n *Node) withFiles(r Recording) (Recording, error) {
 			return r, err
 		}
 		if found.State != "" {
-			r.Parts[i].State, r.Parts[i].Files = found.State, found.Files
+			r.Parts[i].State, r.Parts[i].Files, r.Parts[i].Problem = found.State, found.Files, found.Problem
 		}
 	}
 	return r, nil

@@ -7,14 +7,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Library is the output of this node's recording components.
 type Library interface {
-	// Names returns the recordings of a room, or of all if room is "". They have only Room, Part and Started.
+	// Names returns the recordings of a room. They have only Room, Part and Started.
 	Names(room string) ([]Recording, error)
+	// Newest is Names for the newest recordings of the rooms that inRoom selects, or of all if it is nil. It adds those
+	// that also names by room and part, which the limit does not count, and counts the rest.
+	Newest(limit int, also map[[2]string]bool, inRoom func(string) bool) (_ []Recording, omitted int, _ error)
 	// Describe returns one recording, without its Node. fs.ErrNotExist.
 	Describe(room, part string) (Recording, error)
 	// Open opens a file of a recording. fs.ErrNotExist.
@@ -43,6 +48,8 @@ type Node struct {
 	OpenAny func(room, part, name string) (*os.File, error)
 	// Digest is equal for a room's stream and its copies; nil or "": unknown.
 	Digest func(room string) string
+	// Written is the time of the last write to a part or, without one, to a stream; nil or zero: unknown, or it is in use.
+	Written func(room, part string) time.Time
 }
 
 // Requests between nodes. Their names and fields are shared with other releases.
@@ -53,6 +60,8 @@ const (
 	questionStat    = "recordings_stat"
 	questionRead    = "recordings_read"
 	questionStreams = "recordings_streams"
+
+	questionStreamDetails = "recordings_stream_details"
 )
 
 // request holds the arguments of any of them.
@@ -65,11 +74,16 @@ type request struct {
 	Whole  bool   `json:"whole,omitempty"`  // list recordings with their parts, not directories
 	Any    bool   `json:"any,omitempty"`    // the file is opened with OpenAny
 	Digest bool   `json:"digest,omitempty"` // the status of a stream has it
+	Age    bool   `json:"age,omitempty"`    // a status has Written
 	Limit  int    `json:"limit,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
 	File   stat   `json:"file,omitzero"` // what the file was when the download began
-	// Only limits a list to these directories of Room, and to the recording that Part names.
+	// Exact limits a search to the rooms that it names exactly, or with false to the others.
+	Exact *bool `json:"exact,omitempty"`
+	// Only limits a list to these directories of Room, and to the recording that Part names. In a list of streams, it has rooms.
 	Only []string `json:"only,omitempty"`
+	// Rooms limits a list to those of a project.
+	Rooms project.Filter `json:"rooms,omitzero"`
 }
 
 func (r request) encode() []byte {
@@ -86,6 +100,8 @@ func (n *Node) Handlers() map[string]func(context.Context, []byte) ([]byte, erro
 		questionStat:    handler(inJSON(n.stat)),
 		questionRead:    handler(n.read),
 		questionStreams: handler(inJSON(n.storedStreams)),
+
+		questionStreamDetails: handler(inJSON(n.streamDetails)),
 	}
 }
 
@@ -116,8 +132,9 @@ type status struct {
 	Earlier bool   `json:"earlier,omitempty"` // it serves a stream's recording as it was before
 	Digest  string `json:"digest,omitempty"`  // see Node
 	// Life and Unfinished are the results of Node.Life.
-	Life       int64 `json:"life,omitempty"`
-	Unfinished bool  `json:"unfinished,omitempty"`
+	Life       int64     `json:"life,omitempty"`
+	Unfinished bool      `json:"unfinished,omitempty"`
+	Written    time.Time `json:"written,omitzero"` // see Node
 }
 
 // stored reports whether the node has it, and no longer writes it.
@@ -138,6 +155,14 @@ func (s status) refusal(force bool) error {
 }
 
 func (n *Node) status(r request) (status, error) {
+	s, err := n.state(r)
+	if r.Age && s.State == Finished && n.Written != nil {
+		s.Written = n.Written(r.Room, r.Part)
+	}
+	return s, err
+}
+
+func (n *Node) state(r request) (status, error) {
 	if r.Part == "" {
 		s := status{State: n.streamState(r.Room), Address: n.Address, Earlier: n.Earlier != nil && n.Earlier(r.Room)}
 		if s.State != "" && n.Life != nil {

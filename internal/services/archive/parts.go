@@ -25,6 +25,7 @@ type Part struct {
 	State    State     `json:"state"`
 	Location string    `json:"location,omitempty"` // as in notifications, once it is complete
 	Files    []File    `json:"files,omitempty"`
+	Problem  string    `json:"problem,omitempty"` // see Recording
 	// Relocations counts the copies that have changed Node. The highest knows the present one.
 	Relocations int `json:"relocations,omitempty"`
 }
@@ -67,7 +68,7 @@ func (n *Node) whole(list []Recording, name string, directories []Recording) []R
 	}
 	for _, d := range directories {
 		if p := parts[[2]string{d.Room, d.Part}]; p != nil {
-			p.Node, p.State, p.Files = n.Name, d.State, d.Files
+			p.Node, p.State, p.Files, p.Problem = n.Name, d.State, d.Files, d.Problem
 		} else {
 			list = append(list, d)
 		}
@@ -113,7 +114,7 @@ func combine(lists []answer[listing], removed func(node string) bool) (all []Rec
 	for id, r := range continued {
 		for _, d := range all { // of a node that has not learned yet that it is a part
 			if d.Room == r.Room && r.named(d.Part) {
-				r.Parts = append(r.Parts, Part{Name: d.Part, Node: d.Node, Started: d.Started, State: d.State, Files: d.Files})
+				r.Parts = append(r.Parts, Part{Name: d.Part, Node: d.Node, Started: d.Started, State: d.State, Files: d.Files, Problem: d.Problem})
 			}
 		}
 		continued[id] = r.resolved(func(node string) bool { return responded[node] || removed != nil && removed(node) })
@@ -191,21 +192,24 @@ func (a *Archive) Delete(ctx context.Context, room, part string, force bool) err
 			return err
 		}
 	}
-	var failures []Failure
-	var incomplete error
+	var done NodeError
 	result := fs.ErrNotExist
 	for _, p := range r.Parts {
 		if p.State == Unavailable && !force {
-			failures = append(failures, Failure{Node: p.Node, Err: errors.New("it is down, and has " + p.Name)})
+			done.add(Failure{Node: p.Node, Err: errors.New("it is down, and has " + p.Name)})
 		} else if p.onDisk() {
-			switch err := a.deleteDirectory(ctx, room, p.Name, force); {
-			case errors.Is(err, ErrNodeFailed): // the other parts are deleted all the same
-				incomplete = err
-			case err != nil && !errors.Is(err, fs.ErrNotExist):
+			err := a.deleteDirectory(ctx, room, p.Name, force)
+			switch incomplete, isIncomplete := errors.AsType[*NodeError](err); {
+			case isIncomplete: // the other parts are deleted all the same
+				done.add(incomplete.Missing...)
+				done.addDeleted(incomplete.DeletedOn...)
+			case err == nil:
+				done.addDeleted(p.Node)
+			case !errors.Is(err, fs.ErrNotExist):
 				return err
 			}
 			result = nil
 		}
 	}
-	return cmp.Or(failed(failures), incomplete, result)
+	return cmp.Or(done.orNil(), result)
 }

@@ -169,7 +169,7 @@ func (i Item) read() (_ Item, err error) {
 
 // items lists the disk. It fails if it cannot read a directory, whose files would be lost unnoticed.
 func (d *Disk) items() (items []Item, _ error) {
-	parts, err := d.Library.Directories()
+	parts, err := d.Library.List()
 	streams, failure := d.Archive.Own.StreamIDs()
 	if err = errors.Join(err, failure); err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
 )
@@ -40,7 +41,8 @@ func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File,
 	if !listed {
 		return nil, 0, fs.ErrNotExist
 	}
-	parts, err := x.parts(ctx, string(r.ID), x.outcome(ctx, r, id, s))
+	o := x.outcome(ctx, r, id, s)
+	parts, err := x.parts(ctx, string(r.ID), o)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -64,6 +66,12 @@ func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File,
 			}
 		}
 	}
+
+	// The nodes delete the sources of a whole meeting file just after they have reported it.
+	if isWhole := o.Problem == "" && slices.ContainsFunc(files, func(f File) bool { return rank(f.Name) == 0 }); isWhole {
+		files = slices.DeleteFunc(files, func(f File) bool { return f.Name == recording.ComposedName })
+	}
+
 	slices.SortFunc(files, func(a, b File) int {
 		return cmp.Or(rank(a.Name)-rank(b.Name), cmp.Compare(a.Part, b.Part), cmp.Compare(a.Name, b.Name))
 	})

@@ -67,8 +67,14 @@ type Recording struct {
 	ID        string    `json:"id"`
 	StartedAt time.Time `json:"startedAt"`
 	State     string    `json:"state"`
-	Problem   string    `json:"problem,omitempty"`
-	Warning   string    `json:"warning,omitempty"` // what its files lack although they play
+
+	// Each sentence has a code, by which the call page translates it, and may quote a detail.
+	Problem       string `json:"problem,omitempty"`
+	ProblemCode   string `json:"problemCode,omitempty"`
+	ProblemDetail string `json:"problemDetail,omitempty"`
+	Warning       string `json:"warning,omitempty"` // what its files lack although they play
+	WarningCode   string `json:"warningCode,omitempty"`
+	WarningDetail string `json:"warningDetail,omitempty"`
 }
 
 // Start lists the component that add returns. The component is valid even with an error.
@@ -87,8 +93,15 @@ func (x Index) Start(ctx context.Context, r room.Room, add func() (room.Componen
 	return added, x.set(ctx, r.ID, changes)
 }
 
-// Lists reports whether a host has started a component.
-func Lists(r room.Room, id string) bool { return r.Attributes[startKey+id] != "" }
+func lists(r room.Room, id string) bool { return r.Attributes[startKey+id] != "" }
+
+// Owns reports whether a host has started a component. The list may lack a new one, and a stored one may lack the property.
+func Owns(r room.Room, c room.Component) bool { return room.IsHosts(c) || lists(r, c.ID) }
+
+// Components are the recordings of hosts that run.
+func Components(r room.Room) []room.Component {
+	return slices.DeleteFunc(slices.Clone(r.Components), func(c room.Component) bool { return !Owns(r, c) })
+}
 
 // Within returns a room that lists only the recordings which began after the end of a meeting, and unless
 // until is 0, up to that time in Unix milliseconds.
@@ -106,7 +119,7 @@ func Within(r room.Room, lastEnd, until int64) room.Room {
 
 // Stop notes that a host stops a recording. It precedes the deletion of the component.
 func (x Index) Stop(ctx context.Context, r room.Room, id string) error {
-	if !Lists(r, id) {
+	if !lists(r, id) {
 		return nil
 	}
 	return x.set(ctx, r.ID, map[string]string{stopKey + id: "true"})
@@ -140,43 +153,44 @@ func (x Index) List(ctx context.Context, r room.Room) []Recording {
 		entry := Recording{ID: id, StartedAt: time.UnixMilli(byID[id].At).UTC(), State: Running}
 		if i := slices.IndexFunc(r.Components, func(c room.Component) bool { return c.ID == id }); i >= 0 {
 			current, _ := r.Components[i].Properties["problem"].(string)
-			entry.Warning = warning("The recording has a problem: %.*s.", current)
+			entry.warn("has-problem", "The recording has a problem", current)
 		} else {
 			o := x.outcome(ctx, r, id, byID[id])
 			if entry.State = Processing; o != (outcome{}) {
 				entry.State = Finished
 			}
-			entry.Problem = problem(o, byID[id], r.Attributes[stopKey+id] != "")
-			entry.Warning = warning("The recording had a problem: %.*s.", o.Problem)
+			entry.ProblemCode, entry.Problem = problem(o, byID[id], r.Attributes[stopKey+id] != "")
+			entry.ProblemDetail = o.Failure
+			entry.warn("had-problem", "The recording had a problem", o.Problem)
 		}
 		list = append(list, entry)
 	}
 	return list
 }
 
-func warning(format, cause string) string {
-	if cause == "" {
-		return ""
+func (r *Recording) warn(code, lead, cause string) {
+	if cause != "" {
+		r.WarningCode, r.WarningDetail = code, fmt.Sprintf("%.*s", maxFailure, cause)
+		r.Warning = lead + ": " + r.WarningDetail + "."
 	}
-	return fmt.Sprintf(format, maxFailure, cause)
 }
 
-func problem(o outcome, s start, stopped bool) string {
+func problem(o outcome, s start, stopped bool) (code, text string) {
 	switch {
 	case o.Retrying:
-		return fmt.Sprintf("The recording is not complete yet: %s. The server keeps the files and retries.", o.Failure)
+		return "retrying", fmt.Sprintf("The recording is not complete yet: %s. The server keeps the files and retries.", o.Failure)
 	case o.Failure != "" && rank(path.Base(o.Location)) == 0: // the meeting file has reached its destination
-		return fmt.Sprintf("The recording plays, but is incomplete: %s.", o.Failure)
+		return "incomplete", fmt.Sprintf("The recording plays, but is incomplete: %s.", o.Failure)
 	case o.Failure != "":
-		return fmt.Sprintf("The recording has failed: %s.", o.Failure)
+		return "failed", fmt.Sprintf("The recording has failed: %s.", o.Failure)
 	case stopped:
-		return ""
+		return "", ""
 	case o == outcome{}:
-		return "The recording has stopped, although no host has stopped it."
+		return "stopped", "The recording has stopped, although no host has stopped it."
 	case s.Plain:
-		return "The recording has stopped because no participant sent audio or video for 15 seconds, or at the request of the operator."
+		return "stopped-silent", "The recording has stopped because no participant sent audio or video for 15 seconds, or at the request of the operator."
 	}
-	return "The recording has stopped because the call was empty, or at the request of the operator."
+	return "stopped-empty", "The recording has stopped because the call was empty, or at the request of the operator."
 }
 
 func encode(value any) string {

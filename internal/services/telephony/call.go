@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -189,6 +190,7 @@ func (c *call) describe(given map[string]string, headers sip.Headers, status, tr
 		p.Attributes["sip.phoneNumber"], p.Attributes["sip.trunkPhoneNumber"] = number, trunkNumber
 	}
 	maps.DeleteFunc(p.Attributes, func(_, value string) bool { return value == "" })
+	p.Overwritten = roomattr.Changes(p.Attributes, given) // the phone chooses its number and its headers
 	return p
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/sip"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -29,6 +30,8 @@ type Dialing struct {
 	CallerID    string `json:"callerId"`
 	Room        string `json:"roomId"`
 	CreateRoom  bool   `json:"createRoom"`
+	// SeesProjects lets Room be the id of a project's room, which must exist. Otherwise such a text is only a name.
+	SeesProjects bool `json:"-"`
 
 	Identity        string            `json:"identity"`
 	Name            string            `json:"name"`
@@ -113,7 +116,10 @@ func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
 	if err == nil && !s.takesCalls(d.Room) {
 		err = room.ErrDraining
 	}
-	if err == nil && d.CreateRoom {
+	id := s.options.Rooms.ID(d.Room)
+	if d.SeesProjects && project.Of(d.Room) != "" {
+		id = room.Resolve(d.Room)
+	} else if err == nil && d.CreateRoom {
 		err = s.options.Rooms.Ensure(ctx, d.Room, nil)
 	}
 	if err != nil {
@@ -127,7 +133,7 @@ func (s *Service) Dial(ctx context.Context, d Dialing) (Dialed, error) {
 	if profile.Name, profile.Metadata = cmp.Or(d.Name, profile.Name), d.Metadata; d.HidePhoneNumber {
 		identity = "sip-" + c.status.ID
 	}
-	if err := c.join(ctx, participant.Options{Room: s.options.Rooms.ID(d.Room), Identity: cmp.Or(d.Identity, identity), Profile: profile, Replaces: true, Exempt: true}); err != nil {
+	if err := c.join(ctx, participant.Options{Room: id, Identity: cmp.Or(d.Identity, identity), Profile: profile, Replaces: true, Exempt: true}); err != nil {
 		c.hangUp()
 		return Dialed{}, err
 	}

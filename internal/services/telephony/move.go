@@ -32,11 +32,12 @@ type Move struct {
 
 	// The rest is what From shows of the phone, which includes the backend's changes.
 	Identity, Name, Metadata string
-	Attributes               map[string]string
+	Attributes, Overwritten  map[string]string
 }
 
 func (m Move) joinAs(identity string) participant.Options {
-	return participant.Options{Room: m.To, Identity: identity, Profile: livekit.Profile{Name: m.Name, Metadata: m.Metadata, Attributes: m.Attributes}}
+	profile := livekit.Profile{Name: m.Name, Metadata: m.Metadata, Attributes: m.Attributes, Overwritten: m.Overwritten}
+	return participant.Options{Room: m.To, Identity: identity, Profile: profile}
 }
 
 // handover is a move whose phone has joined the new room and published there. The call's goroutine completes it.
@@ -143,7 +144,7 @@ func (c *call) move(ctx context.Context, m Move) error {
 	if err == nil {
 		c.noteDeparture(ctx)
 		if err = c.offer(ctx, m, member); err != nil {
-			c.leaveLater(member, lkpb.DisconnectReason_JOIN_FAILURE)
+			c.leaveLater(func() { member.Leave(lkpb.DisconnectReason_JOIN_FAILURE) })
 		}
 	}
 	if err == nil {
@@ -200,8 +201,8 @@ func (c *call) handOver(h handover, current *audio) *audio {
 	}
 	close(h.audio.start)
 
-	// With CLIENT_INITIATED, an agent in the old room would close its session while it waits for the response.
-	c.leaveLater(c.member, lkpb.DisconnectReason_MIGRATION)
+	// After an ordinary leave, an agent in the old room would close its session while it waits for the response.
+	c.leaveLater(c.member.MoveOut)
 	c.setMember(h.member, h.To, h.Identity)
 	c.lastMove, c.movedAt = h.Move, time.Now()
 	c.completeAttributes()
@@ -241,7 +242,8 @@ func (c *call) rejoin() (*audio, error) {
 		}
 
 		c.log.Warn("another phone has entered the room with the same identity, so the moved one gets a suffix", "room_id", o.Room)
-		c.leaveLater(c.member, lkpb.DisconnectReason_DUPLICATE_IDENTITY)
+		namesake := c.member
+		c.leaveLater(func() { namesake.Leave(lkpb.DisconnectReason_DUPLICATE_IDENTITY) })
 		c.setMember(member, o.Room, o.Identity)
 		c.completeAttributes()
 
@@ -252,8 +254,8 @@ func (c *call) rejoin() (*audio, error) {
 }
 
 // leaveLater does not wait for the member's room, whose node may be slow.
-func (c *call) leaveLater(member *participant.Participant, reason lkpb.DisconnectReason) {
-	if !c.service.options.Group.GoOwned("leave of a phone", nil, func(context.Context) error { member.Leave(reason); return nil }) {
-		member.Leave(reason)
+func (c *call) leaveLater(leave func()) {
+	if !c.service.options.Group.GoOwned("leave of a phone", nil, func(context.Context) error { leave(); return nil }) {
+		leave()
 	}
 }

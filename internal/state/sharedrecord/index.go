@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 )
 
-// Indexed is a value of a Table that readers find with Table.Having.
+// Indexed is a value of a Table that readers find with Table.Having, or a Record that they select with WithTerms.
+// The terms of a Record must differ from every group.
 type Indexed interface {
 	// Terms is called once for each change of the value.
 	Terms() []string
@@ -15,17 +17,21 @@ type Indexed interface {
 // index has the ids of the records by their terms, so that a reader of few records need not look at all.
 type index map[string][]string
 
-func (x index) add(id string, terms []string) {
-	for _, term := range terms {
-		x[term] = append(x[term], id)
-	}
-}
-
-func (x index) remove(id string, terms []string) {
-	for _, term := range terms {
+// replace leaves the terms alone that stay, because one of them may have most of the records.
+func (x index) replace(id string, before, after []string) {
+	for _, term := range before {
+		if slices.Contains(after, term) {
+			continue
+		}
 		x[term] = slices.DeleteFunc(x[term], func(other string) bool { return other == id })
 		if len(x[term]) == 0 {
 			delete(x, term)
+		}
+	}
+
+	for _, term := range after {
+		if !slices.Contains(before, term) {
+			x[term] = append(x[term], id)
 		}
 	}
 }
@@ -51,10 +57,29 @@ func (x index) selecting(rows rowSelection) []string {
 	return slices.Compact(ids)
 }
 
-// termsOf returns the group of a record, or the terms of a row, which has no group.
+// WithTerms selects the records that have one of the terms.
+func WithTerms(terms ...string) Selection { return Selection{Rows: &rowSelection{Terms: terms}} }
+
+// AnyWith returns one of this node's records with a term, without reading the others.
+func (s *Set[T]) AnyWith(term string) (value T, found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for _, id := range slices.Backward(s.index[term]) {
+		if e := s.records[id]; !e.value.Expired(now) {
+			return e.value, true
+		}
+	}
+	return value, false
+}
+
+// termsOf returns the group and the terms of a record, or the terms of a row, which has no group.
 func termsOf[T Record[T]](record T) []string {
 	if row, ok := any(record).(interface{ terms() []string }); ok {
 		return row.terms()
+	}
+	if indexed, ok := any(record).(Indexed); ok {
+		return append(indexed.Terms(), record.Group())
 	}
 	return []string{record.Group()}
 }

@@ -28,6 +28,8 @@ type anySet interface {
 	Serve(ctx context.Context, args []byte) ([]byte, error)
 	compareRequest() string
 	serveCompare(ctx context.Context, args []byte) ([]byte, error)
+	digestsRequest() string
+	serveDigests(ctx context.Context, args []byte) ([]byte, error)
 	SendAll(ctx context.Context, keepers []string) bool
 	Expire(now time.Time)
 	countUnreadable() int
@@ -90,6 +92,7 @@ func (r *Registry) Handlers() map[string]func(context.Context, []byte) ([]byte, 
 	for _, s := range r.sets {
 		handlers[s.Request()] = s.Serve
 		handlers[s.compareRequest()] = s.serveCompare
+		handlers[s.digestsRequest()] = s.serveDigests
 	}
 	return handlers
 }

@@ -8,7 +8,6 @@ package sharedrecord
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"hash/crc32"
 	"log/slog"
 	"maps"
@@ -16,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -38,6 +38,10 @@ type Options struct {
 	Nodes    nodes.Cluster
 	Registry *Registry // may be nil
 	Logger   *slog.Logger
+	// Changed, if set, follows each change of a record. It must not block, and not use the set.
+	Changed func()
+	// KeepsDeletions makes the tombstones of a Table last for good, for rows that must never come back.
+	KeepsDeletions bool
 }
 
 // Set is one node's copy of the records of one kind.
@@ -51,6 +55,7 @@ type Set[T Record[T]] struct {
 	mu      sync.Mutex
 	records map[string]entry[T]
 	index   index
+	digests digests
 	unsent  map[string]bool
 	// unreadable are the stored records that no key opens. They stay on disk until a copy replaces them.
 	unreadable map[string]bool
@@ -67,6 +72,8 @@ type Selection struct {
 	ID    string        `json:"id,omitempty"`
 	Group string        `json:"group,omitempty"`
 	Rows  *rowSelection `json:"rows,omitempty"`
+	// Buckets is a bit mask, see digests.
+	Buckets []byte `json:"buckets,omitempty"`
 }
 
 // exchange is the request between nodes. The response has the selected records whose checksums differ.
@@ -135,13 +142,17 @@ func (s *Set[T]) mergeInMemory(value T) (merged T, changed bool) {
 	if known && sum == old.sum {
 		return value, false
 	}
-	terms := termsOf(value)
-	if !slices.Equal(terms, old.terms) {
-		s.index.remove(value.ID(), old.terms)
-		s.index.add(value.ID(), terms)
+	e := entry[T]{value, sum, termsOf(value)}
+	s.index.replace(value.ID(), old.terms, e.terms)
+	if known {
+		s.digests.toggle(value.ID(), old.sum)
 	}
-	s.records[value.ID()] = entry[T]{value, sum, terms}
+	s.digests.toggle(value.ID(), sum)
+	s.records[value.ID()] = e
 	delete(s.unreadable, value.ID())
+	if s.options.Changed != nil {
+		s.options.Changed()
+	}
 	return value, true
 }
 
@@ -183,7 +194,7 @@ func (s *Set[T]) commit(ctx context.Context, change T) error {
 
 	sealed, err := s.seal(change)
 	if err != nil {
-		return fmt.Errorf("%w: %w", statestore.ErrNotStored, err)
+		return reason.Errorf(statestore.ErrNotStored, "%w", err)
 	}
 	s.queue(change, sealed)
 	err = s.options.Store.Await(ctx, statestore.Shared, s.kind)
@@ -237,7 +248,8 @@ func (s *Set[T]) Expire(now time.Time) {
 		_ = run.Item(s.kind, id, func() {
 			if e.value.Expired(now) {
 				delete(s.records, id)
-				s.index.remove(id, e.terms)
+				s.index.replace(id, e.terms, nil)
+				s.digests.toggle(id, e.sum)
 				delete(s.unsent, id)
 				s.options.Store.Delete(statestore.Shared, s.kind, id)
 			}
@@ -288,7 +300,12 @@ func (s *Set[T]) Refresh(ctx context.Context, wanted Selection) (silent []string
 
 // copyFrom is a nodes.Copy.
 func (s *Set[T]) copyFrom(ctx context.Context, other nodes.Run) error {
-	differing, err := nodes.Call[[]T](ctx, s.options.Nodes, other.Node, s.Request(), s.query(Selection{}))
+	wanted, differs := s.differingFrom(ctx, other.Node)
+	if !differs {
+		return nil
+	}
+
+	differing, err := nodes.Call[[]T](ctx, s.options.Nodes, other.Node, s.Request(), s.query(wanted))
 	s.receive(differing)
 	return err
 }
@@ -341,6 +358,9 @@ func (s *Set[T]) visitLocked(wanted Selection, visit func(id string, e entry[T])
 		ids = slices.Values(s.index.selecting(*wanted.Rows))
 	}
 	for id := range ids {
+		if !wanted.hasBucketOf(id) {
+			continue
+		}
 		if e, ok := s.records[id]; ok && (wanted.Group == "" || wanted.Group == e.value.Group()) && !e.value.Expired(now) {
 			visit(id, e)
 		}

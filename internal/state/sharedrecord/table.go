@@ -5,9 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -26,6 +27,7 @@ type Row[V any] struct {
 	Key     string `json:"key"`
 	At      int64  `json:"at"` // in Unix nanoseconds
 	Deleted bool   `json:"deleted,omitempty"`
+	Kept    bool   `json:"kept,omitzero"` // see Options.KeepsDeletions
 	Value   V      `json:"value,omitzero"`
 }
 
@@ -37,7 +39,7 @@ func (Row[V]) Group() string { return "" }
 
 // Expired implements Record.
 func (r Row[V]) Expired(now time.Time) bool {
-	return r.Deleted && now.Sub(time.Unix(0, r.At)) > tombstoneLife
+	return r.Deleted && !r.Kept && now.Sub(time.Unix(0, r.At)) > tombstoneLife
 }
 
 // Merged implements Record.
@@ -92,7 +94,7 @@ func (t Table[V]) writeInTurn(ctx context.Context, key string, decide func() (V,
 	case t.changing <- struct{}{}:
 		defer func() { <-t.changing }()
 	case <-ctx.Done():
-		return Row[V]{}, fmt.Errorf("%w: earlier changes are still being written: %w", statestore.ErrNotStored, ctx.Err())
+		return Row[V]{}, reason.Errorf(statestore.ErrNotStored, "earlier changes are still being written: %w", ctx.Err())
 	}
 	value, err := decide()
 	if err != nil {
@@ -124,7 +126,7 @@ func (t Table[V]) Delete(ctx context.Context, key string) error {
 		return nil
 	}
 	if !old.value.Deleted {
-		tombstone := []Row[V]{{Key: key, At: time.Now().UnixNano(), Deleted: true}}
+		tombstone := []Row[V]{{Key: key, At: time.Now().UnixNano(), Deleted: true, Kept: t.options.KeepsDeletions}}
 		t.receive(tombstone)
 		t.send(ctx, tombstone)
 	}
@@ -137,6 +139,30 @@ func (t Table[V]) Get(key string) (value V, found bool) {
 	defer t.mu.Unlock()
 	e, found := t.records[key]
 	return e.value.Value, found && !e.value.Deleted
+}
+
+// Deleted reports whether this node has the tombstone of a key.
+func (t Table[V]) Deleted(key string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.records[key].value.Deleted
+}
+
+// Empty reports whether this node has neither a row nor a tombstone.
+func (t Table[V]) Empty() bool { return t.size() == 0 }
+
+// HasDeleted reports whether this node has any tombstone.
+func (t Table[V]) HasDeleted() bool { return t.size() > len(t.Values()) }
+
+// Confirm sends a row to the other nodes again, and names those that have not taken it.
+func (t Table[V]) Confirm(ctx context.Context, key string) (silent []string) {
+	args, _ := json.Marshal(exchange[Row[V]]{Changed: t.Local(Selection{ID: key})})
+	for _, reply := range nodes.Replies(ctx, t.options.Nodes, t.Request(), args) {
+		if reply.Err != nil && !errors.Is(reply.Err, nodes.ErrUnsupported) {
+			silent = append(silent, reply.Node)
+		}
+	}
+	return silent
 }
 
 // Find is Get, but asks the other nodes for a key that this one lacks. If it is not found, silent

@@ -24,6 +24,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/machine"
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
@@ -41,6 +42,7 @@ const (
 	Shared      Table = "shared" // see package sharedrecord
 	Clock       Table = "clock"
 	Outcomes    Table = "outcomes" // of recordings, until they are reported
+	Messages    Table = "messages" // which ones the last stop has lost
 	// LocalRoomsV1 is empty once package roomstore has converted a file of version 1.
 	LocalRoomsV1 Table = "rooms"
 )
@@ -206,11 +208,11 @@ func (s *Store) await(ctx context.Context, concerns func(batch) bool, stall func
 	}
 	for s.written < attempt {
 		if s.failed >= attempt {
-			return fmt.Errorf("%w: %w", ErrNotStored, s.writes.Failure)
+			return reason.Errorf(ErrNotStored, "%w", s.writes.Failure)
 		}
 		err := s.awaitCommit(ctx, stall)
 		if err != nil {
-			return fmt.Errorf("%w: %w", ErrNotStored, err)
+			return reason.Errorf(ErrNotStored, "%w", err)
 		}
 	}
 	return nil
@@ -505,5 +507,5 @@ func Refusal(unavailable error) error {
 	if unavailable == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w; set FJ_RESOURCES_BASE_PATH to a writable folder", ErrNotStored, unavailable)
+	return reason.Errorf(ErrNotStored, "%w; set FJ_RESOURCES_BASE_PATH to a writable folder", unavailable)
 }

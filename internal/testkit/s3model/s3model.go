@@ -7,6 +7,7 @@ import (
 	"crypto/md5"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,17 +19,21 @@ import (
 // Bucket is the name of the bucket.
 const Bucket = "media"
 
-// Kind is how a store and its key behave all the time.
-type Kind string
+// Kind is how a store and its key behave all the time. The zero value is Amazon with a key that may do everything.
+type Kind struct {
+	Conditions Conditions
+	PutOnly    bool // the key has only s3:PutObject
+	WriteOnce  bool // no object is ever replaced
+}
 
-// The kinds. Each but the first names how it differs from Amazon.
+// Conditions is what a store does with those of a write.
+type Conditions string
+
+// Each names how it differs from Amazon.
 const (
-	Amazon            Kind = "Amazon"
-	RefusesConditions Kind = "501 for conditional writes"
-	IgnoresConditions Kind = "ignores the conditions of writes"
-	PutOnly           Kind = "only s3:PutObject"
-	WriteOnce         Kind = "never replaces an object"
-	Blind             Kind = "only s3:PutObject, and ignores the conditions of writes"
+	Refuses   Conditions = "501"
+	Ignores   Conditions = "ignored"
+	BareETags Conditions = "If-Match fails with quotes, and needs no s3:GetObject" // Ceph
 )
 
 // Fault is how a store behaves for a time.
@@ -48,10 +53,22 @@ type Store struct {
 	kind Kind
 
 	mu      sync.Mutex
-	objects map[string][]byte
+	objects map[string]object
 	fault   Fault
 	mended  chan struct{} // is closed when the fault ends
 	writes  []Write
+}
+
+// object keeps the headers of its write that are user-defined metadata.
+type object struct {
+	data     []byte
+	metadata http.Header
+}
+
+func newObject(data []byte, request http.Header) object {
+	metadata := request.Clone()
+	maps.DeleteFunc(metadata, func(name string, _ []string) bool { return !strings.HasPrefix(name, "X-Amz-Meta-") })
+	return object{data, metadata}
 }
 
 // Write is a request to change an object, with its result.
@@ -62,7 +79,7 @@ type Write struct {
 }
 
 // New makes an empty store.
-func New(kind Kind) *Store { return &Store{kind: kind, objects: map[string][]byte{}} }
+func New(kind Kind) *Store { return &Store{kind: kind, objects: map[string]object{}} }
 
 // Fail begins a fault. The previous one must have ended.
 func (s *Store) Fail(f Fault) (mend func()) {
@@ -82,8 +99,8 @@ func (s *Store) Fail(f Fault) (mend func()) {
 func (s *Store) Object(key string) (data []byte, found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data, found = s.objects[key]
-	return data, found
+	o, found := s.objects[key]
+	return o.data, found
 }
 
 // Writes are in their order.
@@ -104,7 +121,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	status, code, object := s.perform(r, body)
+	status, code, o := s.perform(r, body)
 	if !s.outlasts(r, HangsAfterwards) {
 		return
 	}
@@ -113,9 +130,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	w.Header().Set("ETag", etag(object))
+	w.Header().Set("ETag", etag(o.data))
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		http.ServeContent(w, r, "", time.Now(), bytes.NewReader(object))
+		maps.Copy(w.Header(), o.metadata)
+		http.ServeContent(w, r, "", time.Now(), bytes.NewReader(o.data))
 		return
 	}
 	w.WriteHeader(status)
@@ -139,26 +157,27 @@ func (s *Store) outlasts(r *http.Request, f Fault) bool {
 }
 
 // perform returns the code of an error, or else the object.
-func (s *Store) perform(r *http.Request, body []byte) (status int, code string, object []byte) {
+func (s *Store) perform(r *http.Request, body []byte) (status int, code string, o object) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key, inBucket := strings.CutPrefix(r.URL.Path, "/"+Bucket+"/")
-	object, exists := s.objects[key]
+	o, exists := s.objects[key]
 
 	switch {
 	case s.fault == Unavailable:
 		status, code = http.StatusServiceUnavailable, "ServiceUnavailable"
 	case !inBucket:
 		status, code = http.StatusNotFound, "NoSuchBucket"
-	case s.fault == Denies, (s.kind == PutOnly || s.kind == Blind) && r.Method != http.MethodPut:
+	case s.fault == Denies, s.kind.PutOnly && r.Method != http.MethodPut:
 		status, code = http.StatusForbidden, "AccessDenied"
 	case r.URL.RawQuery != "":
 		status, code = http.StatusNotImplemented, "NotImplemented"
 	case r.Method == http.MethodPut:
-		if status, code = s.admit(r.Header, object, exists); code == "" {
-			s.objects[key], object = body, body
+		if status, code = s.admit(r.Header, o.data, exists); code == "" {
+			o = newObject(body, r.Header)
+			s.objects[key] = o
 		}
-	case r.Method == http.MethodDelete && s.kind == WriteOnce:
+	case r.Method == http.MethodDelete && s.kind.WriteOnce:
 		status, code = http.StatusForbidden, "AccessDenied"
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
@@ -171,25 +190,28 @@ func (s *Store) perform(r *http.Request, body []byte) (status int, code string, 
 		condition := r.Header.Get("If-Match") + r.Header.Get("If-None-Match")
 		s.writes = append(s.writes, Write{time.Now(), r.RemoteAddr, key, condition, len(body), status})
 	}
-	return status, code, object
+	return status, code, o
 }
 
 // admit decides on a write. Amazon checks the permission before the condition, and If-Match needs s3:GetObject.
-func (s *Store) admit(h http.Header, object []byte, exists bool) (status int, code string) {
+func (s *Store) admit(h http.Header, data []byte, exists bool) (status int, code string) {
 	match, noneMatch := h.Get("If-Match"), h.Get("If-None-Match")
-	if s.kind == IgnoresConditions || s.kind == Blind {
+	if s.kind.Conditions == Ignores {
 		match, noneMatch = "", ""
 	}
-	mayReplace := s.kind != WriteOnce && s.fault != RefusesReplacements
+	if s.kind.Conditions != BareETags {
+		match = strings.Trim(match, `"`)
+	}
+	mayReplace := !s.kind.WriteOnce && s.fault != RefusesReplacements
 
 	switch {
-	case s.kind == RefusesConditions && match+noneMatch != "", noneMatch != "" && noneMatch != "*":
+	case s.kind.Conditions == Refuses && match+noneMatch != "", noneMatch != "" && noneMatch != "*":
 		return http.StatusNotImplemented, "NotImplemented"
-	case s.kind == PutOnly && match != "":
+	case s.kind.PutOnly && match != "" && s.kind.Conditions != BareETags:
 		return http.StatusForbidden, "AccessDenied"
 	case match != "" && !exists:
 		return http.StatusNotFound, "NoSuchKey"
-	case noneMatch != "" && exists, match != "" && strings.Trim(match, `"`) != strings.Trim(etag(object), `"`):
+	case noneMatch != "" && exists, match != "" && match != strings.Trim(etag(data), `"`):
 		return http.StatusPreconditionFailed, "PreconditionFailed"
 	case exists && !mayReplace:
 		return http.StatusForbidden, "AccessDenied"
@@ -197,7 +219,7 @@ func (s *Store) admit(h http.Header, object []byte, exists bool) (status int, co
 	return http.StatusOK, ""
 }
 
-func etag(object []byte) string { return fmt.Sprintf(`"%x"`, md5.Sum(object)) }
+func etag(data []byte) string { return fmt.Sprintf(`"%x"`, md5.Sum(data)) }
 
 func refuse(w http.ResponseWriter, status int, code string) {
 	w.Header().Set("Content-Type", "application/xml")

@@ -2,10 +2,13 @@
 package seatlab
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
@@ -54,7 +57,7 @@ func (r *Room) StartWith(seat component.SeatOptions, k component.Kind, o compone
 	r.t.Helper()
 	group := run.NewGroup(context.Background(), "seatlab", nil)
 	c := &Component{Done: make(chan struct{}), cancel: group.Stop}
-	seat.Room, seat.Type, seat.Set = "r", "test", func(name string, v any) { c.properties.Store(name, v) }
+	seat.Room, seat.Type, seat.Set = cmp.Or(seat.Room, "r"), "test", func(name string, v any) { c.properties.Store(name, v) }
 	c.Seat = component.NewSeat(seat)
 	group.Go(seat.ID, func(ctx context.Context) error {
 		defer close(c.Done)
@@ -92,7 +95,7 @@ func (idle) Run(ctx context.Context, _ *component.Seat, _ component.Options) err
 type Source struct {
 	*Component
 	t     *testing.T
-	video *component.H264
+	video *accessunit.H264
 	audio *sfu.Feed
 	zero  int64
 }
@@ -102,9 +105,9 @@ func (r *Room) NewSource(id string) *Source {
 	r.t.Helper()
 	s := &Source{Component: r.Start(id, idle{}, nil), t: r.t}
 	s.zero = s.Seat.Now()
-	video, err := s.Seat.Publish(sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: 90000, FMTP: component.FMTP})
+	video, err := s.Seat.Publish(sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: 90000, FMTP: accessunit.FMTP})
 	s.check(err)
-	s.video, err = component.NewH264(video, component.NewProblems(s.Seat))
+	s.video, err = accessunit.NewH264(video, component.NewProblems(s.Seat))
 	s.check(err)
 	s.audio, err = s.Seat.Publish(sfu.TrackConfig{Kind: sfu.Audio, Codec: "opus", ClockRate: 48000})
 	s.check(err)

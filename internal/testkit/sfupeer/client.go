@@ -2,6 +2,7 @@ package sfupeer
 
 import (
 	"net"
+	"time"
 
 	"github.com/coder/websocket"
 	"github.com/pion/ice/v4"
@@ -22,6 +23,9 @@ type (
 	TrackRef = mediaclient.TrackRef // names a track
 	Received = mediaclient.Received // what came of a track
 	Socket   = mediaclient.Socket   // a client behind a node's websocket
+	Session  = mediaclient.Session  // a client that resumes and follows moves
+	History  = mediaclient.History  // what has happened to that
+	Pause    = mediaclient.Pause    // holds it at a step
 	Source   = mediaclient.Source   // a track that it publishes
 )
 
@@ -29,6 +33,8 @@ type (
 const (
 	Magic      = mediaclient.Magic
 	NoKeyFrame = mediaclient.NoKeyFrame
+	Dial       = mediaclient.Dial
+	Resume     = mediaclient.Resume
 )
 
 // OnLoopback keeps a client on this machine, unless its Setting says otherwise.
@@ -56,6 +62,12 @@ func New(o Options) (*Client, error) { return mediaclient.New(OnLoopback(o)) }
 // Enter is mediaclient.Enter for a client on loopback.
 func Enter(api, token string, o Options, change func([]byte) []byte) (*Socket, error) {
 	return mediaclient.Enter(api, token, OnLoopback(o), change)
+}
+
+// NewSession connects a session on loopback, to each address (host:port) in turn until one takes it.
+func NewSession(addresses []string, token string, o Options, sources ...*Source) *Session {
+	access := mediaclient.SessionOptions{Addresses: addresses, Token: token, DialLimit: 2 * time.Second, RedialPause: 100 * time.Millisecond}
+	return mediaclient.NewSession(access, OnLoopback(o), sources...)
 }
 
 // DialSocket opens a peer socket of a node, without a word.

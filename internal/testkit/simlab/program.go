@@ -56,6 +56,7 @@ func serve(in testkit.Invocation) error {
 	for _, n := range notes {
 		log.Slog("main").Log(in.Forced, n.Level, n.Message)
 	}
+	in.Mount(cfg.ResourcesBasePath)
 	in.OnExit(func() error { return detachStateFile(cfg) })
 	return server.Serve(server.Shutdown{Graceful: in.Terminated, Force: in.Forced}, cfg, "simulated", log)
 }

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/netem"
@@ -51,6 +52,8 @@ type Host struct {
 	diskUsed         uint64
 	diskFailure      error
 	diskStalledUntil time.Time
+	syncLatency      atomic.Int64
+	mounts           sync.Map // has folders as its keys
 }
 
 // AddHost adds a machine.
@@ -64,10 +67,10 @@ func (n *Network) AddHost(addr netip.Addr) *Host {
 
 // Packet is what a firewall rule sees.
 type Packet struct {
-	From, To  netip.AddrPort
-	UDP       bool
-	Size      int  // of the payload
-	Handshake bool // of DTLS, by the first bytes of a datagram
+	From, To netip.AddrPort
+	UDP      bool
+	Size     int    // of the payload
+	Datagram []byte // only of UDP; the sender may reuse it after the call
 }
 
 type rule struct {

@@ -163,7 +163,7 @@ func (p *Process) AwaitDisk() error {
 	p.host.network.mu.Lock()
 	until := p.host.diskStalledUntil
 	p.host.network.mu.Unlock()
-	time.Sleep(time.Until(until))
+	time.Sleep(max(time.Until(until), time.Duration(p.host.syncLatency.Load())))
 	p.host.network.mu.Lock()
 	defer p.host.network.mu.Unlock()
 	return p.host.diskFailure

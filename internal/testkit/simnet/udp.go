@@ -69,8 +69,7 @@ func (c *UDPConn) WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error) {
 	if from.Addr().IsUnspecified() {
 		from = netip.AddrPortFrom(source, from.Port())
 	}
-	handshake := bytes.HasPrefix(b, []byte{22, 0xfe}) // the record's type and major version (RFC 6347 §4.1)
-	due, result := h.transmit(destination, Packet{From: from, To: to, UDP: true, Size: len(b), Handshake: handshake})
+	due, result := h.transmit(destination, Packet{From: from, To: to, UDP: true, Size: len(b), Datagram: b})
 	if receiver, ok := destination.socketAt(port{udp: true, at: to}).(*UDPConn); ok && result == delivered {
 		receiver.enqueue(datagram{bytes.Clone(b), from, due})
 	}

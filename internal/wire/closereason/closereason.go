@@ -11,6 +11,7 @@ const (
 	Moved       = "Moved"
 	NodeLost    = "Node lost, connect again"
 	Restart     = "Server restarts, connect again"
+	KeyRevoked  = "invalid token: its key is revoked"
 	TimedOut    = "Connection timed out, connect again"
 )
 
@@ -27,7 +28,7 @@ func MovedTo(address string) string {
 
 // Of returns the constant that a text begins with, or "" if there is none.
 func Of(text string) string {
-	for _, reason := range []string{Removed, RoomStopped, Moved, NodeLost, Restart, TimedOut} {
+	for _, reason := range []string{Removed, RoomStopped, Moved, NodeLost, Restart, KeyRevoked, TimedOut} {
 		if strings.HasPrefix(text, reason) {
 			return reason
 		}

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -34,6 +35,11 @@ type Profile struct {
 	Capabilities   []lkpb.ClientInfo_Capability `json:"capabilities,omitempty"`
 
 	KindDetails []lkpb.ParticipantInfo_KindDetail `json:"kindDetails,omitempty"`
+	// Overwritten has the backend's value of each attribute that the participant has changed; an empty one if
+	// it had none. It is nil if the changes were not recorded, and then no attribute is known to be the backend's.
+	Overwritten map[string]string `json:"overwritten,omitzero"`
+	// GivenName is the backend's name, possibly empty, while the participant has another one of its own choice.
+	GivenName *string `json:"givenName,omitempty"`
 	// Version counts the changes of the profile.
 	Version uint32 `json:"version,omitempty"`
 	// Change is that of the backend's last Command. It confirms one that the client has overwritten since.
@@ -53,7 +59,37 @@ type Profile struct {
 // Encode is the peer's metadata.
 func (p Profile) Encode() json.RawMessage { return compactJSON(p) }
 
-// With returns the profile after an update. An empty name or metadata text stays as it is, and an empty
+// NewProfile has the attributes that the backend has given to a participant.
+func NewProfile(name, metadata string, attributes map[string]string) Profile {
+	return Profile{Name: name, Metadata: metadata, Attributes: attributes, Overwritten: map[string]string{}}
+}
+
+// BackendAttributes are those that the backend has set, whatever the participant has made of them.
+func (p Profile) BackendAttributes() (_ map[string]string, known bool) {
+	if p.Overwritten == nil {
+		return nil, false
+	}
+	return roomattr.Apply(p.Attributes, p.Overwritten), true
+}
+
+// BackendName is the one that the backend has set, whatever the participant calls itself.
+func (p Profile) BackendName() string { return *cmp.Or(p.GivenName, &p.Name) }
+
+// WithOwn is With for an update by the participant, which changes no BackendAttributes and no BackendName.
+func (p Profile) WithOwn(name, metadata string, attributes map[string]string) (Profile, error) {
+	backend, known := p.BackendAttributes()
+	given := p.BackendName()
+	p, err := p.With(name, metadata, attributes)
+	if p.Name != given {
+		p.GivenName = &given
+	}
+	if known {
+		p.Overwritten = roomattr.Changes(p.Attributes, backend)
+	}
+	return p, err
+}
+
+// With returns the profile after an update by the backend. An empty name or metadata text stays as it is, and an empty
 // value deletes its attribute. The error names the limit that the result exceeds.
 func (p Profile) With(name, metadata string, attributes map[string]string) (Profile, error) {
 	merged := map[string]string{}
@@ -61,6 +97,15 @@ func (p Profile) With(name, metadata string, attributes map[string]string) (Prof
 	maps.Copy(merged, attributes)
 	maps.DeleteFunc(merged, func(_, value string) bool { return value == "" })
 	p.Name, p.Metadata, p.Attributes = cmp.Or(name, p.Name), cmp.Or(metadata, p.Metadata), merged
+
+	if name != "" {
+		p.GivenName = nil
+	}
+	p.Overwritten = maps.Clone(p.Overwritten)
+	for name := range attributes {
+		delete(p.Overwritten, name)
+	}
+
 	size := 0
 	for key, value := range merged {
 		size += len(key) + len(value)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -16,10 +17,13 @@ const (
 	MetadataAttribute = "livekit.metadata"
 )
 
+// MaxRoomMetadata bounds the metadata of a room and of a dispatch, in bytes, as LiveKit does.
+const MaxRoomMetadata = 512 << 10
+
 // Room describes any room, without its counts of participants.
 func Room(id string, attributes map[string]string) *lkpb.Room {
 	r := &lkpb.Room{}
 	_ = json.Unmarshal([]byte(attributes[RoomAttribute]), r) // a room that REST has created has none
-	r.Sid, r.Name, r.Metadata = cmp.Or(r.Sid, "RM_"+digest(id)), cmp.Or(r.Name, id), attributes[MetadataAttribute]
+	r.Sid, r.Name, r.Metadata = cmp.Or(r.Sid, "RM_"+digest(id)), cmp.Or(r.Name, project.Local(id)), attributes[MetadataAttribute]
 	return r
 }

@@ -22,9 +22,33 @@ type Backlog struct {
 	Waiting  int      `json:"waiting"`
 	SetAside int      `json:"setAside"` // of those, the ones that the receiver refuses while it accepts others
 	// OldestSeconds is an age, so that the warning does not depend on the nodes' clocks agreeing.
-	OldestSeconds int        `json:"oldestSeconds"`
-	LastError     string     `json:"lastError"` // empty if the receiver is only slow
-	FailedAt      *time.Time `json:"failedAt"`
+	OldestSeconds int           `json:"oldestSeconds"`
+	LastError     string        `json:"lastError"` // empty if the receiver is only slow
+	FailedAt      *time.Time    `json:"failedAt"`
+	Rooms         []BacklogRoom `json:"rooms,omitempty"` // see OldestRooms
+}
+
+// BacklogRoom is one room's part of a Backlog. The room may have ended.
+type BacklogRoom struct {
+	RoomID        string `json:"roomId"`
+	Waiting       int    `json:"waiting"`
+	OldestSeconds int    `json:"oldestSeconds"`
+}
+
+// maxBacklogRooms bounds a Backlog: the default receiver has all rooms.
+const maxBacklogRooms = 10
+
+// OldestRooms adds up the entries of each room, and keeps the rooms that have waited longest.
+func OldestRooms(all []BacklogRoom) []BacklogRoom {
+	byID := map[string]BacklogRoom{}
+	for _, r := range all {
+		byID[r.RoomID] = BacklogRoom{r.RoomID, byID[r.RoomID].Waiting + r.Waiting, max(byID[r.RoomID].OldestSeconds, r.OldestSeconds)}
+	}
+
+	list := slices.SortedFunc(maps.Values(byID), func(a, b BacklogRoom) int {
+		return cmp.Or(cmp.Compare(b.OldestSeconds, a.OldestSeconds), cmp.Compare(a.RoomID, b.RoomID))
+	})
+	return list[:min(len(list), maxBacklogRooms)]
 }
 
 // SortBacklogs puts the oldest first.
@@ -53,6 +77,7 @@ func (b *Backlog) add(part Backlog, node string) {
 	b.Receiver = part.Receiver
 	b.Waiting += part.Waiting
 	b.SetAside += part.SetAside
+	b.Rooms = OldestRooms(append(b.Rooms, part.Rooms...))
 	if part.OldestSeconds > b.OldestSeconds {
 		b.OldestSeconds, b.Nodes = part.OldestSeconds, slices.Insert(b.Nodes, 0, node)
 	} else {
@@ -87,11 +112,18 @@ func (b *Backlog) describe() (text, fix string) {
 		text += " on " + Count(len(b.Nodes), "node")
 	}
 	text += fmt.Sprintf(" %s for %s, the oldest for %s.", Verb(b.Waiting, "waits", "wait"), b.Receiver, b.age())
+	switch len(b.Rooms) {
+	case 0:
+	case 1:
+		text += " The room is " + b.Rooms[0].RoomID + "."
+	default:
+		text += " That one is of the room " + b.Rooms[0].RoomID + "."
+	}
 	if b.LastError == "" {
 		return text + " No attempt has failed.", "The receiver is too slow. Let it respond before it processes an event."
 	}
 	if b.SetAside > 0 {
 		text += fmt.Sprintf(" The receiver refuses %d of them while it accepts others.", b.SetAside)
 	}
-	return text + " Last error: " + b.LastError + ".", "Check the receiver. Fjord retries automatically; to retry now, use the dashboard or POST /webhooks/retry."
+	return text + " Last error: " + b.LastError + ".", "Check the receiver. Fjord retries automatically; to retry now or to give up, see \"Webhook backlogs\" in the dashboard."
 }

@@ -34,7 +34,8 @@ func (c cluster) noNewRooms() []Problem {
 		causes = append(causes, cmp.Or(list(names), "the server")+Verb(len(names), " is ", " are ")+state) // without a cluster it has no name
 	}
 	if len(draining) > 0 {
-		blame(draining, "draining", KindDrain, "Start another node, or run `fjord drain --undo` on "+cmp.Or(draining[0], "the server")+".")
+		undo := strings.TrimSpace("fjord drain --undo " + c.node(draining[0]).DrainFlags)
+		blame(draining, "draining", KindDrain, "Start another node, or run `"+undo+"` on "+cmp.Or(draining[0], "the server")+".")
 	}
 	if len(cordoned) > 0 {
 		blame(cordoned, "cordoned", KindCordon, "Start another node, or run `fjord cordon --undo "+cordoned[0]+"`.")

@@ -15,7 +15,12 @@ func Merge(reports []Report) View {
 		v.Trunks = append(v.Trunks, r.Trunks...)
 		v.Paths = append(v.Paths, r.Paths...)
 	}
-	v.Verdict = verdict(v.Nodes, v.Problems, len(c.lost())+len(c.silentNodes())+c.unnamed())
+
+	stopped := c.stopped() // the unnamed ones include them, if enough nodes are expected
+	v.Verdict = verdict(v.Nodes, v.Problems, len(c.lost())+len(c.silentNodes())+max(c.unnamed(), len(stopped)))
+	if len(stopped) > 0 {
+		v.Verdict.Text += " " + list(stopped) + Verb(len(stopped), " has", " have") + " stopped."
+	}
 	return v
 }
 

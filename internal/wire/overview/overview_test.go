@@ -2,6 +2,7 @@ package overview
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,10 @@ func report(name string, sees ...Sighting) Report {
 func TestVerdicts(t *testing.T) {
 	left := down("c@10.0.0.3", "closed_by_peer", "")
 	left.Left, left.Missing = true, false
+	stopped := left
+	stopped.Stopped = true
+	expectingStopped := report("a@10.0.0.1", stopped)
+	expectingStopped.Expected = 2
 	oneWay := up("a@10.0.0.1")
 	oneWay.Reason, oneWay.At = "dial_timeout", "10.0.0.1:9000"
 	dialing, redialing := down("b@10.0.0.2", "", ""), down("b@10.0.0.2", "epmd_timeout", "")
@@ -45,6 +50,8 @@ func TestVerdicts(t *testing.T) {
 		"two nodes":                {[]Report{report("a@10.0.0.1", up("b@10.0.0.2")), report("b@10.0.0.2", up("a@10.0.0.1"))}, "good Both nodes are up.", nil, ""},
 		"a shell is no node":       {[]Report{report("a@10.0.0.1", shell)}, "good The node is up.", nil, ""},
 		"one has left in order":    {[]Report{report("a@10.0.0.1", up("b@10.0.0.2"), left)}, "good Both nodes are up.", nil, ""},
+		"one has stopped":          {[]Report{report("a@10.0.0.1", stopped)}, "warning 1 of 2 nodes are up. c@10.0.0.3 has stopped.", []string{KindMissingNode}, "Until it starts, its recordings"},
+		"an expected one stops":    {[]Report{expectingStopped}, "bad 1 of 2 nodes are up. c@10.0.0.3 has stopped.", []string{KindMissingNode, KindMissingNode}, "1 more node is expected"},
 		"one is down":              {[]Report{report("a@10.0.0.1", down("b@10.0.0.2", "not_registered", ""))}, "bad 1 of 2 nodes are up.", []string{KindMissingNode}, "fjord forget b@10.0.0.2"},
 		"a firewall":               {[]Report{report("a@10.0.0.1", down("b@10.0.0.2", "dial_timeout", "10.0.0.2:9000"))}, "bad 1 of 2 nodes are up.", []string{KindLink}, "no answer on TCP port 9000 of 10.0.0.2"},
 		"the first attempt":        {[]Report{report("a@10.0.0.1", dialing)}, "bad 1 of 2 nodes are up.", []string{KindLink}, "the first connection attempt is still in progress"},
@@ -52,7 +59,7 @@ func TestVerdicts(t *testing.T) {
 		"another cookie":           {[]Report{report("a@10.0.0.1", down("b@10.0.0.2", "cookie_mismatch", ""))}, "bad 1 of 2 nodes are up.", []string{KindCookie}, "Set FJ_DIST_COOKIE"},
 		"both say so":              {[]Report{report("a@10.0.0.1", up("c@10.0.0.3"), down("b@10.0.0.2", "cookie_mismatch", "")), report("b@10.0.0.2", down("a@10.0.0.1", "cookie_mismatch", ""))}, "bad All 3 nodes are up. 1 error.", []string{KindCookie}, ""},
 		"only one doesn't see it":  {[]Report{report("a@10.0.0.1", up("b@10.0.0.2"), up("c@10.0.0.3")), report("b@10.0.0.2", up("a@10.0.0.1"), down("c@10.0.0.3", "dial_timeout", "10.0.0.3:9000")), report("c@10.0.0.3", up("a@10.0.0.1"))}, "bad All 3 nodes are up. 1 error.", []string{KindLink}, "b@10.0.0.2 has no link with c@10.0.0.3, though a@10.0.0.1 has one"},
-		"a firewall for one way":   {[]Report{report("a@10.0.0.1", up("b@10.0.0.2")), report("b@10.0.0.2", oneWay)}, "warning Both nodes are up. 1 warning.", []string{KindOneWay}, "b@10.0.0.2 can't connect to a@10.0.0.1, though a@10.0.0.1 can connect to b@10.0.0.2: no answer on TCP port 9000"},
+		"a firewall for one way":   {[]Report{report("a@10.0.0.1", up("b@10.0.0.2")), report("b@10.0.0.2", oneWay)}, "bad Both nodes are up. 1 error.", []string{KindOneWay}, "b@10.0.0.2 can't connect to a@10.0.0.1, though a@10.0.0.1 can connect to b@10.0.0.2: no answer on TCP port 9000"},
 		"more nodes are expected":  {[]Report{expecting}, "bad 2 of 3 nodes are up.", []string{KindMissingNode}, "1 more node is expected"},
 		"something on one node":    {[]Report{full}, "bad The node is up. 1 error.", []string{KindDisk}, "The disk is full."},
 		"no name of the lost host": {[]Report{report("a@n1.test", down("b@n2.test", "host_unresolvable", ""))}, "bad 1 of 2 nodes are up.", []string{KindLink}, "the name n2.test has no address"},
@@ -89,15 +96,19 @@ func TestPages(t *testing.T) {
 		search := rapid.StringMatching(`[aAbB]{0,2}`).Draw(t, "search")
 		offset, limit := rapid.IntRange(0, 35).Draw(t, "offset"), rapid.IntRange(1, 10).Draw(t, "limit")
 		byNode := map[string][]string{}
-		var want []string
+		var exact, want []string
 		for _, id := range ids {
 			node := rapid.SampledFrom([]string{"x", "y", "z"}).Draw(t, "node")
 			byNode[node] = append(byNode[node], id)
-			if strings.Contains(strings.ToLower(id), strings.ToLower(search)) {
+			if strings.EqualFold(id, search) {
+				exact = append(exact, id)
+			} else if strings.Contains(strings.ToLower(id), strings.ToLower(search)) {
 				want = append(want, id)
 			}
 		}
+		slices.Sort(exact)
 		slices.Sort(want)
+		want = append(exact, want...)
 		q := RoomQuery{Search: search, First: offset + limit}
 		var lists []RoomList
 		for node, ids := range byNode {
@@ -160,5 +171,19 @@ func TestBlockedTrunkOnLoopbackNamesTheVariables(t *testing.T) {
 		if got := trunkFix(Trunk{Reason: "UDP does not get through between the media ports, " + addresses}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", addresses, got)
 		}
+	}
+}
+
+func TestExactMatchComesFirst(t *testing.T) {
+	var ids []string
+	for i := range 500 {
+		ids = append(ids, fmt.Sprintf("team-weekly-%03d", i))
+	}
+
+	q := RoomQuery{Search: "Weekly", First: 3}
+	lists := []RoomList{q.Find(ids[:250], nil), q.Find(append(ids[250:], "weekly", "x"), map[string]string{"x": "weekly"})}
+	total, page := Page(lists, 0, 3)
+	if want := []RoomRef{{ID: "weekly"}, {ID: "x"}, {ID: ids[0]}}; total != 502 || !slices.Equal(page, want) {
+		t.Errorf("%v of %d", page, total)
 	}
 }

@@ -2,7 +2,6 @@ package overview
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -28,64 +27,20 @@ type Peer struct {
 	NoMedia   bool           `json:"noMedia"` // there has been no path for its media for more than ten seconds
 }
 
-// Qualities of a Peer.
-const (
-	PeerGood = "good"
-	PeerFair = "fair"
-	PeerBad  = "bad"
-)
+// Rating judges the newest measurement.
+func (p *Peer) Rating() Rating {
+	if p.NoMedia {
+		return Rate(NoMedia, 1)
+	}
 
-// Limit has the values from which a figure is fair, and bad.
-type Limit struct {
-	Fair float64 `json:"fair"`
-	Bad  float64 `json:"bad"`
+	loss := Rate(LossIn, known0(p.LossIn)).Worse(Rate(LossOut, known0(p.LossOut)))
+	return loss.Worse(Rate(RoundTrip, known0(p.RoundTrip))).Worse(Rate(Jitter, known0(p.Jitter)))
 }
-
-// QualityLimits are the limits between qualities. The dashboard applies them to call reports too.
-type QualityLimits struct {
-	Loss      Limit `json:"loss"`
-	RoundTrip Limit `json:"roundTrip"`
-	Jitter    Limit `json:"jitter"`
-}
-
-// Retransmissions make up for 3 % of loss without a trace, and participants begin to talk at the
-// same time at a quarter of a second.
-var limits = QualityLimits{Loss: Limit{0.03, 0.1}, RoundTrip: Limit{0.25, 0.6}, Jitter: Limit{0.05, 0.15}}
 
 // Judge sets Quality and Why.
 func (p *Peer) Judge() {
-	p.Quality, p.Why = PeerGood, ""
-	if p.NoMedia {
-		p.Quality, p.Why = PeerBad, "Its media port or ours is blocked."
-		return
-	}
-	for _, c := range []struct {
-		value *float64
-		Limit
-		text   string
-		factor float64
-	}{
-		{p.LossIn, limits.Loss, "%.0f %% of what it sends is lost.", 100},
-		{p.LossOut, limits.Loss, "%.0f %% of what it is sent is lost.", 100},
-		{p.RoundTrip, limits.RoundTrip, "The round-trip time is %.0f ms.", 1000},
-		{p.Jitter, limits.Jitter, "Jitter is %.0f ms.", 1000},
-	} {
-		quality := PeerGood
-		switch {
-		case c.value == nil || *c.value < c.Fair:
-		case *c.value < c.Bad:
-			quality = PeerFair
-		default:
-			quality = PeerBad
-		}
-		if qualityRank(quality) < qualityRank(p.Quality) {
-			p.Quality, p.Why = quality, fmt.Sprintf(c.text, *c.value*c.factor)
-		}
-	}
-}
-
-func qualityRank(quality string) int {
-	return slices.Index([]string{PeerBad, PeerFair, PeerGood}, quality)
+	r := p.Rating()
+	p.Quality, p.Why = r.Quality, r.Why()
 }
 
 // WorstFirst orders peers.

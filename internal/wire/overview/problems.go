@@ -23,6 +23,7 @@ func (c cluster) problems() []Problem {
 	}
 	all = append(append(all, c.noNewRooms()...), c.differentSettings()...)
 	all = append(all, c.silenceProblems()...)
+	all = append(all, c.stopProblems()...)
 	all = append(all, c.backlogProblems()...)
 	return sorted(once(append(append(all, c.fewer()...), c.replaced()...)))
 }
@@ -95,9 +96,15 @@ func (c cluster) apart(s sight) Problem {
 }
 
 // oneWay is a link that would not come back by itself if the other node did not dial.
+// Only a failed TCP connect shows a blocked port: a later step may time out because the node is slow.
 func oneWay(s sight) Problem {
+	severity := SeverityWarning
+	if s.At != "" {
+		severity = SeverityError
+	}
+
 	why := causeOf(s.Sighting, s.from)
-	return problem(SeverityWarning, KindOneWay, s,
+	return problem(severity, KindOneWay, s,
 		s.from+" can't connect to "+s.Node+", though "+s.Node+" can connect to "+s.from+": "+why.why,
 		why.fixFor(s.from))
 }

@@ -24,11 +24,18 @@ func (c cause) fixFor(from string) string {
 // SecretMismatch explains a failed TLS handshake of a node with derived certificates.
 const SecretMismatch = "the two nodes do not have the same FJ_CLUSTER_SECRET"
 
+// The details of a sighting whose own node refuses to dial.
+const (
+	WeakCookie = "its address is public, and the cookie is public or has fewer than 16 characters"
+	NotAllowed = "FJ_DIST_ALLOW does not list it"
+)
+
 // Weights of causes.
 const (
 	vague   = iota // no connection attempt has finished since the start, or since the connection ended
 	network        // something between the nodes, or on the other's host
 	certain        // the other node itself has answered
+	own            // the node that has the sighting refuses the other
 )
 
 // causeOf puts the reason of a sighting in words. from is the node that has it.
@@ -39,6 +46,13 @@ func causeOf(s Sighting, from string) cause {
 	}
 	if strings.Contains(s.Detail, SecretMismatch) {
 		return cause{KindCookie, certain, SecretMismatch, "Copy FJ_CLUSTER_SECRET from a working node, and restart. A BEAM node needs the files of `fjord credentials`"}
+	}
+	switch s.Detail {
+	case WeakCookie:
+		return cause{KindCookie, own, WeakCookie,
+			"Set FJ_DIST_COOKIE to the output of `openssl rand -hex 32`, the same on all nodes, and restart. Give a trial its own FJ_SERVER_API_TOKEN too"}
+	case NotAllowed:
+		return cause{KindConfiguration, own, NotAllowed, "Add " + host + " to FJ_DIST_ALLOW on " + from + ", and restart that node"}
 	}
 	forget := ". If it won't be back, run `fjord forget " + s.Node + "`"
 	start := "Start it" + forget
@@ -81,7 +95,7 @@ func rarely(s Sighting, host string) cause {
 		return cause{KindConfiguration, certain, "one of the two nodes has a short name and the other a long one", "Set FJ_DIST_MODE to the same value on all nodes"}
 	case "name_refused":
 		return cause{KindConfiguration, certain, "one of the two nodes refuses the other",
-			"Add both hosts to FJ_DIST_ALLOW on both nodes. Across public addresses, also set FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE to secrets of your own"}
+			"Add both hosts to FJ_DIST_ALLOW on both nodes. Across public addresses, also set FJ_DIST_COOKIE to a secret of at least 16 characters"}
 	case "wrong_node":
 		return cause{KindConfiguration, certain, "another node answers at its address", "Give each node a name of its own in FJ_DIST_NODE_NAME, with an address that leads to it"}
 	case "", "none", "closed_by_peer", "ticked_out", "removed", "replaced":

@@ -40,10 +40,11 @@ type Sighting struct {
 	Since   *time.Time `json:"since"` // when it was linked, or since when it is not
 	Kind    string     `json:"kind"`
 	Release string     `json:"release"`
-	Address string     `json:"address"` // FJ_HOST
-	Missing bool       `json:"missing"` // it should be linked, and is not
-	Gone    bool       `json:"gone"`    // it is not connected, and DNS no longer lists it
-	Left    bool       `json:"left"`    // its last link ended in order
+	Address string     `json:"address"`           // FJ_HOST
+	Missing bool       `json:"missing"`           // it should be linked, and is not
+	Gone    bool       `json:"gone"`              // it is not connected, and DNS no longer lists it
+	Left    bool       `json:"left"`              // it has shut down gracefully
+	Stopped bool       `json:"stopped,omitempty"` // it has left, and will return with its disk
 	Hidden  bool       `json:"hidden"`
 	// Reason and Detail say why it is not linked: a word of node.ReasonOf, and the story.
 	// Of a linked node they say why it cannot be dialled: it has dialled itself.
@@ -115,6 +116,12 @@ type Problem struct {
 	Setting string `json:"setting,omitempty"`
 }
 
+// CausedByRooms reports whether it comes from a room's bucket, its clients or the current load. Deployment
+// scripts wait for the status of fjord check, so one customer must not be able to change that.
+func (p Problem) CausedByRooms() bool {
+	return p.Kind == KindUpload && p.Setting == "" || p.Kind == KindNoMedia || p.Kind == KindOverload
+}
+
 // Severities of problems.
 const (
 	SeverityError   = "error"   // users notice it, or will at the next failure
@@ -172,6 +179,8 @@ type Node struct {
 	Detail          string     `json:"detail"`          // why it is not up, or not as it should be
 	Moves           *Moves     `json:"moves,omitempty"` // while it moves its calls to other nodes
 
+	// DrainFlags make fjord drain, on the node's machine, drain this node or none.
+	DrainFlags string `json:"drainFlags,omitempty"`
 	// Instance is a random, public name of the running process.
 	Instance string `json:"instance,omitempty"`
 }

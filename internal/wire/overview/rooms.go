@@ -12,6 +12,7 @@ type RoomList struct {
 	Node  string   `json:"-"`
 	Total int      `json:"total"`
 	IDs   []string `json:"ids"`
+	Exact int      `json:"exact,omitempty"` // so many of the first have the search as their whole id or name
 }
 
 // RoomQuery asks for rooms whose id or name contains Search, in upper or lower case.
@@ -23,27 +24,44 @@ type RoomQuery struct {
 // Find answers a query out of all ids of a node. names has those of the rooms that have one, by id.
 func (q RoomQuery) Find(ids []string, names map[string]string) RoomList {
 	search := strings.ToLower(q.Search)
-	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		return !strings.Contains(strings.ToLower(id), search) && !strings.Contains(strings.ToLower(names[id]), search)
-	})
-	slices.Sort(found)
-	return RoomList{Total: len(found), IDs: slices.Clone(found[:min(len(found), max(q.First, 0))])}
+	var exact, others []string
+	for _, id := range ids {
+		switch lowerID, name := strings.ToLower(id), strings.ToLower(names[id]); {
+		case search != "" && (lowerID == search || name == search):
+			exact = append(exact, id)
+		case strings.Contains(lowerID, search) || strings.Contains(name, search):
+			others = append(others, id)
+		}
+	}
+
+	slices.Sort(exact)
+	slices.Sort(others)
+	found := slices.Concat(exact, others)
+	return RoomList{Total: len(found), IDs: slices.Clone(found[:min(len(found), max(q.First, 0))]), Exact: len(exact)}
 }
 
 // RoomRef is a room and the node that has it.
 type RoomRef struct{ Node, ID string }
 
-// Page is a part of all nodes' rooms in the order of their ids, and how many there are in
-// all. The lists must have the first offset+limit ids of each node.
+// Page is a part of all nodes' rooms, and how many there are in all. Exact matches come first, and then
+// the order is that of the ids. The lists must have the first offset+limit ids of each node.
 func Page(lists []RoomList, offset, limit int) (total int, page []RoomRef) {
-	var all []RoomRef
+	var exact, others []RoomRef
 	for _, l := range lists {
 		total += l.Total
-		for _, id := range l.IDs {
-			all = append(all, RoomRef{l.Node, id})
+		for i, id := range l.IDs {
+			if i < l.Exact {
+				exact = append(exact, RoomRef{l.Node, id})
+			} else {
+				others = append(others, RoomRef{l.Node, id})
+			}
 		}
 	}
-	slices.SortFunc(all, func(a, b RoomRef) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node)) })
+
+	byID := func(a, b RoomRef) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node)) }
+	slices.SortFunc(exact, byID)
+	slices.SortFunc(others, byID)
+	all := slices.Concat(exact, others)
 	from := min(offset, len(all))
 	return total, all[from:min(from+limit, len(all))]
 }

@@ -77,7 +77,7 @@ func (c cluster) severityOfDifference(name string) string {
 	switch name {
 	case "FJ_COMPONENTS_USED", "FJ_ROOM_ROUTING", "FJ_FEATURE_FLAG_REQUEST_ROUTING_ENABLED", "FJ_DIST_NET_TICKTIME", "FJ_EVENT_RETENTION",
 		"FJ_WEBHOOK_URL", "FJ_LIVEKIT_WEBHOOK_URL", "FJ_WEBHOOK_TOPICS", "FJ_WEBHOOK_RETRY_TIME",
-		"FJ_LIVEKIT_MAX_PARTICIPANTS", "FJ_LIVEKIT_EMPTY_TIMEOUT":
+		"FJ_LIVEKIT_MAX_PARTICIPANTS", "FJ_LIVEKIT_EMPTY_TIMEOUT", "FJ_RECORDING_RETENTION", "FJ_CALL_LOGO_PATH":
 		return SeverityWarning
 	case "FJ_SECRET_KEY_BASE":
 		if c.reports[0].OwnRoomsOnly { // the node that signs a token is the one that verifies it

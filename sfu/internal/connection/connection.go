@@ -174,6 +174,11 @@ func (c *Connection) Status() Status {
 	return s
 }
 
+// Restarts is RestartsDownlink for both directions.
+func (c *Connection) Restarts() bool {
+	return c.RestartsDownlink() || c.version > 0 && c.handler.confirmed.Load() < int64(c.local.Generation)
+}
+
 // RestartsDownlink reports whether the transport on which the client receives has newer ICE credentials
 // than its path. Pion receives nothing during that time.
 func (c *Connection) RestartsDownlink() bool {

@@ -111,11 +111,13 @@ type Session interface {
 	// Select replaces the client's selection.
 	Select(Selection)
 	// Send passes a message to one endpoint, or with "" to all others. It calls result on the mailbox.
-	Send(to string, message json.RawMessage, result func(Refusal))
+	Send(to string, message json.RawMessage, result func(Sent))
 	// SendPacket sets From, and keeps Payload and To. Any goroutine may call it. A reliable packet blocks
 	// while the sender is too fast for a receiver, at most until the session ends, so it must not come from the mailbox.
 	// A lossy one never blocks, and returns nil if it is dropped.
 	SendPacket(Packet) error
+	// SendCaption is only for a client that the backend has made an agent. Its error may be logged.
+	SendCaption(Caption) error
 
 	// Changing must precede anything that changes what the client knows. It withdraws the checkpoint.
 	Changing()

@@ -132,7 +132,14 @@ type Message struct {
 	Private  bool
 	JSON     json.RawMessage
 	Position [2]uint64 // for Join.Messages; zero: it has none
+	Order    int64     // sorts a room's messages alike for all clients; zero: it has none
 	Cache    *Cache
+}
+
+// Sent is the result of Session.Send.
+type Sent struct {
+	Refusal Refusal
+	Order   int64 // that of Message, unless it is refused
 }
 
 // MessagesMissed says that the client may not get all messages since its peer entered.

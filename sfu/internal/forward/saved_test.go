@@ -71,7 +71,7 @@ func checkSavedPublications(t *testing.T) {
 		"mutedBy": "Track.MutedBy", "screen": "Track.Source Track.Metadata", "disabled": "Track.Disabled", "audience": "Track.Audience",
 		"backup": "Track.Backup Backup.Variants",
 	}, saved.Transient{
-		"they belong to this node":           "owner shadow memo forwarded tally workers levels overload socket mu closed lowestUntil trunkPaused",
+		"they belong to this node":           "created owner shadow memo forwarded tally workers levels overload socket mu closed lowestUntil trunkPaused",
 		"the new node has other subscribers": "subs awaited joins available",
 		"the next packets set them":          "speech loudness spokeAt",
 	})

@@ -29,9 +29,10 @@ type TapOptions struct {
 // Tap takes the media of a track out of the room: the best variant that arrives or the one that
 // Prefer names, in order, from a key frame on. It is a Sink that never delays the publisher.
 type Tap struct {
-	track   atomic.Pointer[Track] // replaced under mu
-	options TapOptions
-	wake    chan struct{} // has a value when there is something to read
+	track      atomic.Pointer[Track] // replaced under mu
+	options    TapOptions
+	wake       chan struct{} // has a value when there is something to read
+	overflowed atomic.Bool
 
 	mu       sync.Mutex
 	queue    []tapped
@@ -193,6 +194,7 @@ func (p *Tap) take(variant int, packet *rtp.Packet, at time.Time) {
 
 // drop empties the queue: the reader is too slow.
 func (p *Tap) drop() {
+	p.overflowed.Store(true)
 	p.Track().tally.Unread.Add(int64(len(p.queue)))
 	for _, t := range p.queue {
 		t.packet.Release()
@@ -201,6 +203,9 @@ func (p *Tap) drop() {
 	p.queue, p.blocked = p.queue[:0], true
 	p.Track().variants[p.variant].RequestKeyFrame(p.newest)
 }
+
+// Overflowed reports whether the tap has dropped its queue since the last call.
+func (p *Tap) Overflowed() bool { return p.overflowed.Load() && p.overflowed.Swap(false) }
 
 func (p *Tap) signal() {
 	select {

@@ -63,6 +63,7 @@ type Track struct {
 	shadow      bool // its own node says which variants are active
 	config      TrackConfig
 	lineage     uint64 // the same on all nodes for tracks whose packets have the same extended numbers
+	created     time.Time
 	variants    []*Variant
 	backup      *Track // see backup.go; nil: none
 	metadata    atomic.Pointer[any]
@@ -102,7 +103,7 @@ type Sink interface {
 }
 
 func newTrack(owner string, c TrackConfig, forwarded func(int)) *Track {
-	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded, lineage: cmp.Or(c.lineage, random.ID())}
+	t := &Track{id: c.ID, owner: owner, config: c, forwarded: forwarded, created: time.Now(), lineage: cmp.Or(c.lineage, random.ID())}
 	t.metadata.Store(&c.Metadata)
 	t.mutedBy.Store(&c.MutedBy)
 	t.audience.Store(c.Audience)
@@ -144,6 +145,12 @@ func (t *Track) ID() string { return t.id }
 
 // Owner is the id of the publishing endpoint.
 func (t *Track) Owner() string { return t.owner }
+
+// Lineage identifies the publisher's connection. It is the same on all nodes, and outlasts a move of the publisher.
+func (t *Track) Lineage() uint64 { return t.lineage }
+
+// Created is when this node has learned of the track.
+func (t *Track) Created() time.Time { return t.created }
 
 // Kind says whether it is sound or picture.
 func (t *Track) Kind() Kind { return t.config.Kind }

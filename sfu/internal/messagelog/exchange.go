@@ -133,7 +133,7 @@ func (r *roomLog) describeEvictions(p *Packet, now time.Time) {
 // takeEvictions reports whether this node learns of messages that it will not get from the sender.
 func (r *roomLog) takeEvictions(p Packet, now time.Time) (missed bool) {
 	for _, last := range p.Evicted {
-		if r.have.lacks(last) {
+		if r.have.Lacks(last) {
 			missed = r.noteEviction(last, now.Add(-max(p.EvictedAge, 0))) || missed
 		}
 	}
@@ -241,12 +241,12 @@ func (l *Log) take(r *roomLog, p Packet, now time.Time) (fresh []Entry) {
 func (l *Log) respond(r *roomLog, ask Packet, now time.Time) {
 	p := Packet{Node: ask.Node, Room: r.id}
 	for _, e := range r.entries {
-		if ask.Have.lacks(e.Position) {
+		if ask.Have.Lacks(e.Position) {
 			e.Age = now.Sub(e.At)
 			p.Entries = append(p.Entries, e)
 		}
 	}
-	if slices.ContainsFunc(r.evicted, ask.Have.lacks) {
+	if slices.ContainsFunc(r.evicted, ask.Have.Lacks) {
 		r.describeEvictions(&p, now)
 	}
 	if p.Entries != nil || p.Evicted != nil {

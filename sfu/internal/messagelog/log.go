@@ -39,11 +39,12 @@ func (c Cursor) last(stream uint64) uint64 {
 	return 0
 }
 
-func (c Cursor) lacks(p Position) bool { return p[1] > c.last(p[0]) }
+// Lacks reports whether a position follows the last of its stream.
+func (c Cursor) Lacks(p Position) bool { return p[1] > c.last(p[0]) }
 
 // Advance reports whether a position is new.
 func (c *Cursor) Advance(to Position) bool {
-	if !c.lacks(to) {
+	if !c.Lacks(to) {
 		return false
 	}
 	others := slices.DeleteFunc(*c, func(p Position) bool { return p[0] == to[0] })
@@ -55,6 +56,9 @@ func (c *Cursor) Advance(to Position) bool {
 type Entry struct {
 	Position Position // zero for a message of a node without a log
 	ID       uint64
+	// Order sorts the messages of all streams alike on every node. It is the time in Unix microseconds, or
+	// more, so that it exceeds that of every message which the accepting node had.
+	Order    int64  `json:",omitzero"`
 	From, To string `json:",omitzero"`
 	JSON     json.RawMessage
 	// At is when it was accepted, by this node's clock. It crosses as Age, so clocks may differ.
@@ -78,6 +82,7 @@ type roomLog struct {
 	entries []Entry
 	bytes   int
 	have    Cursor
+	order   int64 // the greatest Entry.Order so far
 	usedAt  time.Time
 	// The last entries that were dropped for space, here or before this node had them, and the latest Entry.At of those.
 	evicted   Cursor
@@ -119,7 +124,7 @@ func (l *Log) add(r *roomLog, e Entry) {
 		r.noteEviction(r.entries[0].Position, r.entries[0].At)
 		l.dropOldest(r)
 	}
-	r.entries = append(r.entries, e)
+	r.entries, r.order = append(r.entries, e), max(r.order, e.Order)
 	r.bytes += e.size()
 	l.bytes += e.size()
 }
@@ -148,7 +153,7 @@ func (l *Log) Append(room string, e Entry, awaited func(Entry) bool, done func(c
 		return e, false
 	}
 	r.last++
-	e.Position = Position{r.stream, r.last}
+	e.Position, e.Order = Position{r.stream, r.last}, max(e.At.UnixMicro(), r.order+1)
 	r.have.Advance(e.Position)
 	l.add(r, e)
 	r.waiting = append(r.waiting, confirmation{number: r.last, since: e.At, done: done})
@@ -170,10 +175,19 @@ func (l *Log) Since(room string, since time.Time) (entries []Entry) {
 	return entries
 }
 
+// Rooms lists the ids of the rooms, with the time of the latest message that each has dropped for space.
+func (l *Log) Rooms() map[string]time.Time {
+	rooms := make(map[string]time.Time, len(l.rooms))
+	for id, r := range l.rooms {
+		rooms[id] = r.evictedAt
+	}
+	return rooms
+}
+
 // Evicted reports whether messages from a time on may have been dropped for space that a cursor lacks.
 func (l *Log) Evicted(room string, since time.Time, has Cursor) bool {
 	r := l.rooms[room]
-	return r != nil && !r.evictedAt.Before(since) && slices.ContainsFunc(r.evicted, has.lacks)
+	return r != nil && !r.evictedAt.Before(since) && slices.ContainsFunc(r.evicted, has.Lacks)
 }
 
 // Tick expires and repeats. It is due every RetryPeriod, for as long as it reports true.

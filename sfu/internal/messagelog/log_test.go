@@ -212,3 +212,15 @@ func TestAskFetchesWhatALogLacks(t *testing.T) {
 		t.Error("a loss is not reported without a message")
 	}
 }
+
+func TestAnswerFollowsItsQuestionDespiteTheClocks(t *testing.T) {
+	ahead, behind := time.Unix(60, 0), time.Unix(1, 0)
+	from, to := New(rand.Uint64), New(rand.Uint64)
+	question, _ := from.Append("r", Entry{At: ahead}, notAwaited, func(bool) {})
+	from.Share("r", []string{"other"}, ahead)
+	exchange(from, to, behind)
+
+	if answer, _ := to.Append("r", Entry{At: behind}, notAwaited, func(bool) {}); answer.Order <= question.Order {
+		t.Errorf("the answer has the order %d, and the question %d", answer.Order, question.Order)
+	}
+}

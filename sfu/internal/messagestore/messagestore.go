@@ -26,6 +26,7 @@ type Store struct {
 	mu      sync.Mutex
 	log     *messagelog.Log
 	began   time.Time // when the log was created
+	before  loss      // of the previous process; zero: unknown
 	ticking bool
 }
 
@@ -74,10 +75,10 @@ func (s *Store) Accept(room string, m messagelog.Entry, awaited func(messagelog.
 	return e, ok
 }
 
-// Covers reports whether the log has existed since a time, and no message from then on has expired.
+// Covers reports whether the log has all messages since a time, apart from those that are Lost.
 func (s *Store) Covers(since time.Time) (covers bool) {
 	s.Read(func(*messagelog.Log) {
-		covers = !since.Before(s.began) && time.Since(since) <= messagelog.Retention
+		covers = (!since.Before(s.began) || s.before.covers(since)) && time.Since(since) <= messagelog.Retention
 	})
 	return covers
 }

@@ -30,6 +30,8 @@ type Room interface {
 	Join(dialect.EndpointInfo) Member
 	// Receive takes a message of another node.
 	Receive(messagelog.Entry)
+	// ReceiveCaption takes one of an agent on another node.
+	ReceiveCaption(dialect.Caption)
 	// MissedMessages says that another node has dropped messages which this one never had.
 	MissedMessages()
 }

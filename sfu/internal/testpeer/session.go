@@ -23,8 +23,10 @@ type Session struct {
 	Published map[string]*forward.Track
 	// Applied are the changes that the dialect has passed to the policy.
 	Applied []subscription.Change
-	Ended   bool
-	Err     error
+	// Captions are those that the dialect has sent.
+	Captions []dialect.Caption
+	Ended    bool
+	Err      error
 
 	peer       *Peer
 	connection *connection.Connection
@@ -123,8 +125,8 @@ func (s *Session) MayAddTrack() bool { return true }
 func (s *Session) Select(dialect.Selection) {}
 
 // Send implements dialect.Session.
-func (s *Session) Send(_ string, _ json.RawMessage, result func(dialect.Refusal)) {
-	result(dialect.NoReceiver)
+func (s *Session) Send(_ string, _ json.RawMessage, result func(dialect.Sent)) {
+	result(dialect.Sent{Refusal: dialect.NoReceiver})
 }
 
 // SendPacket implements dialect.Session.
@@ -133,6 +135,12 @@ func (s *Session) SendPacket(p dialect.Packet) error {
 	defer s.packetsMu.Unlock()
 	p.From = s.peer.Given.ID
 	s.packets = append(s.packets, p)
+	return nil
+}
+
+// SendCaption implements dialect.Session.
+func (s *Session) SendCaption(c dialect.Caption) error {
+	s.Captions = append(s.Captions, c)
 	return nil
 }
 

@@ -141,8 +141,8 @@ async function afterRestart({ url }) {
 async function toGoogle({ second, gcp }) {
   const ana = await join(second, "ana", 500, {});
   const track = (value) => egress.startTrackEgress(roomName, new DirectFileOutput({ filepath: "voice", output: { case: "gcp", value } }), ana.sids.microphone);
-  await assert.rejects(track({ ...gcp, bucket: "other" }), { status: 400, message: /^gcp\.bucket/ });
-  await assert.rejects(track({ ...gcp, credentials: '{"type":"external_account"}' }), { status: 400, message: /^gcp\.credentials .* service_account/ });
+  await assert.rejects(track({ ...gcp, bucket: "other" }), { status: 400, message: /invalid storage settings: gcp\.bucket was rejected/ });
+  await assert.rejects(track({ ...gcp, credentials: '{"type":"external_account"}' }), { status: 400, message: /invalid storage settings: gcp\.credentials .* service_account/ });
 
   const outputs = [{ file: { filepath: "calls/talk.mp4" } }, { segments: { playlistName: "live/all", segmentDuration: 1 } }];
   const started = [await track(gcp), await startEgress({ template: { audioOnly: true }, outputs, storage: { gcp } })];

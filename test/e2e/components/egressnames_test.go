@@ -61,9 +61,9 @@ func TestEachVisitKeepsItsRecording(t *testing.T) {
 	visits := n.awaitEgresses(2)
 	n.twirp("RoomService/DeleteRoom", `{"room":"talk"}`, http.StatusOK)
 
-	for i, pattern := range []string{`^ann_\d{14}\.mp4$`, `^ann_\d{17}\.mp4$`} {
-		file := n.awaitEgress(visits[i].ID, hasStatus("COMPLETE")).FileResults[0]
-		if !regexp.MustCompile(pattern).MatchString(file.Filename) || !strings.HasSuffix(file.Location, "/"+file.Filename) {
+	for i, visit := range visits {
+		file := n.awaitEgress(visit.ID, hasStatus("COMPLETE")).FileResults[0]
+		if !regexp.MustCompile(`^ann_\d{20}\.mp4$`).MatchString(file.Filename) || !strings.HasSuffix(file.Location, "/"+file.Filename) {
 			t.Fatalf("visit %d has %+v", i, file)
 		}
 		if m := avsync.Decode(t, filepath.Join(bucket.Folder, file.Filename)); len(m.Errors) > 0 || (i == 0 && len(m.BeepNumbers()) < 4) {

@@ -78,7 +78,7 @@ func TestRecordingMoves(t *testing.T) {
 		events = other.do(http.MethodGet, "/events", "", http.StatusOK)
 		return strings.Contains(events, `"recording_finished"`)
 	})
-	if strings.Count(events, `"recording_f`) != 1 || !strings.Contains(events, `"partCount":2`) {
+	if strings.Count(events, `"recording_f`) != 1 || !strings.Contains(events, `"partCount":2`) || !strings.Contains(events, `"durationMs":`) {
 		t.Error(events)
 	}
 	other.do(http.MethodDelete, path, "", http.StatusNoContent)

@@ -3,6 +3,7 @@
 package components
 
 import (
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -55,10 +56,16 @@ func TestMeetingFileOutlivesAllDisks(t *testing.T) {
 	if len(beeps) == 0 || beeps[0] > first || beeps[len(beeps)-1] < last || !isSequence(beeps) || len(m.Errors) > 0 || len(objects(bucket)) != 1 {
 		t.Fatalf("the bucket's %q should have each beep from %d to %d once: %q", objects(bucket), first, last, m.Errors)
 	}
-	// The publisher may have connected within the first beep.
-	if len(skews) != len(beeps) || slices.ContainsFunc(skews[1:], func(skew time.Duration) bool { return skew.Abs() > 80*time.Millisecond }) {
+
+	// The publisher may have connected within the first beep, whose rest can be too short to have a number or a flash.
+	later, flashes := m.Beeps()[1:], m.Flashes(100)
+	lacksFlash := func(beep float64) bool {
+		return !slices.ContainsFunc(flashes, func(flash float64) bool { return math.Abs(beep-flash) <= 0.08 })
+	}
+	if len(later) > len(beeps) || len(later) < len(beeps)-1 || slices.ContainsFunc(later, lacksFlash) {
 		t.Error("a beep is not within 80 ms of its flash")
 	}
+
 	testkit.Within(t, limit, "no disk has a part", func() bool {
 		return len(must(filepath.Glob(owner.resources+"/*_recordings/*")))+len(must(filepath.Glob(other.resources+"/*_recordings/*"))) == 0
 	})

@@ -70,6 +70,9 @@ func TestFFmpegWithoutAnEncoder(t *testing.T) {
 	n.problem("talk", recorder, "Unknown encoder")
 	n.do(http.MethodDelete, "/room/talk/component/"+recorder.ID, "", http.StatusNoContent)
 	n.awaitFinished("audio without video")
+	if list := n.do(http.MethodGet, "/local-recording", "", http.StatusOK); !strings.Contains(list, "audio without video") {
+		t.Errorf("the list lacks the problem: %s", list)
+	}
 }
 
 func TestEgressWithoutADecoder(t *testing.T) {

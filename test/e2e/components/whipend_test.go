@@ -18,7 +18,7 @@ import (
 	"github.com/pion/webrtc/v4"
 	"github.com/pion/webrtc/v4/pkg/media"
 
-	core "github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 )
@@ -120,7 +120,7 @@ func (n *node) startOBS(room, key, colour string) *obs {
 func sendClip(t *testing.T, audio, video *webrtc.TrackLocalStaticSample, colour string) (stop func()) {
 	const frameTime, startCode = 40 * time.Millisecond, "\x00\x00\x01"
 	var frames [][]byte
-	units := core.NewAnnexB(strings.NewReader(tool(t, "ffmpeg", strings.Fields("-f lavfi -i color="+colour+":size=160x120:d=1 -c:v libx264 -bf 0 -f h264 -")...)))
+	units := accessunit.NewAnnexB(strings.NewReader(tool(t, "ffmpeg", strings.Fields("-f lavfi -i color="+colour+":size=160x120:d=1 -c:v libx264 -bf 0 -f h264 -")...)))
 	for unit, err := units.Next(); err == nil; unit, err = units.Next() {
 		frames = append(frames, append([]byte(startCode), bytes.Join(unit, []byte(startCode))...))
 	}

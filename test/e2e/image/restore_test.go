@@ -77,7 +77,7 @@ const kubernetesOnDocker = `
 helm() {
   for pod in fjord-0 fjord-1 fjord-2; do
     docker run --detach --name $pod --hostname $pod --network pods --read-only --volume files-$pod:/app \
-      --env FJ_SERVER_API_TOKEN=the-token --env FJ_CLUSTER_SECRET=0f86d081884c7d659a2feaa0c55ad015 --env FJ_ROOM_ROUTING=spanning \
+      --env FJ_SERVER_API_TOKEN=the-token-of-this-test --env FJ_CLUSTER_SECRET=0f86d081884c7d659a2feaa0c55ad015 --env FJ_ROOM_ROUTING=spanning \
       --env FJ_DIST_ENABLED=true --env FJ_DIST_NODE_NAME=fjord@$pod --env 'FJ_DIST_NODES=fjord@fjord-0 fjord@fjord-1 fjord@fjord-2' \
       fjord || return
   done

@@ -246,7 +246,7 @@ env: {FJ_HOST: a.example.com, FJ_COMPONENTS_USED: sip hls, FJ_WEBRTC_TURN_TCP_PO
 	} {
 		t.Run("upgrade "+name, func(t *testing.T) {
 			i := plane.namespace(t, name)
-			values := "apiToken: first\ncookie: c\nkeyBase: k\nhostNetwork: false\ndrainSeconds: 0\nprometheusRule: true\n" +
+			values := "apiToken: first\ncookie: c\nkeyBase: the-key-of-this-test\nhostNetwork: false\ndrainSeconds: 0\nprometheusRule: true\n" +
 				"publicAddresses: {node-1: 10.77.0.1, node-2: 10.77.0.2}\nenv: {FJ_COMPONENTS_USED: recording}\n"
 			i.apply(released, values, flags[0])
 			i.apply(current, values, flags[1], "--set apiToken="+apiToken)

@@ -69,7 +69,7 @@ env:
   FJ_MAX_ROOMS: {valueFrom: {secretKeyRef: {name: mine, key: rooms}}}
 extraVolumes: [{name: sources, configMap: {name: sources}}]
 extraVolumeMounts: [{name: sources, mountPath: /app/fishjam_resources/file_component_sources}]
-`)+secret("mine", "api-token", apiToken+"\n", "api-token-old", "the-old-token\n", "cookie", "c", "key-base", "k", "rooms", "5")+
+`)+secret("mine", "api-token", apiToken+"\n", "api-token-old", "the-old-token\n", "cookie", "the-cookie-of-this-test", "key-base", "the-key-of-this-test", "rooms", "5")+
 		secret("more", "FJ_GIT_COMMIT", "from-envFrom")+
 		"---\n{kind: ConfigMap, metadata: {name: sources}}\n")
 	m := c.meet("http://" + serviceHost + ":8080")

@@ -20,9 +20,9 @@ import (
 )
 
 // secrets are those of a release without a cluster secret.
-const secrets = "apiToken: " + apiToken + "\ncookie: the-cookie\nkeyBase: the-key\n"
+const secrets = "apiToken: " + apiToken + "\ncookie: the-cookie-of-this-test\nkeyBase: the-key-of-this-test\n"
 
-const apiToken = "the-token"
+const apiToken = "the-token-of-this-test"
 
 // tool finds a program that scripts/deps.sh installs for a make target, or one on the PATH.
 func tool(t *testing.T, name, target string) string {

@@ -30,12 +30,18 @@ func grantsToken(claims string) string {
 
 func registerWorker(t *testing.T, n *spanlab.Node, deployment string) agentWorker {
 	t.Helper()
-	header := http.Header{"Authorization": {"Bearer " + grantsToken(`"video":{"agent":true}`)}}
+	return registerWorkerWith(t, n, grantsToken(`"video":{"agent":true}`), deployment)
+}
+
+func registerWorkerWith(t *testing.T, n *spanlab.Node, token, deployment string) agentWorker {
+	t.Helper()
+	header := http.Header{"Authorization": {"Bearer " + token}}
 	ws, _, err := websocket.Dial(t.Context(), "ws://"+n.Address+"/agent", &websocket.DialOptions{HTTPClient: n.Client(), HTTPHeader: header})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ws.CloseNow() })
+	ws.SetReadLimit(-1)
 	w := agentWorker{t, ws, deployment}
 	w.send(&lkpb.WorkerMessage{Message: &lkpb.WorkerMessage_Register{Register: &lkpb.RegisterWorkerRequest{AgentName: "tutor", Deployment: deployment}}})
 	w.read()
@@ -63,14 +69,16 @@ func (w agentWorker) read() *lkpb.ServerMessage {
 }
 
 // takes expects the next job to be for a room.
-func (w agentWorker) takes(room string) {
+func (w agentWorker) takes(room string) *lkpb.JobAssignment {
 	w.t.Helper()
 	job := w.read().GetAvailability().GetJob()
 	w.send(&lkpb.WorkerMessage{Message: &lkpb.WorkerMessage_Availability{Availability: &lkpb.AvailabilityResponse{JobId: job.GetId(), Available: true}}})
-	job = w.read().GetAssignment().GetJob()
+	assignment := w.read().GetAssignment()
+	job = assignment.GetJob()
 	if job.GetRoom().GetName() != room || job.GetDeployment() != w.deployment {
 		w.t.Fatalf("the worker of the deployment %q gets %v, want the room %s", w.deployment, job, room)
 	}
+	return assignment
 }
 
 func (l *grantsLab) twirp(method, room, body string) string {

@@ -87,7 +87,7 @@ func TestSearchLeadsToTheOutageOfALesson(t *testing.T) {
 		shows(t, n, "/cluster/peers", `"roomName":"acme:Maths`)
 		began := dropUDP(10*time.Second, map[*testkit.Host]*testkit.Host{n.Host: home, home: n.Host})
 		time.Sleep(25*time.Minute - 10*time.Second)
-		n.Request(http.MethodDelete, "/room/"+string(room.IDOfName(lessonName)), "", nil)
+		n.Request(http.MethodDelete, "/room/"+string(room.IDOfName("", lessonName)), "", nil)
 		ana.leave()
 		ben.leave()
 
@@ -137,7 +137,7 @@ func TestRoomIsFoundByItsName(t *testing.T) {
 			}
 
 			shows(t, c.Nodes[0], "/events?room="+url.QueryEscape(lessonName),
-				fmt.Sprintf(`"data":{"roomId":%q,%s}`, room.IDOfName(lessonName), named), `"type":"peer_report"`, `"customer":"acme"`)
+				fmt.Sprintf(`"data":{"roomId":%q,%s}`, room.IDOfName("", lessonName), named), `"type":"peer_report"`, `"customer":"acme"`)
 			for _, line := range []string{"Created room", "peer left"} {
 				pattern := `room_name="` + lessonName + `".* ` + line
 				if len(c.Nodes[0].Matches(pattern))+len(c.Nodes[1].Matches(pattern)) == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -60,7 +61,16 @@ func TestMovedClientIsALeaveAndAJoinInWebhooks(t *testing.T) {
 		if want := []string{"group participant_joined UNKNOWN_REASON", "r participant_left MIGRATION"}; !slices.Equal(got, want) {
 			t.Errorf("the webhooks are %q, want %q", got, want)
 		}
+		expectMovedOut(t, l.node(0), "r", "ana")
 	})
+}
+
+func expectMovedOut(t *testing.T, n *spanlab.Node, from, identity string) {
+	t.Helper()
+	connections := participantsOf(t, n, from)[identity].Connections
+	if len(connections) != 1 || connections[0].Reason == nil || *connections[0].Reason != "moved_out" {
+		t.Errorf("the report has %+v", connections)
+	}
 }
 
 func TestMovedClientObeysTheRulesOfItsNewRoom(t *testing.T) {
@@ -164,7 +174,7 @@ func TestMovedClientReturnsIfItsDestinationRefusesItLater(t *testing.T) {
 
 		ana.set(&ana.delay, 3*time.Second)
 		time.AfterFunc(time.Second, func() { l.host(http.MethodDelete, "/group", "") })
-		l.fails(ana, "group", 503, "is back in")
+		l.fails(ana, "group", 503, "and is back in")
 		l.expectGroups()
 	})
 }
@@ -205,6 +215,59 @@ func TestMoveOfAClientThatIsReconnecting(t *testing.T) {
 		interrupt(time.Second)
 		l.move(0, ana, "group")
 		l.expectGroups()
+	})
+}
+
+func TestClientIsMovedWhileItResumes(t *testing.T) {
+	for _, rtt := range []float64{2, 100, 400} {
+		t.Run(fmt.Sprint(rtt, " ms"), func(t *testing.T) {
+			inBreakoutLabs(t, func(l *breakoutLab) {
+				ana := l.attend(1, "ana", "r", "")
+				for _, n := range l.Nodes {
+					l.Clients.Simulated.SetLink(n.Host.Simulated, netem.Shape{Delay: rtt / 2})
+					n.Host.Simulated.SetLink(l.Clients.Simulated, netem.Shape{Delay: rtt / 2})
+				}
+
+				for i, after := range []time.Duration{0, 50, 300, 600, 1000, 1500, 2000} {
+					testkit.Within(l.t, time.Minute, "ana connects", ana.current().connected)
+					time.Sleep(2 * time.Second)
+					ana.current().dropWebsocket()
+					time.Sleep(after * time.Millisecond)
+					l.move(i, ana, fmt.Sprint("group", i))
+				}
+			})
+		})
+	}
+}
+
+// Its websocket is back at once, but ICE needs longer than a move waits.
+func TestClientWhoseMediaAreNotBackKeepsItsSession(t *testing.T) {
+	inBreakoutLabs(t, func(l *breakoutLab) {
+		ana := l.attend(1, "ana", "r", "")
+		l.attend(0, "ben", "r", "")
+		before := ana.current()
+
+		for _, n := range l.Nodes {
+			n.Host.Drop(testkit.Packets{From: l.Clients, UDP: true})
+		}
+		before.dropWebsocket()
+		l.fails(ana, "group", 503, "reconnecting")
+
+		if ana.current() != before || before.hasEnded() {
+			l.t.Error("its session has ended")
+		}
+	})
+}
+
+func TestDestinationIsNotBlamedForAClientThatReturnsByItself(t *testing.T) {
+	inBreakoutLabs(t, func(l *breakoutLab) {
+		ana := l.attend(1, "ana", "r", "")
+		ana.mu.Lock()
+		ana.resumed, ana.earlierToken = time.Now().Add(time.Minute), ana.token
+		ana.mu.Unlock()
+
+		l.fails(ana, "group", 503, "again instead of")
+		l.move(0, ana, "group")
 	})
 }
 

@@ -3,11 +3,13 @@ package mixed
 // The lab for MoveParticipant with LiveKit's clients, which are judged by the data packets that they receive.
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +22,9 @@ import (
 
 type breakoutLab struct {
 	*grantsLab
-	pupils []*pupil
+	pupils      []*pupil
+	secret      string      // of the nodes' key, if it is not grantsSecret
+	microphones atomic.Bool // each session that begins now publishes one
 }
 
 // pupil follows a move as the SDKs do, except that its old connection goes on talking.
@@ -34,6 +38,10 @@ type pupil struct {
 	joined *lkpb.JoinResponse
 	delay  time.Duration // before it follows a move; negative: it never does
 	dials  time.Duration // before each websocket
+
+	// A move that arrives before resumed finds the SDK busy, which then joins with the token that it had before.
+	resumed      time.Time
+	earlierToken string
 }
 
 func inBreakoutLabs(t *testing.T, test func(*breakoutLab)) {
@@ -46,7 +54,7 @@ func (l *breakoutLab) node(i int) *spanlab.Node { return l.Nodes[i%len(l.Nodes)]
 // attend joins through a node, and through the next one after each move. The claims begin with a comma.
 func (l *breakoutLab) attend(node int, identity, room, claims string) *pupil {
 	l.t.Helper()
-	p := &pupil{identity: identity, room: room, token: testkit.SignJWT(grantsSecret, `{"alg":"HS256"}`, fmt.Sprintf(
+	p := &pupil{identity: identity, room: room, token: testkit.SignJWT(cmp.Or(l.secret, grantsSecret), `{"alg":"HS256"}`, fmt.Sprintf(
 		`{"iss":"key","sub":%q,"nbf":%d,"exp":4e9,"roomConfig":{"departureTimeout":600},"video":{"roomJoin":true,"canUpdateOwnMetadata":true,"room":%q}%s}`,
 		identity, time.Now().Unix(), room, claims))}
 	l.pupils = append(l.pupils, p)
@@ -59,19 +67,45 @@ func (l *breakoutLab) attend(node int, identity, room, claims string) *pupil {
 func (l *breakoutLab) connect(p *pupil, node int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	var resume resumeModel
 	p.client = startSDKClient(l.t, sdkOptions{
-		host: l.Clients, addresses: []string{l.node(node).Address}, token: p.token, talks: true,
+		host: l.Clients, addresses: []string{l.node(node).Address}, token: p.token, talks: true, publishes: l.microphones.Load(),
 		onResponse: func(r *lkpb.SignalResponse) {
 			if delay, follows := p.take(r); follows {
 				time.AfterFunc(delay, func() { l.connect(p, node+1) })
 			}
 		},
 		onStep: func(step string) {
+			resume.follow(p, step)
 			if step == "dial" {
 				time.Sleep(fieldOf(p, &p.dials))
 			}
 		},
 	})
+}
+
+// resumeModel has the times of an SDK, which counts as resuming until it is connected, and for 2 s from its offer.
+type resumeModel struct {
+	dials   int
+	offered time.Time
+}
+
+func (m *resumeModel) follow(p *pupil, step string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if step == "dial" {
+		m.dials++
+	}
+
+	switch {
+	case m.dials < 2:
+	case step == "dial":
+		p.resumed, p.earlierToken = time.Now().Add(sdkTimeout), p.token
+	case step == "response":
+		m.offered = time.Now()
+	case step == "connected":
+		p.resumed = time.Now().Add(max(100*time.Millisecond, time.Until(m.offered.Add(2*time.Second))))
+	}
 }
 
 func (p *pupil) take(r *lkpb.SignalResponse) (delay time.Duration, follows bool) {
@@ -83,7 +117,13 @@ func (p *pupil) take(r *lkpb.SignalResponse) (delay time.Duration, follows bool)
 	if r.GetJoin() != nil {
 		p.joined = r.GetJoin()
 	}
-	return p.delay, p.delay >= 0 && r.GetLeave().GetAction() == lkpb.LeaveRequest_RECONNECT && r.GetLeave().GetReason() == lkpb.DisconnectReason_MIGRATION
+
+	isMove := r.GetLeave().GetAction() == lkpb.LeaveRequest_RECONNECT && r.GetLeave().GetReason() == lkpb.DisconnectReason_MIGRATION
+	if isMove && time.Now().Before(p.resumed) {
+		p.token, p.resumed = p.earlierToken, time.Time{}
+		return 3 * time.Second, true
+	}
+	return p.delay, p.delay >= 0 && isMove
 }
 
 func fieldOf[T any](p *pupil, field *T) T {
@@ -111,7 +151,7 @@ func (p *pupil) say(t *testing.T, request string) {
 // service calls a method of RoomService about an identity. The fields begin with a comma.
 func (l *breakoutLab) service(node int, method, identity, room, to, fields string) (int, string) {
 	l.t.Helper()
-	token := testkit.SignJWT(grantsSecret, `{"alg":"HS256"}`,
+	token := testkit.SignJWT(cmp.Or(l.secret, grantsSecret), `{"alg":"HS256"}`,
 		fmt.Sprintf(`{"iss":"key","exp":4e9,"video":{"roomCreate":true,"roomAdmin":true,"room":%q,"destinationRoom":%q}}`, room, to))
 	return l.fetch(l.node(node), "/twirp/livekit.RoomService/"+method, token, fmt.Sprintf(`{"room":%q,"identity":%q%s}`, room, identity, fields))
 }

@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -198,4 +199,81 @@ func TestChatThatAnotherNodeHasDropped(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRestartMarksOnlyAPossibleGap(t *testing.T) {
+	stop := func(l *chatLab) { l.owner.Stop(l.t); l.owner.Start() }
+	kill := func(l *chatLab) { l.owner.Kill(l.t); l.owner.Start() }
+	say := func(l *chatLab) { l.say("") }
+
+	for name, c := range map[string]struct {
+		steps []func(*chatLab)
+		gaps  int
+	}{
+		"no message is under way":     {[]func(*chatLab){stop}, 0},
+		"two restarts":                {[]func(*chatLab){stop, stop, say}, 0},
+		"a message is under way":      {[]func(*chatLab){say, stop, stop}, 1},
+		"a message between two":       {[]func(*chatLab){stop, say, stop}, 1},
+		"a crash":                     {[]func(*chatLab){kill}, 1},
+		"a restart, and then a crash": {[]func(*chatLab){stop, say, kill}, 1},
+		"a crash, and then a restart": {[]func(*chatLab){say, kill, stop}, 1},
+	} {
+		simlab.Subtest(t, name, func(t *testing.T) {
+			l := newChatLab(t, 1, 1, "off")
+			comeBack := l.goAway(0)
+			for _, step := range c.steps {
+				step(l)
+			}
+			comeBack(l.owner)
+			l.say("")
+
+			if lacking, gaps := l.lacking(), l.guest.History().Gaps; gaps != c.gaps || len(lacking) > gaps {
+				t.Errorf("the guest lacks %q, and learns of %d gaps", lacking, gaps)
+			}
+		})
+	}
+}
+
+// Each of three guests has another node. All write at once, and then one answers.
+func TestChatHasOneOrder(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		l := newAdmissionLab(t, startSigningWith(t, 3, "spanning", func(*spanlab.Node) {}), `{}`)
+		link := l.linkWith(`{"chat":true}`)
+		var guests []*spanlab.ResumingPeer
+		for _, n := range l.Nodes {
+			var account spanlab.Account
+			n.Request(http.MethodPost, "/call/join", link, &account)
+			guests = append(guests, l.ConnectResuming([]string{n.Address}, account, nil))
+		}
+		time.Sleep(time.Second)
+
+		for number, writer := range []int{0, 1, 2, 0, 1, 2, 0} {
+			if number == 6 {
+				time.Sleep(time.Second)
+			}
+			if err := guests[writer].Client().Say("sendMessage", false, claims{"ref": number, "message": number}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Second)
+
+		first := ordersAt(guests[0])
+		for _, guest := range guests {
+			got := ordersAt(guest)
+			if got != first || slices.Min(got[:]) == 0 || got[6] <= slices.Max(got[:6]) || got[3] <= got[0] {
+				t.Errorf("a guest has the orders %v, and the first %v", got, first)
+			}
+		}
+	})
+}
+
+// ordersAt has the order of each message, by its number, whether the guest has received or sent it.
+func ordersAt(guest *spanlab.ResumingPeer) (orders [7]int64) {
+	for _, e := range guest.Client().Events() {
+		var data struct{ Ref, Message, Order int64 }
+		if (e.Type == "message" || e.Type == "messageResult") && json.Unmarshal(e.Data, &data) == nil {
+			orders[data.Ref+data.Message] = data.Order
+		}
+	}
+	return orders
 }

@@ -76,7 +76,7 @@ func (f finished) ok(t *testing.T) {
 }
 
 // checkedToken replaces the public token, as on a real server.
-const checkedToken = "k7Qz9mP2"
+const checkedToken = "k7Qz9mP2x4Lw8RtB"
 
 // checked adds to the settings of such a machine what fjord check needs to succeed.
 func checked(env map[string]string) map[string]string {

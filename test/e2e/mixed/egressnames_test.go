@@ -102,7 +102,7 @@ func awaitFiles(t *testing.T, store *s3model.Store, count int) (keys []string) {
 }
 
 func TestSimultaneousRecordingsShareNoObjectWithoutReads(t *testing.T) {
-	for last, kind := range map[string]s3model.Kind{"egress": s3model.PutOnly, "REST": s3model.Blind} {
+	for last, kind := range map[string]s3model.Kind{"egress": {PutOnly: true}, "REST": {PutOnly: true, Conditions: s3model.Ignores}} {
 		t.Run(last+" ends last", func(t *testing.T) {
 			withServices(t, 2, "spanning", nil, func(t *testing.T, l *serviceLab) {
 				a, b, store := l.Nodes[0], l.Nodes[1], s3model.New(kind)

@@ -13,7 +13,7 @@ import (
 
 func TestStartFailsIfTheRoomMovesDuringTheTestOfItsBucket(t *testing.T) {
 	withServices(t, 2, "spanning", nil, func(t *testing.T, l *serviceLab) {
-		store := s3model.New(s3model.Amazon)
+		store := s3model.New(s3model.Kind{})
 		request := fmt.Sprintf(`{"roomName":"talk","audioOnly":true,"file":{"filepath":"talk",%s}}`, s3Field(serveStore(t, l.Clients, store)))
 		owner, other := l.createTalk(`"maxPeers":9`)
 		l.JoinResuming(other, "talk", spanlab.Audio("voice"))

@@ -1,10 +1,12 @@
 package mixed
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
@@ -63,4 +65,83 @@ func (l admissionLab) namesHostsOnlyTo(link, token, host string) {
 	if len(stranger.Hosts) > 0 || !slices.Equal(guest.Hosts, []string{host}) {
 		l.t.Errorf("a link names the hosts %q, and a guest's token %q", stranger.Hosts, guest.Hosts)
 	}
+}
+
+func TestMuteEveryoneLastsUntilItIsLifted(t *testing.T) {
+	for _, mode := range []string{"off", "spanning"} {
+		simlab.Subtest(t, mode, func(t *testing.T) {
+			l := newAdmissionLab(t, startSigningWith(t, 2, mode, func(*spanlab.Node) {}), `{}`)
+			hostLink, guestLink := l.linkWith(`{"host":true}`), l.linkWith(`{}`)
+			uses := func(tool string) {
+				l.entry.Request(http.MethodPost, "/call/"+tool, hostLink, nil)
+				time.Sleep(time.Second)
+			}
+			newcomer := func(link string) (a spanlab.Account) {
+				l.entry.Request(http.MethodPost, "/call/join", link, &a)
+				return a
+			}
+			expect := func(when string, a spanlab.Account, muted, lasts bool) {
+				t.Helper()
+				defer l.Rejoin(l.owner, a, spanlab.Audio("talk")).Leave()
+				time.Sleep(time.Second)
+
+				var meeting struct {
+					Muted    map[string][]string
+					MutedAll bool
+				}
+				l.entry.Request(http.MethodPost, "/call/meeting", hostLink, &meeting)
+				if slices.Contains(meeting.Muted[a.Peer.ID], "microphone") != muted || meeting.MutedAll != lasts {
+					t.Errorf("%s: the host sees %+v", when, meeting)
+				}
+			}
+
+			l.hosts(http.MethodPost, "mute_all", "")
+			away := newcomer(guestLink)
+			expect("after the backend's mute_all", away, false, false)
+			l.shows(away.Peer.ID, 1)
+			time.Sleep(3 * time.Minute)
+			l.shows(away.Peer.ID, 0) // it still has its pass
+
+			uses("mute_all")
+			second := newcomer(guestLink)
+			expect("a guest who returns", away, true, true)
+			expect("a second tab", second, true, true)
+			expect("a host", newcomer(hostLink), false, true)
+			uses("peer/" + second.Peer.ID + "/unmute?source=microphone")
+			expect("a guest who may speak, after a reload", second, false, true)
+
+			for _, tool := range []string{"unmute_microphones", "unmute_all", "end"} {
+				uses("mute_all")
+				expect("before "+tool, newcomer(guestLink), true, true)
+				uses(tool)
+				expect("after "+tool, newcomer(guestLink), false, false)
+			}
+		})
+	}
+}
+
+func TestHostSeesWhoWaitsAsAViewer(t *testing.T) {
+	simlab.Simulate(t, func(t *testing.T) {
+		l := newAdmissionLab(t, startSigningWith(t, 2, "spanning", func(*spanlab.Node) {}), `{}`)
+		l.hosts(http.MethodPatch, "meeting", `{"waitingRoom":true}`)
+		viewers := map[string]bool{}
+		for _, isViewer := range []bool{false, true} {
+			var a spanlab.Account
+			l.entry.Request(http.MethodPost, "/call/join", l.linkWith(fmt.Sprintf(`{"viewer":%t}`, isViewer)), &a)
+			l.knock(a.Token)
+			viewers[a.Peer.ID] = isViewer
+		}
+		l.waiting(2)
+
+		var meeting struct {
+			Waiting []struct {
+				ID     string
+				Viewer bool
+			}
+		}
+		l.entry.Request(http.MethodPost, "/call/meeting", l.linkWith(`{"host":true}`), &meeting)
+		if w := meeting.Waiting; len(w) != 2 || w[0].Viewer != viewers[w[0].ID] || w[1].Viewer != viewers[w[1].ID] {
+			t.Errorf("the host sees %+v, want %v", w, viewers)
+		}
+	})
 }

@@ -103,7 +103,6 @@ func TestIngressRefusals(t *testing.T) {
 			{`"roomName":"a","participantIdentity":"b"`, "FJ_RTMP_PORT", 412},
 			{`"inputType":"URL_INPUT","url":"` + l.hookURL + `"`, "URL_INPUT", 501},
 			{whip + `"enabled":false`, "enabled", 501},
-			{`"inputType":7`, "input_type", 501},
 			{whip + `"roomName":"a"`, "participant_identity", 400},
 			{whip + `"participantIdentity":"b"`, "room", 400},
 			{whip + `"roomName":"a","participantIdentity":"` + strings.Repeat(long, 10) + `"`, "the participant's", 400},

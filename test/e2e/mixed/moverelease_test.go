@@ -4,9 +4,11 @@ package mixed
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/agentlab"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -37,4 +39,27 @@ func TestCallsMoveToAndFromARelease(t *testing.T) {
 		move.from.Request(http.MethodDelete, "/drain", "", nil)
 	}
 	p.endsUnnoticed(current, older)
+}
+
+// The release knows no captions. Its node must ignore them, and keep the trunk.
+func TestCaptionsPassARelease(t *testing.T) {
+	t.Parallel()
+	c := spanlab.New(t)
+	current, older := c.AddNode(nil), c.AddNode(nil)
+	older.Binary = testkit.ReleaseBinary(t)
+	current.Start()
+	older.Start()
+	c.WaitTrunks(spanlab.Limit)
+	room := current.MustPostRoom(t, "").ID
+	defer current.Status(http.MethodDelete, "/room/"+room, "")
+	ana, ben := c.Join(current, room, spanlab.Audio("mic")), c.Join(older, room)
+	ben.Sees("mic")
+
+	_, token := agentlab.Add(t, current.Fjord, room, `{}`)
+	say(agentlab.Connect(t, current.Fjord, token), ana.Peer.ID, "mic", "Hello")
+	learns(t, ana, `"text":"Hello"`)
+	ben.Sees("mic")
+	if seat := current.Seats(room)[ben.Peer.ID]; seat != older.Name || strings.Contains(older.Log(), "is not understood") {
+		t.Errorf("Ben is on %s, and the release has logged: %s", seat, older.Log())
+	}
 }

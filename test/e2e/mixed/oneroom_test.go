@@ -53,6 +53,10 @@ type meetingsLab struct {
 	hasIdled    bool      // the node has run for most of an hour
 }
 
+var meetingsEnv = map[string]string{
+	"FJ_SIP_DIAL_IN": "true", "FJ_LIVEKIT_AUTO_CREATE": "false", "FJ_LIVEKIT_WEBHOOK_URL": "", "FJ_MIN_FREE_DISK": "1", "FJ_DRAIN_TIMEOUT": "2s",
+}
+
 // No client gets media, chat or a file of a meeting that it was not let into, none with a pass is refused,
 // and the backend sees everyone who may return.
 func TestRandomMeetingsInOneRoom(t *testing.T) {
@@ -63,22 +67,28 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 		{standalone, 1}, {"spanning", 2}, {standalone, 1}, {"spanning", 3}, {standalone, 1},
 		{"spanning", 2}, {standalone, 1}, {"transparent", 2}, {standalone, 1}, {"spanning", 2},
 	}
-	env := map[string]string{
-		"FJ_SIP_DIAL_IN": "true", "FJ_LIVEKIT_AUTO_CREATE": "false", "FJ_LIVEKIT_WEBHOOK_URL": "", "FJ_MIN_FREE_DISK": "1", "FJ_DRAIN_TIMEOUT": "2s",
-	}
 
 	pinned := []uint64{
-		32,    // A host whose link is revoked presses "Leave", and keeps its session.
-		37,    // Two nodes stop together, and the one with a websocket exits before that with the room.
-		290,   // A peer that a stop has cut stays away, and a second start renews its pass.
-		70154, // a restart has given back the pass of a meeting that had ended
-		70824, // a player has chosen its own lost tracks
-		70986, // the end of a meeting has given a revoked host its downloads back
+		32,     // A host whose link is revoked presses "Leave", and keeps its session.
+		37,     // Two nodes stop together, and the one with a websocket exits before that with the room.
+		290,    // A peer that a stop has cut stays away, and a second start renews its pass.
+		70154,  // a restart has given back the pass of a meeting that had ended
+		70824,  // a player has chosen its own lost tracks
+		70986,  // the end of a meeting has given a revoked host its downloads back
+		91029,  // a deleted room has kept its peers while its recording ended, and they got the next room's chat
+		92264,  // the end of a later meeting has taken a host's downloads away
+		101650, // so has the end of its own, after a restart
+		101117, // an admitted visitor with a lapsed pass stays listed after its removal
+		111792, // and so does one who was moved out
+		121405, // a player has the tracks of the encoder that it replaced, and outlasts the meeting
+		131440, // a phone that was moved out of a deleted room passes the lock of the next one
+		141289, // a revoked host's pass lapses while the nodes are down, and the end gives it the downloads back
+		151465, // a guest leaves just before a stop, and its peer outlasts the downtime
 	}
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
-			withServices(t, layout.nodes, layout.mode, env, func(t *testing.T, services *serviceLab) {
+			withServices(t, layout.nodes, layout.mode, meetingsEnv, func(t *testing.T, services *serviceLab) {
 				l := &meetingsLab{serviceLab: services, random: rand.New(rand.NewPCG(number, 143)), began: time.Now(), probes: []int{0}}
 				t.Cleanup(func() {
 					l.tasks.Wait()
@@ -93,6 +103,38 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 					time.Sleep(settleTime)
 					l.check()
 				}
+			})
+		})
+	}
+}
+
+// An encoder stays for the next meeting. A player that has just taken its place must not count as one.
+func TestPlayerThatReplacesAnEncoderEndsWithTheMeeting(t *testing.T) {
+	for name, c := range map[string]struct {
+		mode          string
+		nodes, player int
+	}{"one node": {standalone, 1, 0}, "same node": {"spanning", 2, 0}, "another node": {"spanning", 2, 1}} {
+		t.Run(name, func(t *testing.T) {
+			withServices(t, c.nodes, c.mode, meetingsEnv, func(t *testing.T, services *serviceLab) {
+				l := &meetingsLab{serviceLab: services, random: rand.New(rand.NewPCG(1, 143)), began: time.Now(), probes: []int{0}}
+				t.Cleanup(l.tasks.Wait)
+				l.prepare()
+				l.startStudio()
+
+				p := &attendee{name: "player", kind: keyedPlayer, letInto: map[int]bool{}}
+				l.people = append(l.people, p)
+				l.addPeer(p)
+				l.judge(p, "by WHIP", getsIn, l.offer(l.Nodes[0], p.key, byWHIP))
+				time.Sleep(settleTime)
+				l.check()
+
+				l.loseConnection(p)
+				l.judge(p, "by WHEP", getsIn, l.offer(l.Nodes[c.player], p.key, byWHEP))
+				time.Sleep(settleTime)
+				l.check()
+
+				l.endMeeting()
+				l.check()
 			})
 		})
 	}

@@ -397,6 +397,10 @@ func (l *meetingsLab) afterRestart(stopped, cutAt time.Time) {
 	}
 
 	for _, p := range l.people {
+		if stopped.Sub(p.leftBy) < invitedTime || stopped.Sub(p.restored) < invitedTime {
+			p.restored = time.Now()
+		}
+
 		switch {
 		case p.client != nil:
 			by := time.Now()

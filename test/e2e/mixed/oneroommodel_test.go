@@ -86,7 +86,10 @@ type attendee struct {
 	client    *meetingClient // in the room, or in the side room; nil: none
 	letInto   map[int]bool   // by meeting
 	sideUntil time.Time      // the side room may take it for connected
-	lastIn    int            // the last of those meetings
+	// The server may keep its last connection until lingersUntil.
+	lastWay      entryWay
+	lingersUntil time.Time
+	lastIn       int // the last of those meetings
 
 	tenure
 }
@@ -102,6 +105,8 @@ type tenure struct {
 	movedAt  time.Time // zero once it is back, or the meeting has ended
 	// The server has noticed the end of its connection between these times.
 	leftFrom, leftBy time.Time
+	// restored is the last start that may have found its peer, whose timeout then begins again.
+	restored time.Time
 
 	parked                  bool // the backend has added it to the waiting room
 	gone, mayBeGone         bool // the backend's peer is removed
@@ -127,8 +132,11 @@ func (p *attendee) isKeyed() bool   { return p.kind == keyedEncoder || p.kind ==
 func (p *attendee) isAdded() bool   { return p.isKeyed() || p.kind == restMember || p.kind == restCamera }
 
 // mayBeConnected includes the time in which the server keeps a lost connection for a resume.
-func (p *attendee) mayBeConnected() bool { return p.isConnected() || time.Now().Before(p.leftBy) }
-func (p *attendee) isConnected() bool    { return p.client != nil && !p.moved }
+func (p *attendee) mayBeConnected() bool {
+	return p.isConnected() || time.Now().Before(p.leftBy) || time.Now().Before(p.lingersUntil)
+}
+
+func (p *attendee) isConnected() bool { return p.client != nil && !p.moved }
 
 func surelyWithin(since time.Time, limit time.Duration) bool {
 	return time.Since(since) < limit-clockSlack
@@ -262,6 +270,9 @@ func (m *meetingModel) forLapsed() outcomes {
 	return getsIn
 }
 
+// invitedTime is how long an invited peer exists without a connection.
+const invitedTime = 30 * time.Second
+
 func (m *meetingModel) withoutPass(p *attendee) outcomes {
 	set := m.forNewcomer(p.exempt || p.kind == invitedHost)
 	hasAsked := perhapsWithin(p.asked, returnTime)
@@ -273,8 +284,8 @@ func (m *meetingModel) withoutPass(p *attendee) outcomes {
 	}
 
 	// The call page opens its link again if its token is refused. An expiry is no decision against someone who is waiting.
-	hasJustLeft := p.lastIn == m.meeting && perhapsWithin(p.leftBy, passTime)
-	isArriving := perhapsWithin(p.issued, 30*time.Second) // for so long a new token stands for its link
+	hasJustLeft := p.lastIn == m.meeting && (perhapsWithin(p.leftBy, passTime) || perhapsWithin(p.restored, invitedTime))
+	isArriving := perhapsWithin(p.issued, invitedTime) // for so long a new token stands for its link
 	if m.isValid(p.link) || (m.isCurrent(p.link) && (hasAsked || hasJustLeft || isArriving)) {
 		return set | isRefused
 	}
@@ -313,6 +324,9 @@ func (m *meetingModel) disconnect(p *attendee, from, by time.Time) {
 
 	if p.present || !p.holds {
 		p.leftFrom, p.leftBy = from, by
+	}
+	if !p.moved {
+		p.lastWay, p.lingersUntil = p.client.way, by
 	}
 	p.client, p.present, p.moved = nil, false, false
 }

@@ -22,7 +22,7 @@ func (l *meetingsLab) judge(p *attendee, how string, want outcomes, got attempt)
 	}
 
 	if got.outcome == mustWait {
-		p.asked = time.Now()
+		p.asked, p.admitted, p.denied = time.Now(), time.Time{}, time.Time{}
 	}
 	if got.client == nil {
 		return got.outcome
@@ -203,6 +203,8 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 
 	want := l.forReturn(p)
 	switch {
+	case p.lastWay == byWebsocket && p.mayBeConnected(): // only the client that has lost a websocket replaces it
+		return l.connect(p, "with its peer token")
 	case way == byWHIP, p == l.studio, way == byWebsocket && p.isKeyed() && p.mayBeConnected(): // a websocket replaces no lost encoder
 		way, want = byWHIP, l.forPublisher(p)
 	case way == byWebsocket:

@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit"
+	"github.com/fjord-media/fjord/internal/testkit/s3model"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -48,4 +50,48 @@ func TestBackendLearnsOfAWrongKeyForTheNodesBucket(t *testing.T) {
 	want := []string{"egress_started STARTING", "egress_updated ACTIVE", "egress_updated ACTIVE"}
 	testkit.Within(t, time.Minute, "a webhook reports the problem", func() bool { return slices.Equal(l.webhooks(), want) })
 	l.twirp(n, "Egress/ListEgress", `{}`, http.StatusOK, cause)
+}
+
+func TestProjectsShareTheNodesBucketUnderTheirOwnPrefixes(t *testing.T) {
+	t.Parallel()
+	l := &clinicLab{&meetingsLab{serviceLab: newServiceLab(t, 1, standalone, map[string]string{"FJ_COMPONENTS_USED": "recording"})}}
+	n, bucket := l.node(0), s3model.New(s3model.Kind{})
+	n.Env["FJ_S3_ENDPOINT"], n.Env["FJ_S3_BUCKET"], n.Env["FJ_S3_REGION"] = serveStore(t, l.Clients, bucket), s3model.Bucket, "us-east-1"
+	n.Env["FJ_S3_ACCESS_KEY_ID"], n.Env["FJ_S3_SECRET_ACCESS_KEY"] = "id", hiddenSecret
+	l.launch(n)
+
+	a, b := l.addClinic("a", ""), l.addClinic("b", "")
+	for _, r := range []struct {
+		by                   clinic
+		room, option, folder string
+	}{
+		{a, "file", `"filePath":"visits/same"`, a.ID + "/visits/same.ogg"},
+		{a, "prefix", `"pathPrefix":"calls"`, a.ID + "/calls/"},
+		{b, "equal", `"filePath":"visits/same"`, b.ID + "/visits/same.ogg"},
+		{b, "foreign-file", `"filePath":"/` + a.ID + `/visits/same"`, b.ID + "/" + a.ID + "/visits/same.ogg"},
+		{b, "foreign-prefix", `"pathPrefix":"` + a.ID + `/calls"`, b.ID + "/" + a.ID + "/calls/"},
+	} {
+		l.send(n, r.by.Key, `POST /room {"roomId":"`+r.room+`"}`, http.StatusCreated)
+		l.send(n, r.by.Key, "POST /room/"+r.room+`/component {"type":"recording","options":{"meetingFile":true,"audioOnly":true,`+r.option+`}}`, http.StatusCreated)
+		l.Join(n, r.by.ID+"--"+r.room, spanlab.Audio("voice"))
+		l.Join(n, r.by.ID+"--"+r.room).Sees("voice")
+		time.Sleep(time.Second) // the length of the recording
+
+		l.send(n, r.by.Key, "DELETE /room/"+r.room, http.StatusNoContent)
+		testkit.Within(t, time.Minute, "the bucket has "+r.folder, func() bool {
+			return slices.ContainsFunc(bucket.Writes(), func(w s3model.Write) bool {
+				return w.Status == http.StatusOK && strings.HasPrefix(w.Key, r.folder) && strings.HasSuffix(w.Key, ".ogg")
+			})
+		})
+	}
+
+	for _, w := range bucket.Writes() {
+		isOfA := strings.HasPrefix(w.Key, a.ID+"/") && !strings.Contains(w.Key, b.ID)
+		if strings.HasSuffix(w.Key, ".ogg") && !isOfA && !strings.HasPrefix(w.Key, b.ID+"/") {
+			t.Errorf("the bucket has %s", w.Key)
+		}
+	}
+	l.send(n, a.Key, "GET /events", http.StatusOK, "s3://media/"+a.ID, "!"+b.ID)
+	l.send(n, b.Key, "GET /events", http.StatusOK, "s3://media/"+b.ID, "!s3://media/"+a.ID)
+	l.send(n, b.Key, "GET /local-recording?room="+a.ID+"--file", http.StatusOK, `"total":0`)
 }

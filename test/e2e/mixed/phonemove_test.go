@@ -403,3 +403,24 @@ func TestSimultaneousMovesOfOneIdentity(t *testing.T) {
 		l.expect(l.backend(1, "new", ""), liveKitRequest("RoomService/ListParticipants", `{"room":"new"}`), 200, `"colleague"`, suffix)
 	})
 }
+
+func TestEgressOfAMovedPhoneEndsAsAfterALeave(t *testing.T) {
+	inEachPhoneMode(t, func(l *phoneLab, _, _ *tonePhone) {
+		l.addRoom("talk", 0, "")
+		p := l.dialIn(1, "12", "talk")
+		l.expectAudio()
+
+		info := decodeResponse[struct{ Tracks []struct{ SID string } }](l.t, l.about(0, p, "GetParticipant", "", 200))
+		l.twirp(l.node(0), "Egress/StartTrackEgress", fmt.Sprintf(`{"roomName":"talk","trackId":%q,"file":{}}`, info.Tracks[0].SID), 200)
+		l.expectStatuses(l.node(0), "ACTIVE")
+		time.Sleep(6 * time.Second)
+
+		l.move(0, p, "new", 200)
+		moved := time.Now()
+		l.expectStatuses(l.node(0), "COMPLETE")
+		if took := time.Since(moved); took > 4*time.Second {
+			l.t.Errorf("the egress has ended after %v", took)
+		}
+		expectMovedOut(l.t, l.node(0), "talk", p.identity)
+	})
+}

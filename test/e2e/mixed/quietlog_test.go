@@ -41,3 +41,13 @@ func TestQuietLog(t *testing.T) {
 		t.Errorf("%d lines about twenty links:\n%s", lines, f.Log())
 	}
 }
+
+func TestShorterTickTimeIsNamed(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	f := w.fjord("f1@localhost")
+	b := testkit.StartBEAM(t, testkit.BEAMOptions{OTP: doubleOTP(t), Name: "b1@localhost", Env: append(w.EPMDEnv(), "ERL_FLAGS=-kernel net_ticktime 3")})
+
+	b.Expect(t, "net_kernel:hidden_connect_node(f1@localhost).", "true")
+	f.WaitLog(t, 10*time.Second, `disconnected from :b1@localhost: closed_by_peer.*net_ticktime may be shorter.*FJ_DIST_NET_TICKTIME`)
+}

@@ -93,6 +93,11 @@ func (h *recordedCalls) judge() verdict {
 
 func (v *verdict) judgeEgress(e *lkpb.EgressInfo) {
 	before, runs := len(v.faults), v.runsOf(e.EgressId)
+	if v.isReplaced(e) {
+		return
+	}
+
+	v.judgeMoves(e)
 	found := v.marksOf(e)
 	if len(runs) == 0 && slices.Contains(v.accepted, e.EgressId) {
 		v.fail("NO RUN: the logs do not say where %s has run", e.EgressId)
@@ -110,6 +115,19 @@ func (v *verdict) judgeEgress(e *lkpb.EgressInfo) {
 	if len(v.faults) > before || e.Status < lkpb.EgressStatus_EGRESS_COMPLETE {
 		v.describe(e, runs)
 	}
+}
+
+// isReplaced reports whether a later request has asked for a name that the result of an egress has.
+func (h *recordedCalls) isReplaced(e *lkpb.EgressInfo) bool {
+	var location string
+	if len(e.FileResults) > 0 {
+		location = e.FileResults[0].Location
+	} else if len(e.SegmentResults) > 0 {
+		location = e.SegmentResults[0].PlaylistLocation
+	}
+
+	name := strings.TrimSuffix(path.Base(location), path.Ext(location))
+	return h.asked[name].After(time.Unix(0, e.StartedAt))
 }
 
 // records reports whether an egress is that of a track, or of its room.
@@ -142,7 +160,7 @@ func (h *recordedCalls) dueMarks(e *lkpb.EgressInfo, runs []componentRun, found 
 		if m.At.Before(runs[0].from) || slices.ContainsFunc(found, m.Matches) || followed == 0 {
 			followed = m.publication
 		}
-		if received(runs, m, unsaved) && !h.unwanted(m) && (e.GetTrack() == nil || m.publication == followed) {
+		if h.received(runs, m, unsaved) && !h.unwanted(m) && (e.GetTrack() == nil || m.publication == followed) {
 			due = append(due, m.Mark)
 		}
 	}
@@ -157,18 +175,27 @@ func (v *verdict) marksOf(e *lkpb.EgressInfo) (found []marks.Mark) {
 		}
 	}
 
+	checkName := func(name, location string) {
+		if location != v.endpoint+"/"+s3model.Bucket+"/"+name {
+			v.fail("MISNAMED: %s of %s is called %s", location, e.EgressId, name)
+		}
+	}
+
 	for _, f := range e.FileResults {
 		if f.Location != "" {
+			checkName(f.Filename, f.Location)
 			in, err := v.inFile(f.Location, time.Unix(0, f.StartedAt))
 			add(f.Location, in, err)
 		}
 	}
 	for _, s := range e.SegmentResults {
 		if s.PlaylistLocation != "" {
+			checkName(s.PlaylistName, s.PlaylistLocation)
 			in, err := v.inPlaylist(s.PlaylistLocation, time.Unix(0, s.StartedAt))
 			add(s.PlaylistLocation, in, err)
 		}
 		if s.LivePlaylistLocation != "" {
+			checkName(s.LivePlaylistName, s.LivePlaylistLocation)
 			_, err := v.segmentsOf(s.LivePlaylistLocation)
 			add(s.LivePlaylistLocation, nil, err)
 		}

@@ -26,6 +26,14 @@ type historyFault struct {
 	end       func()
 }
 
+// nodeStall is a time in which TCP may hold a node's messages back.
+type nodeStall struct {
+	node        *spanlab.Node
+	from, until time.Time
+}
+
+func (s nodeStall) covers(at time.Time) bool { return at.After(s.from) && at.Before(s.until) }
+
 // pass waits, and ends the faults that are due.
 func (h *recordedCalls) pass(d time.Duration) {
 	until := time.Now().Add(d)
@@ -86,7 +94,7 @@ func (h *recordedCalls) failNode(r *recordedRoom) {
 	f := &historyFault{name: kind + " of " + n.Name, node: n, ends: time.Now().Add(lasts), end: n.Host.Mend}
 	h.begin(f)
 	if kind == "pause" || kind == "split" || kind == "unplug" { // the backoff of retransmissions can double an outage
-		h.stalls = append(h.stalls, [2]time.Time{time.Now(), f.ends.Add(lasts + time.Second)})
+		h.stalls = append(h.stalls, nodeStall{n, time.Now(), f.ends.Add(lasts + time.Second)})
 	}
 
 	switch kind {
@@ -175,4 +183,14 @@ func copyDisk(t *testing.T, from string) (to string) {
 		t.Fatal(err)
 	}
 	return to
+}
+
+func (h *recordedCalls) slowDisks() {
+	for _, n := range h.Nodes {
+		if h.twists != nil {
+			latency := oneOf(h.twists, 0, 0, 10*time.Millisecond, 30*time.Millisecond)
+			h.note("each sync of %s takes %v", n.Name, latency)
+			n.Host.Simulated.SetSyncLatency(latency)
+		}
+	}
 }

@@ -5,11 +5,14 @@ package mixed
 
 import (
 	"encoding/json"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/pion/rtp"
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/marks"
@@ -24,8 +27,8 @@ const markTransit = 50 * time.Millisecond
 type sentMark struct {
 	marks.Mark
 	peer        string
-	publication int64           // counts the peer's connections, each of which publishes its tracks again
-	first, last []*spanlab.Node // that its first and its last packet have reached
+	publication int64 // counts the peer's connections, each of which publishes its tracks again
+	first, last markPacket
 }
 
 // traffic follows the marks through the network.
@@ -40,10 +43,11 @@ func (tr *traffic) send(m sentMark) {
 	tr.sent = append(tr.sent, m)
 }
 
-// watch knows the encrypted marks by their size and their time, from a speaker or from another node.
-func (tr *traffic) watch(n *spanlab.Node) {
+// watch follows the encrypted marks to a node, from a speaker or from another node.
+func (tr *traffic) watch(n *spanlab.Node, speakers netip.Addr) {
 	n.Host.Simulated.Watch(func(p simnet.Packet, at time.Time) {
-		if !p.UDP || p.Handshake { // a handshake may have the size of a mark that was sent before its end
+		var header rtp.Header
+		if _, err := header.Unmarshal(p.Datagram); err != nil || header.Version != 2 { // STUN and DTLS have others
 			return
 		}
 
@@ -51,15 +55,47 @@ func (tr *traffic) watch(n *spanlab.Node) {
 		defer tr.mu.Unlock()
 		for i := len(tr.sent) - 1; i >= 0 && at.Sub(tr.sent[i].At) < marks.PacketTime+markTransit; i-- {
 			m := &tr.sent[i]
-			age := at.Sub(m.At)
-			if m.Fits(p.Size) && age < markTransit {
-				m.first = append(m.first, n)
+			if !m.Fits(p.Size) {
+				continue
 			}
-			if m.Fits(p.Size) && (m.Video || age >= marks.PacketTime) {
-				m.last = append(m.last, n)
+
+			seen := sighting{node: n, timestamp: header.Timestamp, arrival: at, isFromSpeaker: p.From.Addr() == speakers}
+			m.first.note(seen, m.At)
+			if m.Video {
+				m.last.note(seen, m.At)
+			} else {
+				m.last.note(seen, m.At.Add(marks.PacketTime))
 			}
 		}
 	})
+}
+
+// sighting is a packet with the size of a track's marks, in flight to a node.
+type sighting struct {
+	node          *spanlab.Node
+	timestamp     uint32
+	arrival       time.Time
+	isFromSpeaker bool
+}
+
+// markPacket is the fate of one packet of a mark.
+type markPacket struct {
+	timestamp uint32
+	reached   []*spanlab.Node // the speaker's own node first
+}
+
+// note tells the packet from retransmissions of earlier marks, which have the same size: it leaves the speaker at the
+// very time at which it is due, and keeps its RTP timestamp between nodes.
+func (p *markPacket) note(s sighting, due time.Time) {
+	isOriginal := s.isFromSpeaker && time.Now().Equal(due)
+	if isOriginal {
+		p.timestamp = s.timestamp
+	}
+
+	isForwarded := len(p.reached) > 0 && s.timestamp == p.timestamp
+	if (isOriginal || isForwarded) && s.arrival.Sub(due) < markTransit {
+		p.reached = append(p.reached, s.node)
+	}
 }
 
 func (tr *traffic) all() []sentMark {
@@ -175,7 +211,7 @@ func (h *recordedCalls) runsOf(egress string) []componentRun {
 }
 
 // received reports whether some runs have received a mark. A kill may lose what is younger than unsaved.
-func received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
+func (h *recordedCalls) received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
 	// A run subscribes after its start, and a mark lasts for a while. There is no such margin within a move.
 	const starting, ending = 500 * time.Millisecond, 200 * time.Millisecond
 
@@ -186,14 +222,32 @@ func received(runs []componentRun, m sentMark, unsaved time.Duration) bool {
 	return !lost && slices.ContainsFunc(runs, func(r componentRun) bool {
 		hasBegun := m.At.After(r.from.Add(starting))
 		lasts := r.until.IsZero() || m.At.Before(r.until.Add(-ending)) || r.handsOver(m, runs)
-		return hasBegun && lasts && slices.Contains(m.first, r.life.node) && slices.Contains(m.last, r.life.node)
+		hasArrived := slices.Contains(m.first.reached, r.life.node) && slices.Contains(m.last.reached, r.life.node)
+		return hasBegun && lasts && hasArrived && !h.isUnannounced(m, r)
+	})
+}
+
+// isUnannounced reports whether the node of a run has joined its room while the speaker's node was stalled. It
+// cannot know the track then, although packets still arrive for a subscription of its earlier visit.
+func (h *recordedCalls) isUnannounced(m sentMark, r componentRun) bool {
+	var joined time.Time
+	for _, line := range r.life.lines {
+		if line.Message == "Initialize room" && line.text("room_id") == r.room && !line.Time.After(m.At) {
+			joined = line.Time
+		}
+	}
+
+	return slices.ContainsFunc(h.stalls, func(s nodeStall) bool {
+		return s.node == m.first.reached[0] && s.node != r.life.node && s.covers(joined) && s.covers(m.At)
 	})
 }
 
 // handsOver reports whether a mark lies before the end of a run that was suspended. Only a later run that has
-// begun by then can have the rest of a beep.
+// begun by then, and that the speaker reaches, can have the rest of a beep.
 func (r componentRun) handsOver(m sentMark, runs []componentRun) bool {
-	overlaps := func(next componentRun) bool { return next.from.After(r.from) && !next.from.After(r.until) }
+	overlaps := func(next componentRun) bool {
+		return next.from.After(r.from) && !next.from.After(r.until) && slices.Contains(m.last.reached, next.life.node)
+	}
 	if !m.Video && !slices.ContainsFunc(runs, overlaps) {
 		m.At = m.At.Add(2 * marks.PacketTime)
 	}
@@ -205,9 +259,7 @@ func (r componentRun) handsOver(m sentMark, runs []componentRun) bool {
 func (h *recordedCalls) unwanted(m sentMark) bool {
 	speakers := slices.Concat(h.rooms[0].speakers[:], h.rooms[1].speakers[:])
 	for _, unmute := range speakers[m.Speaker].unmutes {
-		isHeld := func(stall [2]time.Time) bool {
-			return unmute.After(stall[0]) && m.At.After(unmute) && m.At.Before(stall[1])
-		}
+		isHeld := func(s nodeStall) bool { return m.At.After(unmute) && s.covers(unmute) && s.covers(m.At) }
 		if !m.Video && slices.ContainsFunc(h.stalls, isHeld) {
 			return true
 		}
@@ -217,7 +269,7 @@ func (h *recordedCalls) unwanted(m sentMark) bool {
 	for _, l := range h.lives {
 		for _, line := range l.lines {
 			switch {
-			case l.node != m.first[0], line.Time.After(m.At.Add(marks.Tolerance)), line.text("peer_id") != m.peer:
+			case l.node != m.first.reached[0], line.Time.After(m.At.Add(marks.Tolerance)), line.text("peer_id") != m.peer:
 			case line.Message == "peer left":
 				connected = false
 			case strings.HasSuffix(line.Message, `" connected`) && line.Time.Before(m.At):

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -39,8 +40,15 @@ const (
 // TestRandomRecordings checks that every egress ends, and that the objects which its result names have all that it has
 // received, at its time. Consecutive seeds take the kinds of stores in turn.
 func TestRandomRecordings(t *testing.T) {
-	kinds := []s3model.Kind{s3model.Amazon, s3model.PutOnly, s3model.RefusesConditions, s3model.Amazon, s3model.IgnoresConditions, s3model.WriteOnce}
-	pinned := []uint64{
+	// The first six are those of the plain seeds.
+	kinds := []s3model.Kind{
+		{}, {PutOnly: true}, {Conditions: s3model.Refuses}, {}, {Conditions: s3model.Ignores}, {WriteOnce: true},
+		{Conditions: s3model.BareETags}, {Conditions: s3model.BareETags, PutOnly: true}, {PutOnly: true, WriteOnce: true},
+		{Conditions: s3model.Refuses, PutOnly: true}, {Conditions: s3model.Ignores, PutOnly: true},
+	}
+
+	// These histories have no repeated name, no slow disk and no move between rooms, which would change their timing.
+	plain := []uint64{
 		177,   // A node is killed after it has stored the segments that waited, and before it has listed them.
 		331,   // A mix begins while the node of a speaker is paused.
 		10011, // The only frame of a track still waits for its time when the room ends.
@@ -58,12 +66,37 @@ func TestRandomRecordings(t *testing.T) {
 		30816, // A node resumes a run that it has released, and the successor does not receive the tracks yet.
 		31025, // The mix waits for the first packets of the first track.
 		31259, // The exit of a component's actor overtakes its start.
+		77003, // A speaker's new connection repeats the timestamps of its earlier one.
 	}
+	pinned := slices.Concat(plain, []uint64{
+		610471, // The retransmission of a mark arrives just after the next one was sent.
+		620166, // Each probe of a node meets its start or a network partition.
+		620177, // A record of DTLS has the size and the time of a mark.
+		620191, // A single retransmitted packet fills a window of the timeline.
+		740049, // A node is killed between the upload of a file and its report.
+		750122, // A node is killed before it has written the journal of an egress.
+		750223, // A file moves to a node that has joined the room during the outage of a speaker's node.
+		750277, // A paused run answers its successor, and lacks what that has received meanwhile.
+		750413, // So does a run of segments at the end of a network partition.
+		770227, // A new track of a mix begins with a burst of six seconds.
+		780111, // A node hands a mix over while it has no relay link to a speaker's node.
+		790268, // Both sides of a network partition record a file with one name.
+		800173, // A run collects the segments of an isolated one before it has got its next sample.
+		810027, // Two nodes continue the same segments, and only one of them knows that the third has died.
+		820094, // A network partition of one second lies within the overlap of a move.
+		830405, // A run is suspended during a beep that does not reach its successor.
+	})
+
 	for number := range simlab.Seeds(t, len(kinds), 300, pinned...) {
-		kind := kinds[number%uint64(len(kinds))]
 		t.Run(fmt.Sprint("seed ", number), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
+				kind, twists := kinds[number%uint64(len(kinds))], rand.New(rand.NewPCG(number, 145))
+				if slices.Contains(plain, number) {
+					kind, twists = kinds[number%6], nil
+				}
+
 				h := startHistory(t, rand.New(rand.NewPCG(number, 0)), kind)
+				h.twists = twists
 				h.perform()
 				h.check()
 			})
@@ -75,18 +108,22 @@ func TestRandomRecordings(t *testing.T) {
 type recordedCalls struct {
 	recordLab
 	random   *rand.Rand
+	twists   *rand.Rand // chooses names, disks and moves; nil: the history is plain
+	kind     s3model.Kind
 	store    *s3model.Store
 	endpoint string
 	traffic  traffic
 	lives    []*nodeLife
 	faults   []*historyFault // that have not ended
-	stalls   [][2]time.Time  // in which TCP may hold messages back
+	stalls   []nodeStall
 
 	rooms    [2]*recordedRoom
 	tracks   map[string]peerTrack // by sid
 	accepted []string             // ids of the egresses that a request has started
 	stops    map[string]time.Time // the first attempts, by the egress's id or the room's sid
 	mixes    int
+	visitor  *visitor             // nil: there is none
+	asked    map[string]time.Time // the last request for each name
 }
 
 // recordedRoom is a name. The room may be deleted, and return with the same configuration.
@@ -112,16 +149,16 @@ type peerTrack struct {
 
 func startHistory(t *testing.T, random *rand.Rand, kind s3model.Kind) *recordedCalls {
 	t.Helper()
-	h := &recordedCalls{recordLab: newRecordLab(t, 3, "spanning"), random: random, store: s3model.New(kind)}
+	h := &recordedCalls{recordLab: newRecordLab(t, 3, "spanning"), random: random, kind: kind, asked: map[string]time.Time{}, store: s3model.New(kind)}
 	h.tracks, h.stops = map[string]peerTrack{}, map[string]time.Time{}
 	h.endpoint = serveStore(t, h.Clients, h.store)
 	h.Clients.CarryRequests()
-	h.note("the store: %s", kind)
+	h.note("the store: %+v", kind)
 
 	for _, n := range h.Nodes {
 		maps.Copy(n.Env, map[string]string{"FJ_COMPONENTS_USED": "hls recording", "FJ_STRUCTURED_LOGGING": "true", "FJ_REGION": n.Name})
 		delete(n.Env, "FJ_RPC_TIMEOUT")
-		h.traffic.watch(n)
+		h.traffic.watch(n, netip.MustParseAddr(h.Clients.Addr()))
 		h.launchNode(n)
 	}
 	h.awaitReady(h.Nodes...)
@@ -148,15 +185,19 @@ func clockOf(at time.Time) string { return at.UTC().Format("04:05.000") }
 
 // perform ends with all nodes and the store in order, and without rooms.
 func (h *recordedCalls) perform() {
+	h.slowDisks()
 	for _, r := range h.rooms {
 		h.create(r)
 	}
+	h.inviteVisitor()
 	h.startMix(h.rooms[0])
 
 	for range historySteps {
 		h.pass(upTo(h.random, 3*time.Second))
 		h.step(h.rooms[h.random.IntN(3)/2])
+		h.moveVisitor()
 	}
+	h.dismissVisitor()
 
 	// Some egresses end before the faults do, and the others record their end.
 	for _, r := range h.rooms {
@@ -195,8 +236,10 @@ func (h *recordedCalls) step(r *recordedRoom) {
 		h.pass(upTo(h.random, 2*time.Second))
 		h.join(r, s)
 	case dice < 14:
+		h.makeWay(r)
 		h.startMix(r)
 	case dice < 17:
+		h.makeWay(r)
 		h.startTrack(r, s)
 	case dice < 19:
 		h.stopAny(r)
@@ -375,8 +418,26 @@ func (h *recordedCalls) mute(s *markSpeaker, muted bool) {
 	}
 }
 
-// newName is for a request, which may replace the objects of an egress that has ended.
-func (h *recordedCalls) newName() string { return fmt.Sprint("asked", time.Now().UnixMilli()%1e6) }
+// newName is for a request, which may replace the file or the playlists of an egress that has ended. A store with
+// neither reads nor conditions cannot protect a name that is repeated.
+func (h *recordedCalls) newName() string {
+	name := fmt.Sprint("asked", time.Now().UnixMilli()%1e6)
+	isBlind := h.kind.PutOnly && (h.kind.Conditions == s3model.Refuses || h.kind.Conditions == s3model.Ignores)
+	if h.twists != nil && !isBlind && h.twists.IntN(5) > 0 {
+		name = "lesson"
+	}
+
+	h.asked[name] = time.Now()
+	return name
+}
+
+// makeWay often stops an egress just before a request for its name.
+func (h *recordedCalls) makeWay(r *recordedRoom) {
+	if h.twists != nil && h.twists.IntN(3) > 0 {
+		h.stopAny(r)
+		h.pass(upTo(h.twists, oneOf(h.twists, 10*time.Millisecond, 3*time.Second)))
+	}
+}
 
 func (h *recordedCalls) startMix(r *recordedRoom) {
 	if h.mixes < maxMixes {

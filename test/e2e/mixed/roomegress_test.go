@@ -140,18 +140,36 @@ func TestEgressStartsOnceWithItsRoom(t *testing.T) {
 	}
 }
 
-func TestReconnectStartsNoSecondEgress(t *testing.T) {
+func TestReconnectStartsTheEgressUnlessItWasStopped(t *testing.T) {
 	withServices(t, 1, standalone, nil, func(t *testing.T, l *serviceLab) {
 		n := l.Nodes[0]
-		first := dialRTC(t, n, tokenWithEgress("ana", `{"room":{"audioOnly":true,"file":{"filepath":"talk"}}}`))
-		refreshed := first.await("refresh_token").GetRefreshToken()
-		l.expectWebhooks("egress_started STARTING")
-		_ = first.ws.CloseNow()
-		time.Sleep(6 * time.Minute) // the empty room ends
-		l.expect(n.Fjord, apiRequest{http.MethodGet, "/room/talk", ""}, http.StatusNotFound)
-		dialRTC(t, n, refreshed).await("join")
-		if list := l.egresses(n); len(list) != 1 || len(n.Matches("without the egress of its token")) != 1 {
-			t.Errorf("the list is %+v, and the log:\n%s", list, n.Log())
+		returnAfter := func(away time.Duration, client rtcSocket, token string) rtcSocket {
+			_ = client.ws.CloseNow()
+			time.Sleep(away)
+			l.expect(n.Fjord, apiRequest{http.MethodGet, "/room/talk", ""}, http.StatusNotFound)
+			client = dialRTC(t, n, token)
+			client.await("join")
+			return client
+		}
+
+		client := dialRTC(t, n, tokenWithEgress("ana", `{"room":{"audioOnly":true,"file":{"filepath":"talk"}}}`))
+		early := client.await("refresh_token").GetRefreshToken()
+		client = returnAfter(6*time.Minute, client, early)
+		list := l.egresses(n)
+		if len(list) != 2 || list[1].Status != "EGRESS_STARTING" {
+			t.Fatalf("the rest is not recorded: %+v", list)
+		}
+
+		l.twirp(n, "Egress/StopEgress", `{"egressId":"`+list[1].ID+`"}`, http.StatusOK)
+		client = returnAfter(6*time.Minute, client, early)
+		late := client.await("refresh_token").GetRefreshToken()
+		if list = l.egresses(n); len(list) != 2 {
+			t.Errorf("a stopped egress has started again: %+v", list)
+		}
+
+		returnAfter(26*time.Hour, client, late)
+		if list = l.egresses(n); len(list) != 0 {
+			t.Errorf("a stopped egress has started again after its record has expired: %+v", list)
 		}
 	})
 }

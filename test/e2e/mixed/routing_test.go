@@ -58,9 +58,9 @@ func TestTokensOfOtherNodes(t *testing.T) {
 		log    string
 	}{
 		"shared key":        {[]string{"FJ_SECRET_KEY_BASE", sharedKey}, "room not found", ""},
-		"derived":           {[]string{"FJ_DIST_COOKIE", "of-our-own", "FJ_SERVER_API_TOKEN", "of-our-own-too"}, "room not found", `\[warning\].*derived from FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE`},
-		"default cookie":    {[]string{"FJ_SERVER_API_TOKEN", "of-our-own-too"}, "invalid token", `\[error\].*valid on this node only`},
-		"well-known token":  {[]string{"FJ_DIST_COOKIE", "of-our-own"}, "invalid token", `\[error\].*valid on this node only`},
+		"derived":           {[]string{"FJ_DIST_COOKIE", "of-our-own", "FJ_SERVER_API_TOKEN", "a-token-of-our-own"}, "room not found", `\[warning\].*derived from FJ_SERVER_API_TOKEN and FJ_DIST_COOKIE`},
+		"default cookie":    {[]string{"FJ_SERVER_API_TOKEN", "a-token-of-our-own"}, "invalid token", `\[error\].*valid on this node only`},
+		"well-known token":  {[]string{"FJ_DIST_COOKIE", "of-our-own"}, "invalid token", `\[warning\].*valid on this node only`},
 		"different secrets": {[]string{"FJ_SECRET_KEY_BASE", ""}, "invalid token", ""},
 	} {
 		simlab.Subtest(t, name, func(t *testing.T) {

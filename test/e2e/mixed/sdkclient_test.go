@@ -16,6 +16,7 @@ import (
 
 	"github.com/coder/websocket"
 	"github.com/pion/webrtc/v4"
+	pionmedia "github.com/pion/webrtc/v4/pkg/media"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/testkit"
@@ -34,14 +35,18 @@ var errResume = errors.New("the server has asked for a resume")
 
 // sdkOptions describe an sdkClient.
 type sdkOptions struct {
-	host      *testkit.Host
-	addresses []string // it uses them in turn, and skips those that refuse the connection, as a load balancer does
-	token     string
-	talks     bool
+	host       *testkit.Host
+	addresses  []string // it uses them in turn, and skips those that refuse the connection, as a load balancer does
+	token      string
+	talks      bool
+	publishes  bool                 // a microphone
+	encryption lkpb.Encryption_Type // what it announces for that
 	// onStep may be nil. It gets "dial", "response", "answer" and "connected", in a join and in each resume.
 	onStep func(step string)
 	// onResponse may be nil. It gets each message of the server.
 	onResponse func(*lkpb.SignalResponse)
+	// onPacket may be nil. It gets each data packet.
+	onPacket func(*lkpb.DataPacket)
 }
 
 // sdkClient has one connection, with a data channel in place of media. It records a problem and ends where an SDK
@@ -93,11 +98,36 @@ func startSDKClient(t testing.TB, o sdkOptions) *sdkClient {
 	ctx, stop := context.WithCancel(t.Context())
 	c.stop = stop
 	t.Cleanup(c.leave)
+	if o.publishes {
+		c.startMicrophone(ctx)
+	}
 	c.tasks.Go(func() { c.run(ctx) })
 	if o.talks {
 		c.tasks.Go(func() { c.talk(ctx) })
 	}
 	return c
+}
+
+// sdkMicrophone is the client's id of its track.
+const sdkMicrophone = "microphone"
+
+func (c *sdkClient) startMicrophone(ctx context.Context) {
+	c.t.Helper()
+	track, err := webrtc.NewTrackLocalStaticSample(webrtc.RTPCodecCapability{MimeType: webrtc.MimeTypeOpus}, sdkMicrophone, sdkMicrophone)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	_, err = c.pc.AddTransceiverFromTrack(track, webrtc.RTPTransceiverInit{Direction: webrtc.RTPTransceiverDirectionSendonly})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+
+	silence := pionmedia.Sample{Data: []byte{0xf8, 0xff, 0xfe}, Duration: 20 * time.Millisecond}
+	c.tasks.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(silence.Duration) {
+			_ = track.WriteSample(silence) // the receivers notice a failure
+		}
+	})
 }
 
 // leave ends the session as an application does.
@@ -236,6 +266,10 @@ func (c *sdkClient) offer(first *lkpb.SignalResponse, say func(*lkpb.SignalReque
 	}
 	c.mu.Unlock()
 	c.reach("response")
+	if c.publishes && !resumes {
+		add := &lkpb.AddTrackRequest{Cid: sdkMicrophone, Type: lkpb.TrackType_AUDIO, Source: lkpb.TrackSource_MICROPHONE, Encryption: c.encryption}
+		say(&lkpb.SignalRequest{Message: &lkpb.SignalRequest_AddTrack{AddTrack: add}})
+	}
 	if c.pc.SignalingState() == webrtc.SignalingStateHaveLocalOffer { // livekit-client also ends a lost negotiation with the previous answer
 		err := c.pc.SetRemoteDescription(*c.pc.RemoteDescription())
 		if err != nil {
@@ -271,6 +305,9 @@ func (c *sdkClient) hear(m webrtc.DataChannelMessage) {
 	err := proto.Unmarshal(m.Data, &p)
 	if err != nil {
 		c.t.Error(err)
+	}
+	if c.onPacket != nil {
+		c.onPacket(&p)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

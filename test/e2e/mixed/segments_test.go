@@ -18,6 +18,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/hlscheck"
+	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
@@ -350,5 +351,27 @@ func continueStoredSegments(t *testing.T, record, folders, extension, details st
 	p, _ := l.endSegments(n, fmt.Sprintf(`{"egressId":%q}`, listed.Items[0]["egress_id"]), "!missing", details)
 	if err := p.Follows(before); err != nil || len(before.Segments) < 3 || filepath.Ext(p.Segments[len(p.Segments)-1].URI) != extension {
 		t.Errorf("%v: %+v", err, before)
+	}
+}
+
+func TestFullDiskEndsAnEgressWithItsLimit(t *testing.T) {
+	for name, request := range map[string]string{"file": audioEgress, "segments": segmentEgress} {
+		t.Run(name, func(t *testing.T) {
+			withServices(t, 1, standalone, map[string]string{"FJ_COMPONENTS_USED": "hls recording"}, func(t *testing.T, l *serviceLab) {
+				n := l.Nodes[0]
+				l.Join(n, n.MustPostRoom(t, `{"roomId":"talk"}`).ID, &sfupeer.Source{ID: "voice", Kind: "audio", Codec: "opus"})
+				egress := l.startSegments(n, request)
+				l.awaitEgress(n, egress, "ACTIVE")
+				time.Sleep(3 * time.Second)
+
+				n.Host.Simulated.SetDisk(100<<20, nil)
+				l.awaitEgress(n, egress, "LIMIT_REACHED")
+				l.expectWebhooks("egress_started STARTING", "egress_updated ACTIVE", "egress_updated ENDING", "egress_ended LIMIT_REACHED")
+
+				n.Kill(t)
+				l.launch(n)
+				l.twirp(n, "Egress/ListEgress", egress, http.StatusOK, "EGRESS_LIMIT_REACHED", "disk is full", "/meeting_files/")
+			})
+		})
 	}
 }

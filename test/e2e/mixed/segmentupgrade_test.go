@@ -62,7 +62,7 @@ func startUpgradeLab(t *testing.T) *upgradeLab {
 	t.Helper()
 	testkit.NeedTools(t, "ffmpeg")
 	release := testkit.ReleaseBinary(t)
-	l := &upgradeLab{serviceLab: newServiceLab(t, 2, "spanning", map[string]string{"FJ_COMPONENTS_USED": "hls recording"}), store: s3model.New(s3model.Amazon)}
+	l := &upgradeLab{serviceLab: newServiceLab(t, 2, "spanning", map[string]string{"FJ_COMPONENTS_USED": "hls recording"}), store: s3model.New(s3model.Kind{})}
 	l.endpoint = serveStore(t, l.Clients, l.store)
 
 	l.older, l.current = l.Nodes[0], l.Nodes[1]

@@ -17,7 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/call"
 )
 
-const ownToken = "9f2c41d07be3"
+const ownToken = "9f2c41d07be3a856"
 
 // publicNetwork is in no special range, unlike those for documentation. It exists only inside a lab.
 const publicNetwork = "192.0.3."
@@ -113,7 +113,7 @@ func TestClusterWithATokenNeedsACookie(t *testing.T) {
 	erl := startErl(t, other, "fishjam_cookie")
 	const ping = "net_adm:ping('f1@10.77.0.1')."
 
-	f := serveAt(t, server, "FJ_DIST_COOKIE=51c0e7d94b fjord").As(ownToken).WaitUp(t)
+	f := serveAt(t, server, "FJ_DIST_COOKIE=51c0e7d94b3a86f2 fjord").As(ownToken).WaitUp(t)
 	erl.Expect(t, ping, "pang")
 	f.Stop(t)
 
@@ -166,9 +166,27 @@ func TestTrialServesOnlyItsNetwork(t *testing.T) {
 	endsWith(t, server, "fjord check --strict", 1, "This server is a trial")
 
 	f.Stop(t)
-	serveAt(t, server, "FJ_METRICS_IP=0.0.0.0 FJ_DIST_COOKIE=51c0e7d94b fjord").WaitUp(t)
+	serveAt(t, server, "FJ_METRICS_IP=0.0.0.0 FJ_DIST_COOKIE=51c0e7d94b3a86f2 fjord").WaitUp(t)
 	responds(t, from(outsider, "9568"), http.MethodGet, "/metrics", "", http.StatusOK, "fishjam_rooms")
-	startErl(t, outsider, "51c0e7d94b").Expect(t, "net_adm:ping('f1@media.example.com').", "pong")
+	startErl(t, outsider, "51c0e7d94b3a86f2").Expect(t, "net_adm:ping('f1@media.example.com').", "pong")
+}
+
+func TestCheckNamesTheCookieAtPublicAddresses(t *testing.T) {
+	t.Parallel()
+	lab := testkit.NewLab(t)
+	one, two := lab.AddHost(publicNetwork+"1/24"), lab.AddHost(publicNetwork+"2/24")
+	for _, h := range []*testkit.Host{one, two} {
+		node(t, h, map[string]string{"FJ_DIST_NODE_NAME": "f@" + h.Addr(), "FJ_DIST_NODES": "f@" + one.Addr() + " f@" + two.Addr()}).WaitUp(t)
+	}
+
+	out := ""
+	testkit.Within(t, 20*time.Second, "the check names the cookie", func() bool {
+		out, _ = one.Try(testkit.Binary(t), "check", "--peers", "--port=8080", "--server-api-token="+testkit.Token) // its output is checked
+		return strings.Contains(out, "Set FJ_DIST_COOKIE to the output of")
+	})
+	if strings.Contains(out, "FJ_DIST_ALLOW") {
+		t.Errorf("the check advises what cannot help:\n%s", out)
+	}
 }
 
 func TestMisspeltQueryFailsTheCheck(t *testing.T) {
@@ -180,7 +198,7 @@ func TestMisspeltQueryFailsTheCheck(t *testing.T) {
 	machine.SetResolver(ns.Addr())
 
 	server := testkit.Terminal{Host: machine, Env: []string{
-		"FJ_SERVER_API_TOKEN=" + ownToken, "FJ_IP=10.77.0.1", "FJ_DIST_COOKIE=51c0e7d94b",
+		"FJ_SERVER_API_TOKEN=" + ownToken, "FJ_IP=10.77.0.1", "FJ_DIST_COOKIE=51c0e7d94b3a86f2",
 		"FJ_DIST_ENABLED=true", "FJ_DIST_MODE=name", "FJ_DIST_STRATEGY_NAME=DNS", "FJ_DIST_QUERY=ap.internal",
 	}}
 	f := serveAt(t, server, "fjord").As(ownToken)
@@ -231,7 +249,7 @@ func TestUpgradeWithANewCookie(t *testing.T) {
 		links[indexOf(room)] = permanentLink(t, nodes[indexOf(room)], room.ID)
 	}
 
-	const both, own = "FJ_DIST_COOKIE=51c0e7d94b FJ_DIST_COOKIE_OLD=fishjam_cookie", "FJ_DIST_COOKIE=51c0e7d94b"
+	const both, own = "FJ_DIST_COOKIE=51c0e7d94b3a86f2 FJ_DIST_COOKIE_OLD=fishjam_cookie", "FJ_DIST_COOKIE=51c0e7d94b3a86f2"
 	last := 0
 	call.While(t, people, nodes[0].API, ownToken, func(room testkit.Room) {
 		last = indexOf(room)

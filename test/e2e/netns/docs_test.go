@@ -115,9 +115,9 @@ func TestDocsBlockedEPMD(t *testing.T) {
 	prints(ports, 1, testkit.Block(t, guide, "Test all ports of the other node", "text"))
 
 	one.Host.Nft("delete table inet epmd\n")
-	prints(peers, 0, testkit.Block(t, guide, "If only one machine blocks the port", "text"))
+	prints(peers, 1, testkit.Block(t, guide, "If only one machine blocks the port", "text"))
 	two.Host.Nft("delete table inet epmd\n")
-	testkit.Within(t, time.Minute, "the warning ends", func() bool {
+	testkit.Within(t, time.Minute, "the error ends", func() bool {
 		p := one.Type(t, peers)
 		return p.WaitExit(t, time.Minute) == 0 && strings.Contains(p.Log(), "2 members") && !strings.Contains(p.Log(), "can't connect")
 	})

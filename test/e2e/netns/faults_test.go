@@ -29,7 +29,7 @@ func TestFaultsAreNamed(t *testing.T) {
 		"a firewall": {rules: inbound + "tcp dport 9000 drop\nadd chain inet cut out { type filter hook output priority 0; }\nadd rule inet cut out tcp dport 9000 drop\n",
 			want: `error: f2@192\.0\.2\.2 can't be reached: no answer on TCP port 9000 of 192\.0\.2\.2\.\n +Check that .* open its TCP port 9000`},
 		"a firewall for one way": {rules: inbound + "ip saddr 192.0.2.1 tcp dport { 4369, 9000 } ct state new drop\n",
-			want: `warning: f1@192\.0\.2\.1 can't connect to f2@192\.0\.2\.2, though f2@192\.0\.2\.2 can connect to f1@192\.0\.2\.1: no answer on TCP port 4369`},
+			want: `error: f1@192\.0\.2\.1 can't connect to f2@192\.0\.2\.2, though f2@192\.0\.2\.2 can connect to f1@192\.0\.2\.1: no answer on TCP port 4369`},
 		"another cookie": {two: map[string]string{"FJ_DIST_COOKIE": "another"},
 			want: `error: f2@192\.0\.2\.2 can't be reached: its cookie is another one\.\n +Set FJ_DIST_COOKIE`},
 		"a dead name server": {one: map[string]string{"FJ_DIST_NODES": nameless},

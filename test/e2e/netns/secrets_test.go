@@ -21,7 +21,7 @@ func TestSecretsAreChanged(t *testing.T) {
 	hosts := []*testkit.Host{lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24"), lab.AddHost("192.0.2.3/24")}
 	people := lab.AddHost("192.0.2.9/24")
 	secrets := func(end, value string) map[string]string {
-		return map[string]string{"FJ_SERVER_API_TOKEN" + end: "t" + value, "FJ_SECRET_KEY_BASE" + end: "k" + value, "FJ_DIST_COOKIE" + end: "c" + value}
+		return map[string]string{"FJ_SERVER_API_TOKEN" + end: "token-of-the-test-" + value, "FJ_SECRET_KEY_BASE" + end: "key-base-of-the-test-" + value, "FJ_DIST_COOKIE" + end: "cookie-of-the-test-" + value}
 	}
 	start := func(i int, now map[string]string) *testkit.Fjord {
 		h := hosts[i]
@@ -33,7 +33,7 @@ func TestSecretsAreChanged(t *testing.T) {
 		return node(t, h, env).WaitUp(t)
 	}
 	nodes := []*testkit.Fjord{start(0, secrets("", "1")), start(1, secrets("", "1")), start(2, secrets("", "1"))}
-	token := "t1"                                   // of the backend
+	token := "token-of-the-test-1"                  // of the backend
 	says := func(h *testkit.Host, want ...string) { // in some order
 		t.Helper()
 		out := ""
@@ -65,12 +65,12 @@ func TestSecretsAreChanged(t *testing.T) {
 	restart(1, both)
 	restart(2, both)
 	says(hosts[0], "The old FJ_DIST_COOKIE isn't used any more, and still accepted.", "has used the old FJ_SERVER_API_TOKEN.\n  Give it the new one.")
-	token = "t2"
+	token = "token-of-the-test-2"
 	restart(0, secrets("", "2"))
 	restart(1, secrets("", "2"))
 	restart(2, secrets("", "2"))
 	says(hosts[2])
-	if status, _, err := nodes[0].As("t1").Do("GET", "/room", ""); err != nil || status != 401 {
+	if status, _, err := nodes[0].As("token-of-the-test-1").Do("GET", "/room", ""); err != nil || status != 401 {
 		t.Errorf("the old token: status %d, %v", status, err)
 	}
 }

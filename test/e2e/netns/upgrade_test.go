@@ -17,13 +17,13 @@ import (
 func TestDocsUpgrade(t *testing.T) {
 	t.Parallel()
 	commands := testkit.Doc(t, "docs/operate/restarts.md", "Without spanning rooms", 4)
-	const token = "k7Qz9mP2"
+	const token = "k7Qz9mP2x4Lw8RtB"
 	lab := testkit.NewLab(t)
 	hosts, people := []*testkit.Host{lab.AddHost("192.0.2.1/24"), lab.AddHost("192.0.2.2/24")}, lab.AddHost("192.0.2.9/24")
 	start := func(h *testkit.Host) *testkit.Fjord {
 		return node(t, h, map[string]string{
 			"FJ_DIST_NODE_NAME": "f@" + h.Addr(), "FJ_DIST_NODES": "f@192.0.2.1 f@192.0.2.2",
-			"FJ_RPC_TIMEOUT": longRPCTimeout, "FJ_SERVER_API_TOKEN": token, "FJ_DIST_COOKIE": "w3Xn8rT5",
+			"FJ_RPC_TIMEOUT": longRPCTimeout, "FJ_SERVER_API_TOKEN": token, "FJ_DIST_COOKIE": "w3Xn8rT5c6Vb2JyH",
 		}).WaitUp(t)
 	}
 	nodes := []*testkit.Fjord{start(hosts[0]), start(hosts[1])}

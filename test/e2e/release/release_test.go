@@ -90,12 +90,12 @@ func TestPackage(t *testing.T) {
 	if out := d.run(t, "find /etc/systemd -name 'fjord*'"); out != "" {
 		t.Errorf("it would start before it is set up: %s", out)
 	}
-	if out := d.run(t, "dpkg-deb --field /fjord.deb Suggests"); out != "ffmpeg\n" {
+	if out := d.run(t, "dpkg-deb --field /fjord.deb Recommends"); out != "ca-certificates, ffmpeg\n" {
 		t.Errorf("the package suggests %s", out)
 	}
 	d.run(t, "fjord config")
 	// The examples are settings that work together, but for the certificate's files.
-	d.run(t, `sed -n '/SSL/d; s/^#\(FJ_\)/\1/p' /etc/fjord/fjord.env >/tmp/all && FJ_SERVER_API_TOKEN=k7Qz9mP2 fjord config --env-file /tmp/all && rm /tmp/all`)
+	d.run(t, `sed -n '/SSL/d; s/^#\(FJ_\)/\1/p' /etc/fjord/fjord.env >/tmp/all && FJ_SERVER_API_TOKEN=k7Qz9mP2x4Lw8RtB fjord config --env-file /tmp/all && rm /tmp/all`)
 	d.run(t, "systemd-analyze verify --man=no fjord.service fjord-epmd.service")
 	serve(t, d)
 

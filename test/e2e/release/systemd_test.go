@@ -66,17 +66,19 @@ const trial = `
 active() { echo "$1 $(systemctl is-active fjord)/$(systemctl is-active fjord-epmd)"; }
 until fjord check >/dev/null 2>&1; do sleep 0.1; done
 active started:
+setpriv --reuid=fjord --regid=fjord --clear-groups sh -c 'umask 027; cd /var/lib/fjord/fishjam_resources; mkdir -p raw_recordings/new && printf later >raw_recordings/new/file && ln raw_recordings/new/file meeting_files/out/later'
+echo "a web server reads: $(setpriv --reuid=nobody --regid=fjord-media --clear-groups sh -c 'cd /var/lib/fjord/fishjam_resources; cat meeting_files/out/earlier meeting_files/out/later state/*.db /etc/fjord/fjord.env 2>/dev/null')"
 echo "writable kernel settings: $(for setting in net/core/rmem_max net/core/wmem_max kernel/pid_max; do /usr/bin/test -w /proc/sys/$setting && echo $setting; done | wc -l)"
-room=$(curl -s -X POST -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
+room=$(curl -s -X POST -H "authorization: Bearer k7Qz9mP2x4Lw8RtB" http://localhost:8080/room | grep -o '"id":"[^"]*"' | tail -n 1 | cut -d '"' -f 4)
 timeout 20 systemctl restart fjord
-echo "its room after a restart: $(curl -s -o /dev/null -w '%{http_code}' -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room/$room)"
+echo "its room after a restart: $(curl -s -o /dev/null -w '%{http_code}' -H "authorization: Bearer k7Qz9mP2x4Lw8RtB" http://localhost:8080/room/$room)"
 echo FJ_RESTART_IN_PLACE=false >>/etc/fjord/fjord.env
 systemctl restart fjord
 until fjord check >/dev/null 2>&1; do sleep 0.1; done
 systemctl --no-block stop fjord
 until [ "$(curl -s -o /dev/null -w '%{http_code}' http://localhost:8080/readyz)" = 503 ]; do sleep 0.1; done
 active "stopped with a room:"
-curl -s -X DELETE -H "authorization: Bearer k7Qz9mP2" http://localhost:8080/room/$room
+curl -s -X DELETE -H "authorization: Bearer k7Qz9mP2x4Lw8RtB" http://localhost:8080/room/$room
 while [ "$(systemctl is-active fjord)" = deactivating ]; do sleep 0.1; done
 active "its room has ended:"
 echo "result: $(systemctl show --value -p Result fjord), $(systemctl show --value -p NRestarts fjord) restarts"
@@ -99,7 +101,7 @@ func TestUnits(t *testing.T) {
 	command(t, "", "cp", only(t, "*.deb"), filepath.Join(d.root, "fjord.deb"))
 	d.run(t, "dpkg -i /fjord.deb && systemctl enable fjord 2>&1 && systemctl set-default multi-user.target 2>&1")
 	for name, text := range map[string]string{
-		"etc/fjord/fjord.env": "FJ_SERVER_API_TOKEN=k7Qz9mP2\nFJ_DIST_ENABLED=true\nFJ_DIST_NODE_NAME=f1@localhost\nFJ_DIST_COOKIE=w3Xn8rT5\n",
+		"etc/fjord/fjord.env": "FJ_SERVER_API_TOKEN=k7Qz9mP2x4Lw8RtB\nFJ_DIST_ENABLED=true\nFJ_DIST_NODE_NAME=f1@localhost\nFJ_DIST_COOKIE=w3Xn8rT5c6Vb2JyH\n",
 		"trial.sh":            trial,
 		"etc/systemd/system/trial.service": "[Unit]\nAfter=fjord.service\n[Service]\nType=oneshot\nExecStart=/bin/sh /trial.sh\nStandardOutput=file:/trial.log\nStandardError=file:/trial.log\n" +
 			"[Install]\nWantedBy=multi-user.target\n",
@@ -109,8 +111,12 @@ func TestUnits(t *testing.T) {
 		}
 	}
 	d.run(t, "systemctl enable trial 2>&1")
+	// An earlier release has left the file of an egress, and a folder that only the service can open.
+	d.run(t, `mkdir -m 755 /var/lib/fjord && cd /var/lib/fjord && umask 027 && mkdir -p fishjam_resources/meeting_files/out &&
+		printf 'earlier ' >fishjam_resources/meeting_files/out/earlier && chmod 700 fishjam_resources && chown -R fjord: .`)
 	system := d.start(t)
 	const want = `started: active/active
+a web server reads: earlier later
 writable kernel settings: 0
 its room after a restart: 200
 stopped with a room: deactivating/active

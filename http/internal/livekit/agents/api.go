@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -23,9 +24,9 @@ type API struct {
 
 // Register adds the methods.
 func (a API) Register(mux *twirp.Mux[auth.Claims]) {
-	twirp.Handle(mux, "livekit.AgentDispatchService/CreateDispatch", a.create)
-	twirp.Handle(mux, "livekit.AgentDispatchService/ListDispatch", a.list)
-	twirp.Handle(mux, "livekit.AgentDispatchService/DeleteDispatch", a.delete)
+	twirp.Handle(mux, "livekit.AgentDispatchService/CreateDispatch", twirp.ProjectChange, a.create)
+	twirp.Handle(mux, "livekit.AgentDispatchService/ListDispatch", twirp.ProjectRead, a.list)
+	twirp.Handle(mux, "livekit.AgentDispatchService/DeleteDispatch", twirp.ProjectChange, a.delete)
 }
 
 func (a API) open(ctx context.Context, c auth.Claims, name string, create bool) (room.Room, error) {
@@ -36,9 +37,9 @@ func (a API) open(ctx context.Context, c auth.Claims, name string, create bool) 
 		return room.Room{}, err
 	}
 	if create {
-		return a.Rooms.Ensure(ctx, &lkpb.CreateRoomRequest{Name: name})
+		return a.Rooms.Ensure(ctx, c.RoomID(name), &lkpb.CreateRoomRequest{Name: name})
 	}
-	return a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(name))
+	return a.Rooms.Service.Get(room.WithAttendingPeers(ctx), c.RoomID(name))
 }
 
 func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDispatchRequest) (*lkpb.AgentDispatch, error) {
@@ -55,7 +56,7 @@ func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDis
 	}
 	changes := dispatch.Store(d)
 	if !makeSpace(r, changes) {
-		return nil, twirp.Errorf(twirp.ResourceExhausted, "a room may have %d dispatches that have not ended, with %d bytes in all", rooms.MaxAgents, roomattr.MaxBytes/2)
+		return nil, twirp.Errorf(twirp.ResourceExhausted, "a room may have %d dispatches that have not ended, with %d bytes in all", rooms.MaxAgents, rooms.MaxAgentBytes)
 	}
 	return d, a.change(ctx, r.ID, changes)
 }
@@ -64,8 +65,9 @@ func (a API) create(ctx context.Context, c auth.Claims, req *lkpb.CreateAgentDis
 func makeSpace(r room.Room, changes dispatch.Changes) bool {
 	records := dispatch.Read(r)
 	count := len(records.Dispatches)
-	fits := func() bool { // the other half of the attributes is for the records of jobs
-		return count < rooms.MaxAgents && roomattr.Size(roomattr.Apply(r.Attributes, changes)) <= roomattr.MaxBytes/2
+	fits := func() bool {
+		size := roomattr.Size(roomattr.Apply(r.Attributes, changes)) - len(r.Attributes[livekit.MetadataAttribute])
+		return count < rooms.MaxAgents && size <= rooms.MaxAgentBytes
 	}
 	for _, d := range records.Dispatches {
 		if fits() {

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -33,12 +34,12 @@ var (
 	errNoResponse = errors.New("the worker has not responded")
 	errWorkerGone = errors.New("the worker has disconnected")
 	errNotWaiting = errors.New("the dispatch has a job, or was deleted")
-	errDeployment = errors.New("another worker has the deployment of the dispatch")
+	errDeployment = errors.New("the worker lacks the deployment of the dispatch")
 )
 
 func (s *Service) beginOffer(owner string, o dispatch.Offer) error {
 	w := s.workers.find(o.Worker)
-	if w == nil {
+	if w == nil || w.caller.Project != project.Of(o.Room) {
 		return errWorkerGone
 	}
 	s.group.GoOwned("agent offer", nil, func(ctx context.Context) error {
@@ -69,9 +70,11 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 	if err != nil {
 		return err
 	}
-	// An owner that has just started may lack a roster.
-	if w.deployment != d.Deployment && s.owner.deployed(ctx, d.AgentName, d.Deployment) {
+	if w.deployment != d.Deployment { // the offer has come from another node
 		return errDeployment
+	}
+	if _, isValid := s.keys.Signer(w.caller.Project, w.caller.Key); !isValid { // its websocket is closing
+		return errWorkerGone
 	}
 	info, now := rooms.Describe(r), time.Now().UnixMilli()
 	job := dispatch.Job{ID: o.Job, Dispatch: d.Id, Agent: d.AgentName, Worker: w.id, State: dispatch.Assigned, Started: now, Updated: now}
@@ -94,10 +97,6 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 	return s.claim(ctx, o, job, func() error {
 		if s.workers.find(w.id) == nil {
 			return errWorkerGone
-		}
-		if w.deployment != d.Deployment {
-			s.warnings.Log(slog.LevelWarn, "deployment "+w.id, "no worker has the deployment of a dispatch, so one of another deployment gets its job",
-				"room_id", o.Room, "agent", job.Agent, "deployment", d.Deployment, "worker", w.id, "worker_deployment", w.deployment)
 		}
 		s.jobs.Inc()
 		s.log.Info("job assigned to an agent worker", "room_id", o.Room, "agent", job.Agent, "job", job.ID, "worker", w.id)
@@ -166,7 +165,7 @@ func (s *Service) token(w *worker, r room.Room, identity string, a *lkpb.Availab
 	}
 	info := livekit.Room(string(r.ID), r.Attributes)
 	c := auth.Claims{Kind: "agent", Name: p.Name, Metadata: p.Metadata, Attributes: p.Attributes, Video: auth.JoinGrant(info.Name, w.permission)}
-	c.Issuer, c.Subject, c.Video.Agent = w.key, identity, true
+	c.Caller, c.Subject, c.Video.Agent = w.caller, identity, true
 	// If the room is lost with its node, the agent may be the first to reconnect, and then creates it.
 	config := &lkpb.RoomConfiguration{EmptyTimeout: info.EmptyTimeout, DepartureTimeout: info.DepartureTimeout, MaxParticipants: info.MaxParticipants, Agents: dispatch.Requested(r)}
 	if text, err := protojson.Marshal(config); err == nil && len(text) <= maxRoomConfig {

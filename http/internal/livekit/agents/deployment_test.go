@@ -78,23 +78,25 @@ func TestDeploymentOutlastsATakeover(t *testing.T) {
 	})
 }
 
-func TestOnlyAnAbsentDeploymentFallsBack(t *testing.T) {
+func TestDispatchWaitsForItsDeployment(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		var log strings.Builder
-		w.node(1).agents.warnings = logx.NewRepeats(slog.New(slog.NewTextHandler(&log, nil)))
+		w.node(0).agents.warnings = logx.NewRepeats(slog.New(slog.NewTextHandler(&log, nil)))
 		w.add(1, fakeWorker{agent: "tutor", deployment: "staging"})
-		busy := w.add(2, fakeWorker{agent: "tutor", fault: "is full"})
+		w.add(1, fakeWorker{deployment: "staging"})
+		w.add(2, fakeWorker{agent: "notes"})
 		time.Sleep(2 * time.Second)
-		w.create("a", &lkpb.RoomAgentDispatch{AgentName: "tutor"})
+
+		w.create("named", &lkpb.RoomAgentDispatch{AgentName: "tutor"})
+		w.create("without agents")
+		w.create("for staging", &lkpb.RoomAgentDispatch{AgentName: "notes", Deployment: "staging"})
 		w.expectDeployments(60)
-		busy.kill()
-		w.expectDeployments(12) // it may reconnect
-		w.expectDeployments(10, ">staging")
-		w.create("b", &lkpb.RoomAgentDispatch{AgentName: "tutor", Deployment: "unknown"})
-		w.expectDeployments(2, ">staging", "unknown>staging")
-		if !strings.Contains(log.String(), "worker_deployment=staging") {
+		if !strings.Contains(log.String(), "no worker with its agent name and deployment") {
 			w.t.Errorf("the log is %q", log.String())
 		}
+
+		w.add(2, fakeWorker{agent: "tutor"})
+		w.expectDeployments(5, ">")
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
@@ -32,7 +33,10 @@ type message struct {
 	Changed   room.ID          `json:",omitzero"` // its dispatches have changed
 }
 
-type termination struct{ Job, Agent string }
+type termination struct {
+	Job, Agent string
+	Project    project.ID `json:",omitzero"`
+}
 
 // Handlers serve the requests of other nodes. They do not block.
 func (s *Service) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
@@ -89,6 +93,7 @@ func (s *Service) broadcast(m message) {
 // announce has a sender for each node, so that a slow one delays no other.
 func (s *Service) announce(ctx context.Context) error {
 	senders := map[nodes.Run]signal{}
+	s.workers.changed.await(ctx) // a node that has had no worker needs no timer
 	for {
 		select {
 		case <-ctx.Done():
@@ -130,7 +135,7 @@ func (s *Service) sendRosters(ctx context.Context, node string, due signal) erro
 		}
 		err := s.group.Try("agent roster", func() error { return s.send(ctx, node, message{Roster: new(s.workers.roster())}) })
 		if errors.Is(err, nodes.ErrUnsupported) {
-			s.log.Warn("the rooms of a node get no agents, because it lacks FJ_LIVEKIT_KEYS", "node", node)
+			s.log.Warn("the rooms of a node get no agents, because it does not serve LiveKit's API", "node", node)
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -87,7 +88,7 @@ func (f *fakeWorker) connect(alive context.Context, s *Service) {
 	p.in <- wire(&lkpb.RegisterWorkerRequest{AgentName: f.agent, Deployment: f.deployment})
 	p.in <- wire(&lkpb.UpdateWorkerStatus{Load: f.load, Draining: f.fault == "is full"})
 	f.w.locked(func() { f.pipe = p })
-	go s.serve(ctx, p, "key")
+	go s.serve(ctx, p, project.Caller{Key: "key"})
 	for {
 		select {
 		case <-ctx.Done():
@@ -119,7 +120,7 @@ func (f *fakeWorker) receive(m *lkpb.ServerMessage) {
 // begin checks the invariant.
 func (f *fakeWorker) begin(a *lkpb.JobAssignment) {
 	w := f.w
-	claims, err := testKeys.Verify(a.Token)
+	claims, err := testKeys.Verify(context.Background(), a.Token)
 	if err != nil || claims.Issuer != "key" || claims.Video.Room != a.Job.Room.Name || a.Job.AgentName != f.agent {
 		w.t.Errorf("job %v has the token %+v: %v", a.Job, claims, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 const (
@@ -71,10 +72,6 @@ func (o *owner) settle(offer dispatch.Offer) {
 	})
 }
 
-func (o *owner) deployed(ctx context.Context, agent, deployment string) bool {
-	return o.ask(ctx, func() bool { return o.dispatcher.Deployed(agent, deployment) })
-}
-
 // ask runs a query of the dispatcher in the loop. It returns false when ctx is done.
 func (o *owner) ask(ctx context.Context, query func() bool) bool {
 	result := make(chan bool, 1)
@@ -88,6 +85,10 @@ func (o *owner) ask(ctx context.Context, query func() bool) bool {
 }
 
 func (o *owner) run(ctx context.Context) error {
+	if !o.s.keys.InUse() {
+		o.wake.await(ctx)
+	}
+
 	timer := time.NewTimer(sweepPeriod)
 	defer timer.Stop()
 	for {
@@ -179,10 +180,10 @@ func (o *owner) carryOut(ctx context.Context, id room.ID, plan dispatch.Plan) {
 		s.log.Warn("an agent's job has failed", "room_id", id, "agent", f.Job.Agent, "job", f.Job.ID, "worker", f.Job.Worker, "error", f.Job.Error, "retried", f.Retried)
 	}
 	for _, agent := range plan.Unserved {
-		s.warnings.Log(slog.LevelWarn, "unserved "+agent, "a dispatch is waiting, because no worker with its agent name is available", "room_id", id, "agent", agent)
+		s.warnings.Log(slog.LevelWarn, "unserved "+agent, "a dispatch is waiting, because no worker with its agent name and deployment is available", "room_id", id, "agent", agent)
 	}
 	for _, j := range plan.Terminate {
-		s.broadcast(message{Terminate: &termination{Job: j.ID, Agent: j.Agent}})
+		s.broadcast(message{Terminate: &termination{Job: j.ID, Agent: j.Agent, Project: project.Of(id)}})
 	}
 	for _, peer := range plan.Remove {
 		s.warn("cannot remove the participant of a terminated job", id, s.cluster.Rooms.DeletePeer(ctx, id, peer))

@@ -78,6 +78,10 @@ func (s *Service) Start(c Cluster) {
 
 // Notify takes the events of all rooms. It does not block.
 func (s *Service) Notify(e room.Event) {
+	if !s.keys.InUse() {
+		return
+	}
+
 	switch e.(type) {
 	case room.RoomCreated:
 		s.owner.revisit(e.Room())
@@ -90,13 +94,13 @@ func (s *Service) Notify(e room.Event) {
 
 // Expected reports whether an agent is about to join a room. It is false if the room cannot be read.
 func (s *Service) Expected(ctx context.Context, id room.ID) bool {
-	hasWorkers := s.owner.ask(ctx, s.owner.dispatcher.HasWorkers) // which saves a request to the room's node
+	hasWorkers := s.keys.InUse() && s.owner.ask(ctx, s.owner.dispatcher.HasWorkers) // which saves a request to the room's node
 	if !hasWorkers {
 		return false
 	}
 	r, err := s.cluster.Rooms.Get(room.WithAttendingPeers(ctx), id)
 	records := dispatch.Read(r)
-	return err == nil && s.owner.ask(ctx, func() bool { return s.owner.dispatcher.Expects(records) })
+	return err == nil && s.owner.ask(ctx, func() bool { return s.owner.dispatcher.Expects(id, records) })
 }
 
 func (s *Service) write(ctx context.Context, id room.ID, changes dispatch.Changes) error {
@@ -112,5 +116,14 @@ func (s signal) raise() {
 	select {
 	case s <- struct{}{}:
 	default:
+	}
+}
+
+// await returns when the signal is raised or ctx is done, and leaves it raised.
+func (s signal) await(ctx context.Context) {
+	select {
+	case <-s:
+		s.raise()
+	case <-ctx.Done():
 	}
 }

@@ -175,7 +175,7 @@ func TestRecreatedRoomWaitsForItsAgent(t *testing.T) {
 			w.after(8*time.Second, j.join)
 		})
 		creator := rooms.Rooms{Service: w.api().Rooms.Service, Recreates: true}
-		_, _ = creator.Ensure(w.t.Context(), &lkpb.CreateRoomRequest{Name: "a", Agents: []*lkpb.RoomAgentDispatch{agent}})
+		_, _ = creator.Ensure(w.t.Context(), room.IDOfName("", "a"), &lkpb.CreateRoomRequest{Name: "a", Agents: []*lkpb.RoomAgentDispatch{agent}})
 		w.expect(60, "running")
 		f.kill()
 		w.add(1, fakeWorker{agent: "tutor"})
@@ -224,7 +224,7 @@ func TestDispatchServiceRefuses(t *testing.T) {
 		valid := &lkpb.CreateAgentDispatchRequest{Room: "a"}
 		gives(twirp.Unauthenticated)(api.create(ctx, auth.Claims{Video: auth.JoinGrant("a", nil)}, valid))
 		gives(twirp.Unauthenticated)(api.list(ctx, admin, &lkpb.ListAgentDispatchRequest{Room: "b"}))
-		gives(twirp.InvalidArgument)(api.create(ctx, admin, &lkpb.CreateAgentDispatchRequest{Room: "a", Metadata: strings.Repeat("x", 65<<10)}))
+		gives(twirp.InvalidArgument)(api.create(ctx, admin, &lkpb.CreateAgentDispatchRequest{Room: "a", Metadata: strings.Repeat("x", 513<<10)}))
 		gives(twirp.NotFound)(API{Rooms: api.Rooms}.create(ctx, admin, valid))
 		for range rooms.MaxAgents - 1 {
 			if _, err := api.create(ctx, admin, valid); err != nil {
@@ -237,11 +237,11 @@ func TestDispatchServiceRefuses(t *testing.T) {
 }
 
 func TestEndedDispatchesMakeSpace(t *testing.T) {
-	for _, metadata := range []string{"", strings.Repeat("x", 8<<10)} {
+	for metadata, count := range map[string]int{"": 2 * rooms.MaxAgents, strings.Repeat("x", 512<<10): 6} {
 		simulate(t, 0, func(w *world) {
 			t, ctx, api := w.t, w.t.Context(), w.api()
 			var ids []string
-			for i := range 2 * rooms.MaxAgents {
+			for i := range count {
 				d, err := api.create(ctx, admin, &lkpb.CreateAgentDispatchRequest{Room: "a", Metadata: metadata})
 				if err != nil {
 					t.Fatal(i, err)

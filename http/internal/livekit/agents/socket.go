@@ -13,9 +13,12 @@ import (
 	"github.com/coder/websocket"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/audit"
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -32,31 +35,48 @@ type socket interface {
 	Close(code websocket.StatusCode, reason string)
 }
 
-// Handler serves the websocket /agent.
-func (s *Service) Handler(all *sockets.Sockets) http.HandlerFunc {
+// Handler serves the websocket /agent. log may be nil.
+func (s *Service) Handler(all *sockets.Sockets, log *audit.Log) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		claims, err := s.keys.FromRequest(r)
-		// The token of a job has the grant too, but must not give access to other rooms.
-		if err == nil && (!claims.Video.Agent || claims.Video.Room != "" || claims.Video.RoomJoin) {
-			err = errors.New("permissions denied: a worker's token needs the grant agent, and no room or roomJoin")
-		}
+		caller, status, err := s.authenticate(r)
+		entry := audit.Entry{Key: caller.Key, Project: caller.Project, Remote: r.RemoteAddr, Method: r.Method, Target: "/agent", Status: status}
 		if err != nil {
 			s.refused(err)
-			http.Error(w, err.Error(), http.StatusUnauthorized)
+			log.Write(entry)
+			http.Error(w, err.Error(), status)
 			return
 		}
+
 		c, err := all.NewBinary(r)
 		if err != nil {
 			s.refused(err)
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
+
 		defer all.Traffic.Socket()()
 		if c.Accept(w, r, maxMessage) {
 			defer c.End()
-			s.serve(context.WithoutCancel(r.Context()), c, claims.Issuer)
+			log.Write(entry)
+			s.serve(context.WithoutCancel(r.Context()), c, caller)
 		}
 	}
+}
+
+// authenticate also returns the status of the response.
+func (s *Service) authenticate(r *http.Request) (_ project.Caller, status int, _ error) {
+	c, err := s.keys.FromRequest(r)
+	switch {
+	case err != nil:
+		return c.Caller, http.StatusUnauthorized, err
+	case c.Caller.ReadOnly:
+		return c.Caller, http.StatusForbidden, auth.ErrReadOnly
+	case !c.Video.Agent || c.Video.Room != "" || c.Video.RoomJoin: // the token of a job has the grant too, but must not give access to other rooms
+		return c.Caller, http.StatusUnauthorized, errors.New("permissions denied: a worker's token needs the grant agent, and no room or roomJoin")
+	case !s.keys.Projects.AllowRequest(c.Caller.Project):
+		return c.Caller, http.StatusTooManyRequests, errors.New("the project has exceeded its limit of requests per second")
+	}
+	return c.Caller, http.StatusSwitchingProtocols, nil
 }
 
 func (s *Service) refused(err error) {
@@ -67,19 +87,20 @@ func (s *Service) refused(err error) {
 type session struct {
 	*Service
 	socket     socket
-	key        string
+	caller     project.Caller
 	worker     *worker // nil before the registration
 	registered func()
 }
 
-func (s *Service) serve(ctx context.Context, c socket, key string) {
+func (s *Service) serve(ctx context.Context, c socket, caller project.Caller) {
 	refuse := func(err error) {
 		s.refused(err)
 		c.Close(websocket.StatusPolicyViolation, err.Error())
 	}
 	failed := func(error) { c.Close(websocket.StatusInternalError, "") }
-	x := session{Service: s, socket: c, key: key, registered: run.AfterFunc(registerWait, failed, func() { refuse(errors.New("the worker has not registered in time")) })}
+	x := session{Service: s, socket: c, caller: caller, registered: run.AfterFunc(registerWait, failed, func() { refuse(errors.New("the worker has not registered in time")) })}
 	defer x.end()
+	defer s.keys.Projects.AfterRevocation(caller.Key, func() { refuse(errors.New("the worker's key was revoked")) })()
 	for {
 		data, err := c.Read(ctx)
 		if err == nil {
@@ -133,7 +154,7 @@ func (x *session) receive(data []byte) error {
 }
 
 func (x *session) register(r *lkpb.RegisterWorkerRequest) error {
-	w, err := newWorker(x.socket, x.key, r)
+	w, err := newWorker(x.socket, x.caller, r)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -19,9 +20,9 @@ var registration = wire(&lkpb.RegisterWorkerRequest{})
 
 func TestOnlyWorkersMayConnect(t *testing.T) {
 	for _, grant := range []auth.Grant{{RoomAdmin: true}, auth.JoinGrant("a", &lkpb.ParticipantPermission{Agent: true})} {
-		token, _ := testKeys.Sign(auth.Claims{Video: grant}, time.Minute)
+		token, _ := testKeys.Sign(auth.Claims{Caller: project.Caller{Key: "key"}, Video: grant}, time.Minute)
 		response := httptest.NewRecorder()
-		New(testKeys, nil, quiet).Handler(nil)(response, httptest.NewRequest(http.MethodGet, "/agent?access_token="+token, nil))
+		New(testKeys, nil, quiet).Handler(nil, nil)(response, httptest.NewRequest(http.MethodGet, "/agent?access_token="+token, nil))
 		if response.Code != http.StatusUnauthorized {
 			t.Errorf("%+v gives %d", grant, response.Code)
 		}
@@ -36,7 +37,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 			for _, m := range messages {
 				p.in <- m
 			}
-			go s.serve(w.actors.Context(), p, "key")
+			go s.serve(w.actors.Context(), p, project.Caller{Key: "key"})
 			if got := <-p.closed; !strings.Contains(got, want) {
 				w.t.Errorf("closed with %q, want %q", got, want)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/dispatch"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -26,7 +27,7 @@ const (
 type worker struct {
 	id, agent  string
 	deployment string
-	key        string // the API key that signs its jobs' tokens
+	caller     project.Caller // its key signs its jobs' tokens
 	permission *lkpb.ParticipantPermission
 	socket     socket
 	gone       chan struct{}
@@ -38,7 +39,7 @@ type worker struct {
 	offers  map[string]chan *lkpb.AvailabilityResponse // by job; each owner bounds its own
 }
 
-func newWorker(c socket, key string, r *lkpb.RegisterWorkerRequest) (*worker, error) {
+func newWorker(c socket, caller project.Caller, r *lkpb.RegisterWorkerRequest) (*worker, error) {
 	switch {
 	case r.Type != lkpb.JobType_JT_ROOM:
 		return nil, fmt.Errorf("the worker type %s is not supported: use JT_ROOM", r.Type)
@@ -48,7 +49,7 @@ func newWorker(c socket, key string, r *lkpb.RegisterWorkerRequest) (*worker, er
 		return nil, fmt.Errorf("a deployment may have %d bytes", livekit.MaxName)
 	}
 	return &worker{
-		id: "AW_" + newID(), agent: r.AgentName, key: key, socket: c, gone: make(chan struct{}), offers: map[string]chan *lkpb.AvailabilityResponse{},
+		id: "AW_" + newID(), agent: r.AgentName, caller: caller, socket: c, gone: make(chan struct{}), offers: map[string]chan *lkpb.AvailabilityResponse{},
 		deployment: r.Deployment, permission: cmp.Or(r.AllowedPermissions, auth.Grant{CanUpdateOwnMetadata: true}.Permission()),
 	}, nil
 }
@@ -63,7 +64,7 @@ func send(c socket, m *lkpb.ServerMessage) {
 func (w *worker) describe() dispatch.Worker {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	d := dispatch.Worker{ID: w.id, Agent: w.agent, Deployment: w.deployment, Load: w.load, Full: w.full}
+	d := dispatch.Worker{ID: w.id, Project: w.caller.Project, Agent: w.agent, Deployment: w.deployment, Load: w.load, Full: w.full}
 	if time.Since(w.ignored) < ignoredFor {
 		d.Load = ignoredLoad
 	}

@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	testKeys = auth.Keys{{Name: "other", Secret: "another secret"}, {Name: "key", Secret: "secret"}}
+	testKeys = auth.Keys{Configured: []auth.Key{{Name: "other", Secret: "another secret"}, {Name: "key", Secret: "secret"}}}
 	quiet    = slog.New(slog.DiscardHandler)
 )
 
@@ -104,7 +104,7 @@ func (w *world) notify(e room.Event) {
 }
 
 func (w *world) create(name string, agents ...*lkpb.RoomAgentDispatch) {
-	if _, err := (rooms.Rooms{Service: hostedRooms{n: w.node(0)}}).Ensure(w.t.Context(), &lkpb.CreateRoomRequest{Name: name, Agents: agents}); err != nil {
+	if _, err := (rooms.Rooms{Service: hostedRooms{n: w.node(0)}}).Ensure(w.t.Context(), room.IDOfName("", name), &lkpb.CreateRoomRequest{Name: name, Agents: agents}); err != nil {
 		w.t.Fatal(err)
 	}
 }

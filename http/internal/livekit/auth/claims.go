@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -26,6 +28,35 @@ type Claims struct {
 	RoomPreset  string            `json:"roomPreset,omitempty"`
 	SHA256      string            `json:"sha256,omitempty"` // of a webhook's body, in base64
 	Refresh     Refresh           `json:"fjord,omitzero"`
+
+	// Caller stands for the key that has signed the token, and that signs those which continue it.
+	Caller project.Caller `json:"-"`
+
+	misspelt misspellings
+}
+
+// GetExpirationTime implements jwt.Claims. An exp of 13 digits is in milliseconds, as Date.now() gives them,
+// one of 16 in microseconds, and one of 19 in nanoseconds. In seconds, the token would never expire.
+func (c Claims) GetExpirationTime() (*jwt.NumericDate, error) {
+	if c.ExpiresAt == nil {
+		return nil, nil
+	}
+
+	for _, perSecond := range []int64{1e3, 1e6, 1e9} {
+		seconds := c.ExpiresAt.Unix() / perSecond
+		if seconds >= 1e9 && seconds < 1e10 {
+			return jwt.NewNumericDate(time.Unix(seconds, 0)), nil
+		}
+	}
+	return c.ExpiresAt, nil
+}
+
+// SignedAt is zero for the tokens of SDKs that write no iat, and an nbf of 0.
+func (c Claims) SignedAt() time.Time {
+	if date := cmp.Or(c.IssuedAt, c.NotBefore); date != nil && date.Unix() > 0 {
+		return date.Time
+	}
+	return time.Time{}
 }
 
 // Details are the KindDetails that the protocol defines, each once.
@@ -47,6 +78,8 @@ type Refresh struct {
 	Issued int64  `json:"issued"` // in Unix milliseconds
 	// First is the time of the backend's token that it continues. Tokens of release 0.4.0 lack it.
 	First int64 `json:"first,omitempty"`
+	// Undated is the admit.Entry.Undated of that token.
+	Undated int64 `json:"undated,omitempty"`
 	// MovedOut has the rooms out of which the backend has moved the participant, the latest last. It counts
 	// only for a move back, never for a join.
 	MovedOut []Departure `json:"movedOut,omitempty"`

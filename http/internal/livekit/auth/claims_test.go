@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -37,8 +39,8 @@ func TestRefreshTokenKeepsEachPermission(t *testing.T) {
 		if json.Unmarshal([]byte(claim), &grant) != nil || prototext.Unmarshal([]byte(permission), &want) != nil {
 			t.Fatalf("cannot read %s or %s", claim, permission)
 		}
-		text, _ := keys.Sign(Claims{Video: JoinGrant("r", &want)}, time.Minute)
-		c, err := keys.Verify(text)
+		text, _ := keys.Sign(Claims{Caller: project.Caller{Key: "a"}, Video: JoinGrant("r", &want)}, time.Minute)
+		c, err := keys.Verify(context.Background(), text)
 		refreshed := c.Video
 		if err != nil || !proto.Equal(grant.Permission(), &want) || !proto.Equal(refreshed.Permission(), &want) {
 			t.Errorf("%s: first %v, then %v (%v)", claim, grant.Permission(), refreshed.Permission(), err)
@@ -52,19 +54,19 @@ func TestRefreshTokenKeepsEachPermission(t *testing.T) {
 // The removal of a key must also end the refresh tokens of its participants.
 func TestSignedTokenHasItsKeyAndLife(t *testing.T) {
 	var claims Claims
-	claims.Issuer = "b"
+	claims.Caller.Key = "b"
 	text, _ := keys.Sign(claims, time.Minute)
-	if c, err := keys[1:].Verify(text); err != nil || c.ExpiresAt.Sub(c.IssuedAt.Time) != time.Minute {
+	if c, err := (Keys{Configured: keys.Configured[1:]}).Verify(t.Context(), text); err != nil || c.ExpiresAt.Sub(c.IssuedAt.Time) != time.Minute {
 		t.Errorf("%+v, %v", c, err)
 	}
-	if _, err := keys[:1].Verify(text); err == nil {
+	if _, err := (Keys{Configured: keys.Configured[:1]}).Verify(t.Context(), text); err == nil {
 		t.Error("the token outlasts its key")
 	}
 }
 
 func TestWhereARequestHasItsToken(t *testing.T) {
-	valid, _ := keys.Sign(Claims{}, time.Minute)
-	large, _ := keys.Sign(Claims{Metadata: strings.Repeat("x", maxToken)}, time.Minute)
+	valid, _ := keys.Sign(Claims{Caller: project.Caller{Key: "a"}}, time.Minute)
+	large, _ := keys.Sign(Claims{Caller: project.Caller{Key: "a"}, Metadata: strings.Repeat("x", maxToken)}, time.Minute)
 	for _, c := range []struct {
 		header, query string
 		accepted      bool

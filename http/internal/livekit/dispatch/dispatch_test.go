@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
+	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
 func sample(t *testing.T) room.Room {
@@ -60,5 +62,17 @@ func TestDispatchWithoutWorkerIsReportedOnce(t *testing.T) {
 	}
 	if !slices.Equal(got, []string{"notes"}) || d.Waiting() != 1 {
 		t.Errorf("reported %q, and %d wait", got, d.Waiting())
+	}
+}
+
+// A room's owner does this once a second.
+func BenchmarkRead(b *testing.B) {
+	for _, kib := range []int{0, 64, 512} {
+		b.Run(fmt.Sprint(kib, "KiB"), func(b *testing.B) {
+			r := room.Room{Attributes: Store(&lkpb.AgentDispatch{Id: "AD_1", Metadata: strings.Repeat("x", kib<<10), State: &lkpb.AgentDispatchState{}})}
+			for b.Loop() {
+				Read(r)
+			}
+		})
 	}
 }

@@ -47,7 +47,7 @@ func (v *visit) serve(d *lkpb.AgentDispatch) {
 	first := !slices.ContainsFunc(v.Jobs, func(j Job) bool { return j.Dispatch == d.Id })
 	returning := first && v.room.Attributes[rooms.RecreatedAttribute] != "" && d.State.Trigger != lkpb.AgentDispatchTrigger_ADT_DISPATCH_API
 	// Every room has an unnamed dispatch, also in a cluster that uses no agents.
-	if returning && v.adopt(d) || first && d.AgentName == "" && !pool.has(func(w Worker) bool { return w.Agent == "" }) {
+	if returning && v.adopt(d) || first && d.AgentName == "" && !pool.has(func(w Worker) bool { return w.serves(v.room.ID, "") }) {
 		return
 	}
 	if w == nil {

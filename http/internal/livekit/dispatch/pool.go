@@ -16,19 +16,14 @@ const (
 	// offerLoad, or one worker would get a whole burst of rooms.
 	offerLoad = 0.05
 	loadDelay = 5 * time.Second
-	// deploymentLife is how long a deployment keeps its dispatches while its workers reconnect.
-	deploymentLife = 15 * time.Second
 )
 
 // pool has the workers of all nodes.
 type pool struct {
-	newID    func() string
-	rosters  map[string]timed[[]Worker] // by node
-	usage    map[string]*usage          // by worker
-	deployed map[deployment]timed[struct{}]
+	newID   func() string
+	rosters map[string]timed[[]Worker] // by node
+	usage   map[string]*usage          // by worker
 }
-
-type deployment struct{ agent, name string }
 
 type usage struct {
 	pending map[string]timed[struct{}] // by job
@@ -43,7 +38,6 @@ func (p *pool) set(node string, r Roster, now time.Time) (more bool) {
 		available[w.ID] = !w.Full
 	}
 	for _, w := range r.Workers {
-		p.deployed[deployment{w.Agent, w.Deployment}] = timed[struct{}]{at: now}
 		if more = more || !w.Full && !available[w.ID]; p.usage[w.ID] == nil {
 			p.usage[w.ID] = &usage{pending: map[string]timed[struct{}]{}}
 		}
@@ -54,7 +48,6 @@ func (p *pool) set(node string, r Roster, now time.Time) (more bool) {
 
 func (p *pool) prune(now time.Time) {
 	expire(p.rosters, now.Add(-rosterLife))
-	expire(p.deployed, now.Add(-deploymentLife))
 	kept := map[string]*usage{}
 	for _, roster := range p.rosters {
 		for _, w := range roster.value {
@@ -74,12 +67,6 @@ func (p *pool) has(match func(Worker) bool) bool {
 		}
 	}
 	return false
-}
-
-// isDeployed also counts workers that are full, so that a busy deployment does not pass its jobs to another.
-func (p *pool) isDeployed(d deployment) bool {
-	_, recent := p.deployed[d]
-	return recent || p.has(func(w Worker) bool { return w.Agent == d.agent && w.Deployment == d.name })
 }
 
 func (p *pool) pending(o Offer) (open bool) {
@@ -107,10 +94,9 @@ func (p *pool) offer(id room.ID, d *lkpb.AgentDispatch, now time.Time, history f
 		load           float32
 	}
 	var all []candidate
-	deployed := p.isDeployed(deployment{d.AgentName, d.Deployment})
 	for node, roster := range p.rosters {
 		for _, w := range roster.value {
-			if w.Agent != d.AgentName || w.Full || deployed && w.Deployment != d.Deployment {
+			if !w.serves(id, d.AgentName) || w.Deployment != d.Deployment || w.Full {
 				continue
 			}
 			if failures, ok := history(w.ID); ok {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -81,7 +82,7 @@ func Erase(d *lkpb.AgentDispatch) Changes {
 }
 
 func encode(v any) string {
-	text, _ := json.Marshal(v) // only strings and integers
+	text, _ := jsonvalue.Encode(v) // only strings and integers
 	return string(text)
 }
 

@@ -58,7 +58,7 @@ func newAPILab(t *testing.T) *apiLab {
 	l := &apiLab{t: t, running: map[string]bool{}}
 	l.claims.Video.RoomRecord = true
 	tracker, err := Open(Options{
-		Records: sharedrecord.Options{Nodes: onlyNode{lab: l}, Logger: slog.Default()}, URL: "http://127.0.0.1/all",
+		Records: sharedrecord.Options{Nodes: onlyNode{lab: l}, Logger: slog.Default()}, URL: func(room.ID) string { return "http://127.0.0.1/all" },
 		Allow:  addressrule.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}},
 		Append: func(r eventlog.Record) { l.webhooks = append(l.webhooks, string(r.Message)) },
 	})
@@ -87,7 +87,7 @@ func (l *apiLab) DeleteComponent(_ context.Context, _ room.ID, id string) error 
 func (l *apiLab) expect(method, body, pattern string) string {
 	l.t.Helper()
 	mux := twirp.New(func(*http.Request) (auth.Claims, error) { return l.claims, nil }, slog.Default())
-	API{Tracker: l.tracker, Rooms: rooms.Rooms{Service: onlyRoom{l}}, Keys: auth.Keys{{Name: "first"}}}.Register(mux)
+	API{Tracker: l.tracker, Rooms: rooms.Rooms{Service: onlyRoom{l}}, Keys: auth.Keys{Configured: []auth.Key{{Name: "first"}}}}.Register(mux)
 	request := httptest.NewRequestWithContext(l.t.Context(), http.MethodPost, "/twirp/livekit.Egress/"+method, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
 	response := httptest.NewRecorder()
@@ -209,8 +209,8 @@ func TestOnlyRefusedGoogleSettingsLoseTheNameS3(t *testing.T) {
 		err  error
 		want string
 	}{
-		"Google":        {fmt.Errorf("%w: gcp.bucket was rejected", room.ErrS3Settings), `400.*"gcp.bucket was rejected"`},
-		"S3":            {fmt.Errorf("%w: s3.bucket was rejected", room.ErrS3Settings), `400.*"invalid S3 settings: s3.bucket was rejected"`},
+		"Google":        {fmt.Errorf("%w: gcp.bucket was rejected", room.ErrS3Settings), `400.*"invalid storage settings: gcp.bucket was rejected"`},
+		"S3":            {fmt.Errorf("%w: s3.bucket was rejected", room.ErrS3Settings), `400.*"invalid storage settings: s3.bucket was rejected"`},
 		"another cause": {fmt.Errorf("%w: gcp.mp4", room.ErrFilePath), `400.*"` + room.ErrFilePath.Error() + `: gcp.mp4"`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,12 +8,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"path"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component/recording"
+	"github.com/fjord-media/fjord/internal/component/segments"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
+	"github.com/fjord-media/fjord/internal/rules/project"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
@@ -42,28 +47,30 @@ var (
 
 // keysOf returns record.Keys. One key stands for all segments, and one for all images.
 func (t *Tracker) keysOf(configs []room.ComponentConfig) (keys []string) {
-	add := func(credentials any, key string) {
+	add := func(credentials *store.Credentials, key string) {
 		keys = append(keys, t.options.Uploads.KeyID(credentials, meetingfile.Key(key)))
 	}
 
 	for _, c := range configs {
-		switch o := component.Options(c.Options); c.Type {
+		switch c.Type {
 		case room.ComponentRecording:
-			file := o.Text("filePath")
-			if component.CopiesTrack(o) && !o.Is("audioOnly") { // the codec that arrives decides
+			o := recording.OptionsOf(c.Options)
+			file := o.FilePath
+			if o.CopiesTrack() && !o.AudioOnly { // the codec that arrives decides
 				stem := meetingfile.WithoutExtension(file)
-				add(o["credentials"], stem+".webm")
+				add(o.Credentials, stem+".webm")
 				file = stem + ".mp4"
 			}
-			add(o["credentials"], file)
-			if prefix := o.Text("imagePrefix"); prefix != "" {
-				add(o["credentials"], prefix+"_*.jpeg")
+			add(o.Credentials, file)
+			if o.ImagePrefix != "" {
+				add(o.Credentials, o.ImagePrefix+"_*.jpeg")
 			}
 		case room.ComponentHLS:
-			add(o["s3"], o.Text("playlist"))
-			add(o["s3"], path.Join(path.Dir(o.Text("playlist")), o.Text("segmentPrefix")+"_*"))
-			if live := o.Text("livePlaylist"); live != "" {
-				add(o["s3"], live)
+			o := segments.OptionsOf(c.Options)
+			add(o.S3, o.Playlist)
+			add(o.S3, path.Join(path.Dir(o.Playlist), o.SegmentPrefix+"_*"))
+			if o.LivePlaylist != "" {
+				add(o.S3, o.LivePlaylist)
 			}
 		}
 	}
@@ -83,8 +90,17 @@ type reservations struct {
 	list []record
 }
 
+// scopedKeys are the Keys within the project, so that no request learns of another project's egress, or hinders it.
+func (r record) scopedKeys() []string {
+	prefix, keys := project.Of(r.Room).Prefix(), slices.Clone(r.Keys)
+	for i := range keys {
+		keys[i] = prefix + keys[i]
+	}
+	return keys
+}
+
 func (r record) hasAny(keys []string) bool {
-	return slices.ContainsFunc(r.Keys, func(key string) bool { return slices.Contains(keys, key) })
+	return slices.ContainsFunc(r.scopedKeys(), func(key string) bool { return slices.Contains(keys, key) })
 }
 
 // storedNothing reports whether an egress has ended before it had media.
@@ -97,13 +113,21 @@ func (r record) storedNothing() bool {
 	return true
 }
 
-// holders are those that this node knows. t.starting.mu is held.
+// holders are the running ones that this node knows, and for each key at least one that has ended, if
+// there is no other. t.starting.mu is held.
 func (t *Tracker) holders(keys []string) (list []holder) {
-	now := time.Now()
-	for _, r := range slices.Concat(t.starting.list, t.records.Local(sharedrecord.Selection{})) {
-		if r.hasAny(keys) && !r.storedNothing() {
-			list = append(list, holder{r.Egress, r.Room, r.stage(now) < component.Ending})
+	found := slices.DeleteFunc(slices.Clone(t.starting.list), func(r record) bool { return !r.hasAny(keys) })
+	for _, key := range keys {
+		open := t.records.Local(sharedrecord.WithTerms(termOpenWith(key)))
+		found = append(found, open...)
+		if r, isUsed := t.records.AnyWith(termUsed(key)); isUsed && len(open) == 0 {
+			found = append(found, r)
 		}
+	}
+
+	now := time.Now()
+	for _, r := range found {
+		list = append(list, holder{r.Egress, r.Room, r.stage(now) < component.Ending})
 	}
 	return list
 }
@@ -131,7 +155,7 @@ func (t *Tracker) reserve(ctx context.Context, first record, inTheWay func(holde
 
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
-	args, _ := json.Marshal(first.Keys) // strings
+	args, _ := json.Marshal(first.scopedKeys()) // strings
 	responses, _ := nodes.Gather[[]holder](ctx, t.options.Records.Nodes, holdersRequest, args, "")
 
 	for _, h := range slices.Concat(responses...) {
@@ -148,7 +172,7 @@ func (t *Tracker) reserve(ctx context.Context, first record, inTheWay func(holde
 func (t *Tracker) reserveHere(first record, inTheWay func(holder) bool) (rival string) {
 	t.starting.mu.Lock()
 	defer t.starting.mu.Unlock()
-	list := t.holders(first.Keys)
+	list := t.holders(first.scopedKeys())
 	if i := slices.IndexFunc(list, inTheWay); i >= 0 {
 		return list[i].Egress
 	}
@@ -174,17 +198,15 @@ func (t *Tracker) reserveRequested(ctx context.Context, first record) error {
 			return twirp.Errorf(twirp.FailedPrecondition, "the egress %s of another room has this filepath, playlist_name, live_playlist_name or filename_prefix", rival)
 		}
 
-		select {
-		case <-ctx.Done():
+		if !run.Sleep(ctx, rand.N(2*leavePoll)) { // two simultaneous starts may both have given way
 			return ctx.Err()
-		case <-time.After(rand.N(2 * leavePoll)): // two simultaneous starts may both have given way
 		}
 	}
 }
 
 // launchApart starts an egress of a room's configuration under names that no known egress has. It returns the first record.
 func (a API) launchApart(ctx context.Context, r request, base record, roomSID string, launch launcher) (first record, err error) {
-	r.keepsExisting = true
+	r.keepsExisting, r.uploads = true, a.Tracker.options.Uploads
 	for range maxNames {
 		var configs []room.ComponentConfig
 		if first, configs, err = r.plan(roomSID, base.Hooks); err != nil { // Check has passed, so the template leaves no room for a placeholder
@@ -206,8 +228,7 @@ func (a API) launchApart(ctx context.Context, r request, base record, roomSID st
 	return first, err
 }
 
-// distinctSuffix has three digits after the time. They separate the starts of one second, and keep the name
-// apart from the one that a component takes when it finds its key taken.
+// distinctSuffix is that of every second name. Its random microseconds separate the starts of one tick of the clock.
 func distinctSuffix(now time.Time) string {
-	return fmt.Sprintf("_%s%03d", now.UTC().Format("20060102150405"), rand.N(1000))
+	return "_" + store.Stamp(now.Add(time.Microsecond+rand.N(time.Millisecond)))
 }

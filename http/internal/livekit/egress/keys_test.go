@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
@@ -98,7 +99,7 @@ func (n *namesNode) request(roomName, fields string) error {
 
 func (n *namesNode) create(roomName, fields string) {
 	req := decoded(n.t, &lkpb.CreateRoomRequest{}, fmt.Sprintf(`{"name":%q,"egress":{"room":{%s}}}`, roomName, fields))
-	if err := n.api().StartWithRoom(n.t.Context(), "RM_1", req); err != nil {
+	if err := n.api().StartWithRoom(n.t.Context(), "", "RM_1", req); err != nil {
 		n.t.Error(err)
 	}
 }
@@ -106,14 +107,14 @@ func (n *namesNode) create(roomName, fields string) {
 // reportAll reports the progress of every component.
 func (n *namesNode) reportAll(p component.Progress) {
 	for _, o := range n.options {
-		p.Egress = o.Text(component.EgressOption)
+		p.Egress = o[component.EgressOption].(string)
 		n.tracker.Report(p)
 	}
 }
 
 func (n *namesNode) values(option string) (list []string) {
 	for _, o := range n.options {
-		if value := o.Text(option); value != "" {
+		if value, _ := o[option].(string); value != "" {
 			list = append(list, value)
 		}
 	}
@@ -172,7 +173,7 @@ func TestRequestReplacesAnEgressThatLeavesItsRoom(t *testing.T) {
 		time.AfterFunc(time.Second, func() { a.reportAll(component.Progress{Stage: component.Ending}) })
 
 		err := a.request("second", annsFile)
-		if names := a.values("filePath"); err != nil || names[0] != names[1] || a.options[1].Is(component.KeepExistingOption) {
+		if names := a.values("filePath"); err != nil || names[0] != names[1] || a.options[1][component.KeepExistingOption] == true {
 			t.Errorf("%v: %v", a.options, err)
 		}
 	})
@@ -182,7 +183,7 @@ func TestOutdatedRecordOfAnotherNodeRefusesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
 		a.create("first", annsFile)
-		b.tracker.Report(component.Progress{Egress: a.options[0].Text(component.EgressOption), Stage: component.Ending})
+		b.tracker.Report(component.Progress{Egress: a.options[0][component.EgressOption].(string), Stage: component.Ending})
 		if err := b.request("second", annsFile); err != nil {
 			t.Error(err)
 		}
@@ -221,14 +222,14 @@ func TestSimultaneousEgressesOfRoomsGetTheirOwnNames(t *testing.T) {
 				t.Errorf("%s: %q", option, names)
 			}
 		}
-		if slices.ContainsFunc(a.options, func(o component.Options) bool { return !o.Is(component.KeepExistingOption) }) {
+		if slices.ContainsFunc(a.options, func(o component.Options) bool { return o[component.KeepExistingOption] != true }) {
 			t.Error("a component may replace an earlier recording")
 		}
 	})
 }
 
 func TestEgressOfARoomSparesEarlierOnes(t *testing.T) {
-	const requested, withTime = `^ann\.mp4$`, `^ann_\d{17}\.mp4$`
+	const requested, withTime = `^ann\.mp4$`, `^ann_\d{20}\.mp4$`
 	for name, c := range map[string]struct {
 		earlier component.Progress
 		want    string
@@ -247,7 +248,7 @@ func TestEgressOfARoomSparesEarlierOnes(t *testing.T) {
 			time.Sleep(time.Second)
 			a.create("lesson", annsFile)
 
-			list, _ := a.api().list(t.Context(), &lkpb.ListEgressRequest{})
+			list, _ := a.api().list(t.Context(), auth.Claims{}, &lkpb.ListEgressRequest{})
 			got := list.Items[1].FileResults[0].Filename
 			if !regexp.MustCompile(c.want).MatchString(got) || a.values("filePath")[1] != "./"+got {
 				t.Errorf("after one that %s: %s, written as %q", name, got, a.values("filePath"))
@@ -301,12 +302,11 @@ func TestRoomDecidesAboutItsOwnKeys(t *testing.T) {
 }
 
 func TestResultNamesWhatWasWritten(t *testing.T) {
-	for location, want := range map[string]string{
-		"/disk/p/ann.mp4": "p/ann.mp4", "/disk/part/meeting.mp4": "p/ann.mp4", "http://store/b/p/ann_20270101120000.webm": "p/ann_20270101120000.webm",
-		"/disk/p/ann_20270101120000_20270101120100.mp4": "p/ann_20270101120000_20270101120100.mp4",
-	} {
-		if got := deliveredName("p/ann.mp4", location); got != want {
-			t.Errorf("%s is named %s", location, got)
+	for key, want := range map[string]string{"": "/p/ann.mp4", "p/ann.mp4": "/p/ann.mp4", "p/ann_20270106062347522300.webm": "/p/ann_20270106062347522300.webm"} {
+		info := &lkpb.EgressInfo{FileResults: []*lkpb.FileInfo{{Filename: "/p/ann.mp4"}}}
+		output{Location: "there", Files: []component.File{{Name: key, Location: "there"}}}.describeFile(info)
+		if got := info.FileResults[0].Filename; got != want {
+			t.Errorf("the key %q is named %s", key, got)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
@@ -61,10 +62,7 @@ func (ps *policies) revisit(id room.ID, ended bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	ps.due[id] = ps.due[id] || ended
-	select {
-	case ps.wake <- struct{}{}:
-	default:
-	}
+	run.Wake(ps.wake)
 }
 
 func (ps *policies) takeDue() map[room.ID]bool {
@@ -202,6 +200,7 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 	limited, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 
+	w.request.project = project.Of(p.Room)
 	var planned record
 	var components []room.ComponentConfig
 	err := e.api().startUnattended(limited, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
@@ -219,16 +218,7 @@ func (e enforcer) api() API { return API{Tracker: e.Tracker, Rooms: rooms.Rooms{
 // retry adds the components of an announced egress as soon as the room takes them. The room refuses
 // while its other components may still run on a node that is silent.
 func (e enforcer) retry(ctx context.Context, p policy, first record, configs []room.ComponentConfig) {
-	tick := time.NewTicker(retryPeriod)
-	defer tick.Stop()
-
-	for err := error(room.ErrUnreachable); errors.Is(err, room.ErrUnreachable); {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-
+	for err := error(room.ErrUnreachable); errors.Is(err, room.ErrUnreachable) && run.Sleep(ctx, retryPeriod); {
 		known := e.records.Local(sharedrecord.Selection{ID: first.Egress})
 		if len(known) == 0 || !known[0].awaitsComponents() || !e.owns(p.Room) {
 			return

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/component"
-	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -27,7 +24,7 @@ const (
 	lostStreamWait, lostFileWait = 30 * time.Second, time.Hour
 )
 
-// record is an egress, in the format egress-3. Its times are in Unix nanoseconds.
+// record is an egress, in the format egress-4. Its times are in Unix nanoseconds.
 type record struct {
 	Egress string  `json:"id"`
 	Room   room.ID `json:"room"`
@@ -68,20 +65,21 @@ type output struct {
 	Lasting      int                     `json:"lasting,omitempty"`
 	Destinations []component.Destination `json:"destinations,omitempty"`
 
-	Error    string   `json:"error,omitempty"`
-	Faults   []string `json:"faults,omitempty"` // by destination
-	NoMedia  bool     `json:"noMedia,omitempty"`
-	Location string   `json:"location,omitempty"`
-	Size     int64    `json:"size,omitempty"`
-	Duration int64    `json:"duration,omitempty"`
+	Error    string          `json:"error,omitempty"`
+	Faults   []string        `json:"faults,omitempty"` // by destination
+	NoMedia  bool            `json:"noMedia,omitempty"`
+	Location string          `json:"location,omitempty"`
+	Size     int64           `json:"size,omitempty"`
+	Duration int64           `json:"duration,omitempty"`
+	Cause    component.Cause `json:"cause,omitzero"` // it is new in egress-4
 
 	// Of segments. Location is that of their playlist.
 	LiveLocation string `json:"liveLocation,omitempty"`
 	Segments     int    `json:"segments,omitempty"`
 
 	Files []component.File `json:"files,omitempty"` // by location
-	// Claim is the greatest component.Progress.Claim, and Reporter that of the run which has reported Stage.
-	Claim    int64 `json:"claim,omitempty"`
+	// Term is the greatest component.Progress.Term, and Reporter that of the run which has reported Stage.
+	Term     int64 `json:"claim,omitempty"`
 	Reporter int64 `json:"reporter,omitempty"`
 }
 
@@ -105,7 +103,7 @@ func (r record) Merged(other record) record {
 				cmp.Compare(x.Reporter, y.Reporter))
 		})
 		o.Component, o.Began, o.Left, o.Missing = max(a.Component, b.Component), earliest(a.Began, b.Began), earliest(a.Left, b.Left), max(a.Missing, b.Missing)
-		o.Files, o.Claim = mergedFiles(a.Files, b.Files), max(a.Claim, b.Claim)
+		o.Files, o.Term, o.Cause = mergedFiles(a.Files, b.Files), max(a.Term, b.Term), mergedCause(a.Cause, b.Cause)
 		r.Outputs[kind] = o
 	}
 	return r
@@ -213,6 +211,7 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	info := &lkpb.EgressInfo{}
 	_ = proto.Unmarshal(r.Info, info) // this package has encoded it
 	var failures, problems []string
+	var cause component.Cause
 	noMedia, delivered := true, false
 	for _, kind := range slices.Sorted(maps.Keys(r.Outputs)) {
 		o := r.at(kind, now)
@@ -220,6 +219,7 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 			failures = append(failures, o.Error)
 		}
 		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
+		cause = mergedCause(cause, o.Cause)
 		for _, f := range o.further() {
 			problems, noMedia, delivered = append(problems, f.Note), false, true
 		}
@@ -242,11 +242,13 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	case failures != nil && !delivered: // applications discard the file of a failed egress
 		info.Status, info.ErrorCode = lkpb.EgressStatus_EGRESS_FAILED, http.StatusInternalServerError
 		info.Error, info.Details = strings.Join(failures, "; "), component.JoinProblems(problems...)
-		if text := sourceNotFound.FindString(failures[0]); text != "" {
-			info.Error, info.ErrorCode = text, http.StatusNotFound
+		if cause.Kind == component.NoSource {
+			info.Error, info.ErrorCode = cause.Text, http.StatusNotFound
 		}
 	case noMedia:
 		info.Status, info.Error, info.ErrorCode = lkpb.EgressStatus_EGRESS_ABORTED, "the egress has ended before it had media", http.StatusPreconditionFailed
+	case cause.Kind == component.DiskFull: // LiveKit's status for a file that plays, but that a limit of the server has ended
+		info.Status, info.Error, info.ErrorCode = lkpb.EgressStatus_EGRESS_LIMIT_REACHED, cause.Text, http.StatusRequestEntityTooLarge
 	default:
 		info.Status = lkpb.EgressStatus_EGRESS_COMPLETE
 	}
@@ -254,32 +256,21 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 	return info
 }
 
-// sourceNotFound matches the failure of a component whose participant or track has never appeared.
-var sourceNotFound = regexp.MustCompile(`\b(participant|track) .+ not found$`)
-
-// timeSuffix is what a component adds to the name of a file that must not replace an earlier one.
-var timeSuffix = regexp.MustCompile(`^(_[0-9]{14})+\.[a-z0-9]+$`)
-
-// deliveredName adds the suffix of a location to the requested name. It also takes the container of a
-// copied video from there, which the request may not have known.
-func deliveredName(requested, location string) string {
-	if extension := path.Ext(location); extension == ".webm" || extension == ".mp4" {
-		requested = strings.TrimSuffix(requested, path.Ext(requested)) + extension
+func mergedCause(a, b component.Cause) component.Cause {
+	if cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Text, b.Text)) < 0 {
+		return b
 	}
-	folder, name := path.Split(requested)
-	unescaped, _ := url.PathUnescape(path.Base(location)) // that of a bucket is a URL, and a local one a path
-	for _, delivered := range []string{path.Base(location), unescaped} {
-		if added, found := strings.CutPrefix(delivered, meetingfile.WithoutExtension(name)); found && timeSuffix.MatchString(added) {
-			return folder + delivered
-		}
-	}
-	return requested
+	return a
 }
 
 func (o output) describeFile(info *lkpb.EgressInfo) {
 	for _, f := range info.FileResults {
 		f.StartedAt, f.EndedAt, f.Location, f.Size, f.Duration = o.Began, o.Left, o.Location, o.Size, o.Duration
-		f.Filename, f.StartedAt = deliveredName(f.Filename, o.Location), cmp.Or(o.delivered().Began, o.Began)
+		f.StartedAt = cmp.Or(o.delivered().Began, o.Began)
+		if key := o.delivered().Name; key != "" { // the folder stays as the request has written it
+			folder, _ := path.Split(f.Filename)
+			f.Filename = folder + path.Base(key)
+		}
 		if len(info.StreamResults) == 0 {
 			info.Result = &lkpb.EgressInfo_File{File: f}
 		}

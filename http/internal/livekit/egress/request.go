@@ -9,9 +9,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
 	"github.com/fjord-media/fjord/internal/component/rtmp"
+	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -23,7 +26,9 @@ type request struct {
 	images *lkpb.ImageOutput
 	// original is what the application has sent, and what responses repeat.
 	original proto.Message
-	source   *source // nil: the whole room
+	source   *source        // nil: the whole room
+	project  project.ID     // of the room
+	uploads  *store.Uploads // nil: the names are only checked
 
 	// Of an egress that a room starts. suffix ends its names, if another egress has the requested ones.
 	keepsExisting bool
@@ -38,6 +43,8 @@ func readRequest(req *lkpb.RoomCompositeEgressRequest) request {
 		images: first(req.ImageOutputs),
 	}
 }
+
+func (r request) roomID() room.ID { return room.IDOfName(r.project, r.RoomName) }
 
 func first[T any](list []*T) *T {
 	if len(list) == 0 {
@@ -91,10 +98,10 @@ func (r request) check() error {
 		"a layout other than grid, speaker and single-speaker": !r.AudioOnly && !slices.Contains([]string{"grid", "speaker", "single-speaker"}, r.layout()),
 		"file_type " + r.file.GetFileType().String():           r.file.GetFileType() > lkpb.EncodedFileType_OGG,
 		"preset " + r.GetPreset().String():                     r.GetPreset() > lkpb.EncodingOptionsPreset_PORTRAIT_H264_1080P_60,
-		"azure":                                                r.file.GetAzure() != nil || r.images.GetAzure() != nil,
-		"aliOSS":                                               r.file.GetAliOSS() != nil || r.images.GetAliOSS() != nil,
-		"s3.proxy":                                             s3.GetProxy() != nil, "s3.assume_role_arn": s3.GetAssumeRoleArn() != "",
-		"video_codec VP8": advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
+		"azure":                                                r.images.GetAzure() != nil,
+		"aliOSS":                                               r.images.GetAliOSS() != nil,
+		"a segment_duration above 60 s":                        r.segments().GetSegmentDuration() > maxSegmentDuration,
+		"video_codec VP8":                                      advanced.GetVideoCodec() > lkpb.VideoCodec_H264_HIGH, "audio_codec AC_MP3": advanced.GetAudioCodec() > lkpb.AudioCodec_AAC,
 		"an audio_frequency other than 44100 and 48000":    !slices.Contains([]int32{0, 44100, 48000}, advanced.GetAudioFrequency()),
 		"stream_outputs with audio_only":                   r.stream != nil && r.AudioOnly,
 		"image_outputs without file_outputs":               r.images != nil && r.file == nil,
@@ -103,13 +110,12 @@ func (r request) check() error {
 		"several image_outputs":                            len(r.ImageOutputs) > 1,
 		"a filename_suffix other than IMAGE_SUFFIX_INDEX":  r.images.GetFilenameSuffix() != 0,
 	}
-	if name := unsupportedGCP(r.file); name != "" {
+	for _, name := range slices.Concat(unsupportedOf(r.file), unsupportedOf(r.segments())) {
 		unsupported[name] = true
 	}
 	if name := r.foreignProtocol(); name != "" {
 		unsupported["stream_outputs with a protocol other than RTMP, such as "+name] = true
 	}
-	r.addUnsupportedOfSegments(unsupported)
 	maps.DeleteFunc(unsupported, func(_ string, used bool) bool { return !used })
 	switch {
 	case len(unsupported) > 0:
@@ -120,8 +126,12 @@ func (r request) check() error {
 		return twirp.Errorf(twirp.InvalidArgument, "file_outputs and stream_outputs may have one entry each")
 	case r.ogg() && (!r.AudioOnly || advanced.GetAudioCodec() == lkpb.AudioCodec_AAC):
 		return twirp.Errorf(twirp.InvalidArgument, "file_type OGG needs audio_only and the audio_codec OPUS")
+	case len(r.SegmentOutputs) > 1:
+		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs may have one entry")
+	case r.segments() != nil && advanced.GetAudioCodec() == lkpb.AudioCodec_OPUS:
+		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs need the audio_codec AAC")
 	}
-	return r.checkSegments()
+	return nil
 }
 
 // encoding has the options that both components share.
@@ -188,6 +198,19 @@ func (r request) components(info *lkpb.EgressInfo, names meetingfile.Names) (lis
 	return list, nil
 }
 
+// key is where a name is stored, so that the first response has the true one. The components apply the same rule.
+func (r request) key(s storage, name string) string {
+	if r.uploads == nil || name == "" {
+		return name
+	}
+
+	var credentials *store.Credentials
+	if given := credentialsOf(s); given != nil {
+		credentials = component.Decode(given, &store.Credentials{})
+	}
+	return r.uploads.Key(string(r.roomID()), credentials, name)
+}
+
 func (r request) recording(names meetingfile.Names) (o map[string]any, filename string, err error) {
 	o, container := r.encoding(), "mp4"
 	if r.ogg() {
@@ -196,6 +219,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 	if filename, err = names.Path(r.file.Filepath, r.suffix+r.source.extension(container)); err != nil {
 		return nil, "", twirp.Errorf(twirp.InvalidArgument, "filepath %v", err)
 	}
+	filename = r.key(r.file, filename)
 	maps.Copy(o, map[string]any{"meetingFile": true, "participantFiles": false, "stopWhenEmpty": false, "container": container, "filePath": meetingfile.Literal(filename)})
 	if r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS {
 		o["audioCodec"] = "opus"
@@ -208,7 +232,7 @@ func (r request) recording(names meetingfile.Names) (o map[string]any, filename 
 		if err != nil {
 			return nil, "", twirp.Errorf(twirp.InvalidArgument, "filename_prefix %v", err)
 		}
-		o["imagePrefix"] = meetingfile.Literal(prefix + r.suffix)
+		o["imagePrefix"] = meetingfile.Literal(r.key(r.file, prefix+r.suffix))
 		setNumbers(o, map[string]float64{"imageInterval": float64(cmp.Or(r.images.CaptureInterval, 10)), "imageWidth": float64(r.images.Width), "imageHeight": float64(r.images.Height)})
 	}
 	return o, filename, nil

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/meetingfile"
@@ -27,50 +25,6 @@ const (
 // segments is nil if the request has no such output.
 func (r request) segments() *lkpb.SegmentedFileOutput {
 	return cmp.Or(first(r.SegmentOutputs), r.GetSegments())
-}
-
-// withStorage gives the segments of StartEgress the storage of their request, unless they have their own.
-func withStorage(segments *lkpb.SegmentedFileOutput, s storage) *lkpb.SegmentedFileOutput {
-	segments = proto.CloneOf(segments)
-	switch {
-	case segments.Output != nil:
-	case s.GetS3() != nil:
-		segments.Output = &lkpb.SegmentedFileOutput_S3{S3: s.GetS3()}
-	case s.GetGcp() != nil:
-		segments.Output = &lkpb.SegmentedFileOutput_Gcp{Gcp: s.GetGcp()}
-	}
-	return segments
-}
-
-// addUnsupportedOfSegments adds the names of what Fjord lacks.
-func (r request) addUnsupportedOfSegments(unsupported map[string]bool) {
-	s := r.segments()
-	gcp := unsupportedGCP(s)
-	for name, used := range map[string]bool{
-		"azure":                         s.GetAzure() != nil,
-		"aliOSS":                        s.GetAliOSS() != nil,
-		"s3.proxy":                      s.GetS3().GetProxy() != nil,
-		"s3.assume_role_arn":            s.GetS3().GetAssumeRoleArn() != "",
-		gcp:                             gcp != "",
-		"a segment_duration above 60 s": s.GetSegmentDuration() > maxSegmentDuration,
-	} {
-		if used {
-			unsupported[name] = true
-		}
-	}
-}
-
-// checkSegments refuses a malformed output.
-func (r request) checkSegments() error {
-	s := r.segments()
-	switch {
-	case s == nil:
-	case len(r.SegmentOutputs) > 1:
-		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs may have one entry")
-	case r.GetAdvanced().GetAudioCodec() == lkpb.AudioCodec_OPUS:
-		return twirp.Errorf(twirp.InvalidArgument, "segment_outputs need the audio_codec AAC")
-	}
-	return nil
 }
 
 // segmentNames are the paths of the playlists, and the prefix of the segments relative to their folder.
@@ -151,6 +105,7 @@ func (r request) segmentComponent(info *lkpb.EgressInfo, names meetingfile.Names
 		return room.ComponentConfig{}, err
 	}
 	n = n.withSuffix(r.suffix)
+	n.playlist, n.live = r.key(s, n.playlist), r.key(s, n.live)
 	info.SegmentResults = []*lkpb.SegmentsInfo{{PlaylistName: n.playlist, LivePlaylistName: n.live}}
 
 	o := r.encoding()

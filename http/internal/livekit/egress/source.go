@@ -32,7 +32,7 @@ type source struct {
 func (a API) awaitSource(ctx context.Context, r *request) (in room.Room, err error) {
 	var missing string
 	ended := room.Await(ctx, trackWait, func(ctx context.Context) bool {
-		in, err = a.Rooms.Service.Get(room.WithAttendingPeers(ctx), rooms.ID(r.RoomName))
+		in, err = a.Rooms.Service.Get(room.WithAttendingPeers(ctx), r.roomID())
 		if err == nil && r.source != nil {
 			missing, err = r.findTracks(in)
 		}

@@ -22,24 +22,22 @@ func invalidField(name string) error {
 
 func validName(name string) bool { return name != "" && len(name) <= livekit.MaxName }
 
-// encodedRequest has the fields that the requests for participants, tracks and rooms share.
-type encodedRequest interface {
-	proto.Message
-	GetRoomName() string
-	GetPreset() lkpb.EncodingOptionsPreset
-	GetAdvanced() *lkpb.EncodingOptions
-	GetWebhooks() []*lkpb.WebhookConfig
+// convert gives a message the fields of another that have the same name and type, because LiveKit's requests and
+// outputs name their encoding, storage and outputs alike. A oneof that the message has set stays.
+func convert[M proto.Message](to M, from proto.Message) M {
+	m := to.ProtoReflect()
+	for field, value := range from.ProtoReflect().Range {
+		own := m.Descriptor().Fields().ByName(field.Name())
+		isShared := own != nil && own.Kind() == field.Kind() && own.Message() == field.Message() && own.IsList() == field.IsList()
+		if isShared && (own.ContainingOneof() == nil || m.WhichOneof(own.ContainingOneof()) == nil) {
+			m.Set(own, value)
+		}
+	}
+	return to
 }
 
-// composite has no outputs yet.
-func composite(req encodedRequest) *lkpb.RoomCompositeEgressRequest {
-	c := &lkpb.RoomCompositeEgressRequest{
-		RoomName: req.GetRoomName(), Webhooks: req.GetWebhooks(), Options: &lkpb.RoomCompositeEgressRequest_Preset{Preset: req.GetPreset()},
-	}
-	if req.GetAdvanced() != nil {
-		c.Options = &lkpb.RoomCompositeEgressRequest_Advanced{Advanced: req.GetAdvanced()}
-	}
-	return c
+func composite(req proto.Message) *lkpb.RoomCompositeEgressRequest {
+	return convert(&lkpb.RoomCompositeEgressRequest{}, req)
 }
 
 // withSource reads c as the translation of a request. A nil source is the whole room.
@@ -67,10 +65,7 @@ func participantRequest(req *lkpb.ParticipantEgressRequest) request {
 	s := &source{}
 	s.Participant, s.names.Identity = req.Identity, req.Identity
 	s.Rules = []component.TrackRule{{Identity: req.Identity, Sources: sources}}
-
-	c := composite(req)
-	c.FileOutputs, c.StreamOutputs, c.SegmentOutputs, c.ImageOutputs = req.FileOutputs, req.StreamOutputs, req.SegmentOutputs, req.ImageOutputs
-	return withSource(c, req, s)
+	return withSource(composite(req), req, s)
 }
 
 func readTrackComposite(req *lkpb.TrackCompositeEgressRequest) (request, error) {
@@ -87,15 +82,6 @@ func readTrackComposite(req *lkpb.TrackCompositeEgressRequest) (request, error) 
 
 	c := composite(req)
 	c.AudioOnly, c.VideoOnly = req.VideoTrackId == "", req.AudioTrackId == ""
-	c.FileOutputs, c.StreamOutputs, c.SegmentOutputs, c.ImageOutputs = req.FileOutputs, req.StreamOutputs, req.SegmentOutputs, req.ImageOutputs
-	switch o := req.Output.(type) {
-	case *lkpb.TrackCompositeEgressRequest_File:
-		c.Output = &lkpb.RoomCompositeEgressRequest_File{File: o.File}
-	case *lkpb.TrackCompositeEgressRequest_Stream:
-		c.Output = &lkpb.RoomCompositeEgressRequest_Stream{Stream: o.Stream}
-	case *lkpb.TrackCompositeEgressRequest_Segments:
-		c.Output = &lkpb.RoomCompositeEgressRequest_Segments{Segments: o.Segments}
-	}
 	return withSource(c, req, s), nil
 }
 
@@ -112,19 +98,8 @@ func readTrack(req *lkpb.TrackEgressRequest) (request, error) {
 }
 
 func trackRequest(req *lkpb.TrackEgressRequest) request {
-	direct := req.GetFile()
-	file := &lkpb.EncodedFileOutput{Filepath: direct.Filepath}
-	switch o := direct.Output.(type) {
-	case *lkpb.DirectFileOutput_S3:
-		file.Output = &lkpb.EncodedFileOutput_S3{S3: o.S3}
-	case *lkpb.DirectFileOutput_Gcp:
-		file.Output = &lkpb.EncodedFileOutput_Gcp{Gcp: o.Gcp}
-	case *lkpb.DirectFileOutput_Azure:
-		file.Output = &lkpb.EncodedFileOutput_Azure{Azure: o.Azure}
-	case *lkpb.DirectFileOutput_AliOSS:
-		file.Output = &lkpb.EncodedFileOutput_AliOSS{AliOSS: o.AliOSS}
-	}
-	c := &lkpb.RoomCompositeEgressRequest{RoomName: req.RoomName, Webhooks: req.Webhooks, FileOutputs: []*lkpb.EncodedFileOutput{file}}
+	c := composite(req)
+	c.FileOutputs = []*lkpb.EncodedFileOutput{convert(&lkpb.EncodedFileOutput{}, req.GetFile())}
 	return withSource(c, req, copyOf(component.TrackRule{SID: req.TrackId}))
 }
 

@@ -42,7 +42,7 @@ func translate(req *lkpb.StartEgressRequest) (_ request, err error) {
 	return withSource(c, req, s), nil
 }
 
-func storageOf(o *lkpb.Output, req *lkpb.StartEgressRequest) storage {
+func storageOf(o *lkpb.Output, req *lkpb.StartEgressRequest) *lkpb.StorageConfig {
 	if o.Storage.GetS3() != nil || o.Storage.GetGcp() != nil {
 		return o.Storage
 	}
@@ -50,40 +50,26 @@ func storageOf(o *lkpb.Output, req *lkpb.StartEgressRequest) storage {
 }
 
 func checkStorage(s *lkpb.StorageConfig) error {
-	if name := unsupportedGCP(s); name != "" {
-		return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement storage.%s", name)
-	}
-	for name, used := range map[string]bool{"azure": s.GetAzure() != nil, "aliOSS": s.GetAliOSS() != nil, "s3.proxy": s.GetS3().GetProxy() != nil} {
-		if used {
+	for _, name := range unsupportedOf(s) {
+		if name != assumeRole { // the output that uses the storage refuses that
 			return twirp.Errorf(twirp.Unimplemented, "Fjord does not implement storage.%s", name)
 		}
 	}
 	return nil
 }
 
-func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s storage) error {
-	s3, gcp := s.GetS3(), s.GetGcp()
+// addOutput gives an output the storage, unless it has its own.
+func addOutput(c *lkpb.RoomCompositeEgressRequest, o *lkpb.Output, s *lkpb.StorageConfig) error {
 	switch config := o.Config.(type) {
 	case *lkpb.Output_File:
-		file := &lkpb.EncodedFileOutput{FileType: config.File.GetFileType(), Filepath: config.File.GetFilepath()}
-		if s3 != nil {
-			file.Output = &lkpb.EncodedFileOutput_S3{S3: s3}
-		} else if gcp != nil {
-			file.Output = &lkpb.EncodedFileOutput_Gcp{Gcp: gcp}
-		}
-		c.FileOutputs = append(c.FileOutputs, file)
+		file := convert(&lkpb.EncodedFileOutput{}, config.File)
+		c.FileOutputs = append(c.FileOutputs, convert(file, s))
 	case *lkpb.Output_Images:
-		images := proto.CloneOf(config.Images)
-		if s3 != nil && images.Output == nil {
-			images.Output = &lkpb.ImageOutput_S3{S3: s3}
-		} else if gcp != nil && images.Output == nil {
-			images.Output = &lkpb.ImageOutput_Gcp{Gcp: gcp}
-		}
-		c.ImageOutputs = append(c.ImageOutputs, images)
+		c.ImageOutputs = append(c.ImageOutputs, convert(proto.CloneOf(config.Images), s))
 	case *lkpb.Output_Stream:
 		c.StreamOutputs = append(c.StreamOutputs, config.Stream)
 	case *lkpb.Output_Segments:
-		c.SegmentOutputs = append(c.SegmentOutputs, withStorage(config.Segments, s))
+		c.SegmentOutputs = append(c.SegmentOutputs, convert(proto.CloneOf(config.Segments), s))
 	default:
 		return twirp.Errorf(twirp.InvalidArgument, "each of the outputs needs file, stream, segments or images")
 	}

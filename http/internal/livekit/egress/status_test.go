@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,8 +12,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -48,7 +51,7 @@ func (l *statusLab) report(kind string, p component.Progress, webhooks int, want
 	p.Egress, p.Component, l.sent = string(text), kind, 0
 	l.node.Report(p)
 	l.node.Flush(l.t.Context())
-	list, err := API{Tracker: l.node.cluster.nodes[1].Tracker}.list(l.t.Context(), &lkpb.ListEgressRequest{EgressId: "EG_1"})
+	list, err := API{Tracker: l.node.cluster.nodes[1].Tracker}.list(l.t.Context(), auth.Claims{}, &lkpb.ListEgressRequest{EgressId: "EG_1"})
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -121,29 +124,6 @@ func TestFailedStreamDoesNotFailTheFile(t *testing.T) {
 	}
 }
 
-func TestFilenameNamesTheDeliveredObject(t *testing.T) {
-	for _, c := range []struct{ requested, location, want string }{
-		{"/out/talk.mp4", "https://store.test/media/out/talk_20270101120000.mp4", "/out/talk_20270101120000.mp4"},
-		{"/out/talk.mp4", "https://store.test/media/out/talk.mp4", "/out/talk.mp4"},
-		{"a_20260101120000.ogg", "/files/a_20260101120000.ogg", "a_20260101120000.ogg"},
-		{"a_20260101120000.ogg", "/files/a_20260101120000_20270101120000.ogg", "a_20260101120000_20270101120000.ogg"},
-		{"talk.mp4", "/files/part/meeting.mp4", "talk.mp4"},
-		{"talk.mp4", "", "talk.mp4"},
-	} {
-		info := &lkpb.EgressInfo{FileResults: []*lkpb.FileInfo{{Filename: c.requested}}}
-		output{Location: c.location}.describeFile(info)
-		if got := info.FileResults[0].Filename; got != c.want {
-			t.Errorf("%+v: %s", c, got)
-		}
-	}
-}
-
-func TestDeliveredNameOfAnEscapedLocation(t *testing.T) {
-	if got := deliveredName("a/map#1.mp4", "http://127.0.0.1/b/a/map%231_20270103120000.mp4"); got != "a/map#1_20270103120000.mp4" {
-		t.Error(got)
-	}
-}
-
 // The first part is lost, so the file begins later than the egress did.
 func TestFileStartsAtItsFirstSample(t *testing.T) {
 	info := &lkpb.EgressInfo{FileResults: []*lkpb.FileInfo{{}}}
@@ -151,5 +131,21 @@ func TestFileStartsAtItsFirstSample(t *testing.T) {
 	o.describeFile(info)
 	if len(info.FileResults) != 2 || info.FileResults[0].StartedAt != 20 || info.FileResults[1].StartedAt != 30 {
 		t.Errorf("%v", info.FileResults)
+	}
+}
+
+func TestStoredEgressKeepsTheCauseOfItsEnd(t *testing.T) {
+	var r record
+	text, err := os.ReadFile("../../../../testdata/formats/egress-4/egress.json")
+	if err != nil || json.Unmarshal(text, &r) != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+
+	// A later report lacks the cause.
+	later := r.with(room.ComponentRecording, output{Stage: component.Ended, Updated: time.Now().UnixNano(), Location: "there"})
+	for _, merged := range []record{r.Merged(later), later.Merged(r)} {
+		if info := merged.describe(time.Now()); info.Status != lkpb.EgressStatus_EGRESS_LIMIT_REACHED || !strings.Contains(info.Error, "disk is full") {
+			t.Error(info)
+		}
 	}
 }

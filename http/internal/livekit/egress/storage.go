@@ -11,10 +11,14 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
+const assumeRole = "s3.assume_role_arn"
+
 // storage is an output, or a StorageConfig. It names at most one bucket.
 type storage interface {
 	GetS3() *lkpb.S3Upload
 	GetGcp() *lkpb.GCPUpload
+	GetAzure() *lkpb.AzureBlobUpload
+	GetAliOSS() *lkpb.AliOSSUpload
 }
 
 // credentialsOf is the option credentials of a component; nil: the node's own bucket, or its disk.
@@ -30,21 +34,22 @@ func credentialsOf(s storage) map[string]any {
 	return nil
 }
 
-// unsupportedGCP names what Fjord lacks for a storage; "": nothing. The room's node checks the content of the fields.
-func unsupportedGCP(s storage) string {
-	switch gcp := s.GetGcp(); {
-	case gcp == nil:
-		return ""
-	case gcp.Proxy != nil:
-		return "gcp.proxy"
-	case strings.TrimSpace(gcp.Credentials) == "":
-		return "gcp without credentials"
+// unsupportedOf names what Fjord lacks for a storage. The room's node checks the content of the fields.
+func unsupportedOf(s storage) (names []string) {
+	gcp := s.GetGcp()
+	for name, used := range map[string]bool{
+		"azure":                   s.GetAzure() != nil,
+		"aliOSS":                  s.GetAliOSS() != nil,
+		"s3.proxy":                s.GetS3().GetProxy() != nil,
+		assumeRole:                s.GetS3().GetAssumeRoleArn() != "",
+		"gcp.proxy":               gcp.GetProxy() != nil,
+		"gcp without credentials": gcp != nil && gcp.Proxy == nil && strings.TrimSpace(gcp.Credentials) == "",
+	} {
+		if used {
+			names = append(names, name)
+		}
 	}
-	return ""
-}
-
-func hasHeaders(s3 *lkpb.S3Upload) bool {
-	return len(s3.GetMetadata()) > 0 || s3.GetTagging() != "" || s3.GetContentDisposition() != ""
+	return names
 }
 
 func s3Credentials(s3 *lkpb.S3Upload) map[string]any {
@@ -56,7 +61,8 @@ func s3Credentials(s3 *lkpb.S3Upload) map[string]any {
 	for name, value := range s3.Metadata {
 		metadata.Set(name, value)
 	}
-	if hasHeaders(s3) {
+	hasHeaders := len(metadata) > 0 || s3.Tagging != "" || s3.ContentDisposition != ""
+	if hasHeaders {
 		credentials[component.HeadersField] = map[string]any{"metadata": metadata.Encode(), "tagging": s3.Tagging, "contentDisposition": s3.ContentDisposition}
 	}
 	return credentials

@@ -38,7 +38,7 @@ const (
 // Options configure a Tracker.
 type Options struct {
 	Records sharedrecord.Options
-	URL     string                // FJ_LIVEKIT_WEBHOOK_URL
+	URL     func(room.ID) string  // where the webhooks of a room go; "": nowhere
 	Allow   addressrule.Rule      // FJ_WEBHOOK_ALLOW
 	Append  func(eventlog.Record) // queues a webhook, and must not block
 	Uploads *store.Uploads        // knows the node's own bucket; nil: there is none
@@ -53,6 +53,9 @@ type Tracker struct {
 	failed   atomic.Int64
 	changed  chan struct{}
 	telling  sync.Mutex // keeps webhooks in the order of their stages
+
+	// traceless has since when a lost output has had nothing to deliver, by its component. Only sweep uses it.
+	traceless map[string]time.Time
 }
 
 // tag is the text of component.EgressOption.
@@ -65,6 +68,9 @@ type tag struct {
 func Open(o Options) (*Tracker, error) {
 	records, err := sharedrecord.Open[record]("egress", o.Records)
 	policies, failure := openPolicies(o.Records)
+	if o.URL == nil {
+		o.URL = func(room.ID) string { return "" }
+	}
 	o.Uploads = cmp.Or(o.Uploads, &store.Uploads{})
 
 	t := &Tracker{options: o, records: records, policies: policies, changed: make(chan struct{}, 1)}
@@ -83,11 +89,11 @@ func (t *Tracker) Report(p component.Progress) {
 	o := output{
 		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
-		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files, Claim: p.Claim, Reporter: p.Claim,
+		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files, Term: p.Term, Reporter: p.Term, Cause: cmp.Or(p.Cause, component.CauseOf(p.Err)),
 	}
 	if p.Stage == 0 { // every other field loses in a merge
 		o = given.Record.Outputs[given.Output]
-		o.Files, o.Claim = p.Files, p.Claim
+		o.Files, o.Term = p.Files, p.Term
 	}
 	for _, fault := range p.Faults {
 		o.Faults = append(o.Faults, textOf(fault))
@@ -140,10 +146,7 @@ func (t *Tracker) tell(change record, now time.Time) {
 	}
 	r.Told = r.stage(now)
 	t.records.Put(r)
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
+	run.Wake(t.changed)
 }
 
 func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
@@ -151,8 +154,8 @@ func (t *Tracker) send(r record, event string, revision int64, now time.Time) {
 	if event == "egress_ended" && info.Status == lkpb.EgressStatus_EGRESS_FAILED {
 		t.failed.Add(1)
 	}
-	if t.options.URL != "" {
-		t.options.Append(hooks.OfEgress(r.Room, event, info, revision, t.options.URL, now))
+	if url := t.options.URL(r.Room); url != "" {
+		t.options.Append(hooks.OfEgress(r.Room, event, info, revision, url, now))
 	}
 	for _, h := range r.Hooks {
 		if slices.Contains(h.Include, event) || len(h.Include) == 0 && !slices.Contains(h.Exclude, event) {
@@ -186,15 +189,13 @@ func (t *Tracker) Flush(ctx context.Context) { t.records.Send(ctx) }
 // sweep ends the egresses whose components have vanished with their nodes, and removes the components
 // that return after that. Only the node with the first name does so, so that webhooks are sent once.
 func (t *Tracker) sweep(ctx context.Context, rooms room.Operations) {
-	cluster := t.options.Records.Nodes
+	cluster, wasTraceless := t.options.Records.Nodes, t.traceless
+	t.traceless = map[string]time.Time{}
 	if slices.ContainsFunc(cluster.Others(), func(r nodes.Run) bool { return r.Node < cluster.Self().Node }) {
 		return
 	}
-	for _, known := range t.records.Local(sharedrecord.Selection{}) {
+	for _, known := range t.records.Local(sharedrecord.WithTerms(termOpen)) {
 		_ = run.Item("egress", known.Egress, func() {
-			if known.Told == component.Ended && known.reportedItsEnd() {
-				return
-			}
 			found, err := rooms.Get(room.WithAttendingPeers(ctx), known.Room)
 			if err != nil && !errors.Is(err, room.ErrNotFound) {
 				return
@@ -204,7 +205,7 @@ func (t *Tracker) sweep(ctx context.Context, rooms room.Operations) {
 				if r.outlives(found.Components) {
 					t.removeReturned(ctx, rooms, r)
 				} else {
-					t.checkOutputs(r, found.Components, time.Now())
+					t.checkOutputs(r, found.Components, wasTraceless, time.Now())
 				}
 			}
 		})
@@ -225,13 +226,26 @@ func (t *Tracker) removeReturned(ctx context.Context, rooms room.Operations, r r
 
 // checkOutputs notes the outputs that have vanished or returned. If a room returns after its egress has failed,
 // the egress runs for up to sweepPeriod more, and only the list shows its new result.
-func (t *Tracker) checkOutputs(r record, components []room.Component, now time.Time) {
+func (t *Tracker) checkOutputs(r record, components []room.Component, wasTraceless map[string]time.Time, now time.Time) {
+	cluster := t.options.Records.Nodes
 	for kind, o := range r.Outputs {
 		runs := o.isAmong(components)
-		if cluster := t.options.Records.Nodes; o.Stage >= component.Ending {
-			runs = slices.ContainsFunc(append(cluster.Others(), cluster.Self()), func(n nodes.Run) bool { return n.Node == o.Node })
+		hasNode := slices.ContainsFunc(append(cluster.Others(), cluster.Self()), func(n nodes.Run) bool { return n.Node == o.Node })
+		if o.Stage >= component.Ending {
+			runs = hasNode
 		}
+
+		// A node that crashes before it has written a journal returns without anything to report.
+		isTraceless := !runs && o.lost() && o.Began == 0 && hasNode && len(cluster.Silent()) == 0
+		if isTraceless {
+			t.traceless[o.Component] = cmp.Or(wasTraceless[o.Component], now)
+		}
+
 		switch {
+		case isTraceless && now.Sub(t.traceless[o.Component]) >= lostStreamWait:
+			o = r.at(kind, now)
+			o.Stage, o.Updated = component.Ended, now.UnixNano()
+			t.tell(r.with(kind, o), now)
 		case runs && o.lost(): // its room or its node has returned
 			o.Updated = now.UnixNano()
 			t.records.Put(r.with(kind, o))

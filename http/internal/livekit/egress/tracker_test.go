@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/room"
@@ -75,7 +76,7 @@ func newCluster() *cluster {
 	c, status := &cluster{}, regexp.MustCompile(`EGRESS_(\w+)|$`)
 	for _, name := range []string{"a", "b", "c"} {
 		m := &member{cluster: c, name: name}
-		m.Tracker, _ = Open(Options{Records: sharedrecord.Options{Nodes: m, Logger: slog.Default()}, URL: "hook", Append: func(r eventlog.Record) {
+		m.Tracker, _ = Open(Options{Records: sharedrecord.Options{Nodes: m, Logger: slog.Default()}, URL: func(room.ID) string { return "hook" }, Append: func(r eventlog.Record) {
 			c.webhooks = append(c.webhooks, m.name+":"+status.FindStringSubmatch(string(r.Message))[1])
 		}})
 		c.nodes = append(c.nodes, m)
@@ -117,7 +118,7 @@ func (c *cluster) expect(t *testing.T, status, webhooks string) {
 		if m.down {
 			continue
 		}
-		got, err := API{Tracker: m.Tracker}.list(t.Context(), &lkpb.ListEgressRequest{RoomName: "r"})
+		got, err := API{Tracker: m.Tracker}.list(t.Context(), auth.Claims{}, &lkpb.ListEgressRequest{RoomName: "r"})
 		var listed []string
 		for _, info := range got.Items {
 			listed = append(listed, strings.TrimPrefix(info.Status.String(), "EGRESS_"))
@@ -170,6 +171,28 @@ func TestEgressOfALostNodeEnds(t *testing.T) {
 			a.report(first, "recording", component.Ended, nil)
 			c.pass(2 * lostFileWait)
 			c.expect(t, "COMPLETE", "a: a:ACTIVE b:ENDING a:COMPLETE")
+		})
+	}
+}
+
+func TestEgressWithoutMediaEndsSoonAfterItsNodeHasReturned(t *testing.T) {
+	for stage, after := range map[component.Stage]string{component.Starting: "FAILED", component.Active: "ENDING"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster()
+			owner := c.nodes[1]
+			owner.report(newRecord("recording"), "recording", stage, nil)
+			owner.down = true
+			c.pass(10 * time.Minute)
+			sent := strings.Join(c.webhooks, " ")
+
+			owner.down = false
+			c.pass(lostStreamWait) // its room may still return
+			c.expect(t, "ENDING", sent)
+
+			if c.pass(sweepPeriod); after == "FAILED" {
+				sent += " a:FAILED"
+			}
+			c.expect(t, after, sent)
 		})
 	}
 }

@@ -9,10 +9,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -62,8 +63,8 @@ func (a API) Check(req *lkpb.CreateRoomRequest) error {
 }
 
 // StartWithRoom implements rooms.Egress.
-func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.CreateRoomRequest) error {
-	failure := a.storePolicy(ctx, roomSID, req)
+func (a API) StartWithRoom(ctx context.Context, of project.ID, roomSID string, req *lkpb.CreateRoomRequest) error {
+	failure := a.storePolicy(ctx, of, roomSID, req)
 	if !hasComposite(req.Egress) {
 		return failure
 	}
@@ -72,7 +73,8 @@ func (a API) StartWithRoom(ctx context.Context, roomSID string, req *lkpb.Create
 	if err != nil {
 		return err
 	}
-	own, err := a.hooksOf(ctx, r.Webhooks)
+	r.project = of
+	own, err := a.hooksOf(ctx, r)
 	return cmp.Or(failure, a.startUnattended(ctx, r, record{Hooks: own}, roomSID, func(first record, configs []room.ComponentConfig) error {
 		if err != nil {
 			return err
@@ -110,13 +112,29 @@ func (r request) unplanned(roomSID string, hooks []hook) record {
 	info := r.newInfo(roomSID, time.Now())
 	encoded, _ := proto.Marshal(info) // its texts have come from protobuf
 	outputs := map[string]output{room.ComponentRecording: {Stage: component.Starting, Updated: info.StartedAt}}
-	return record{Egress: info.EgressId, Room: rooms.ID(r.RoomName), Info: encoded, Hooks: hooks, Outputs: outputs}
+	return record{Egress: info.EgressId, Room: r.roomID(), Info: encoded, Hooks: hooks, Outputs: outputs}
 }
 
-// SkipWithRoom implements rooms.Egress.
-func (a API) SkipWithRoom(ctx context.Context, req *lkpb.CreateRoomRequest) {
-	a.Tracker.options.Records.Logger.WarnContext(ctx, "A reconnecting client has created its room again, without the egress of its token. To record the room, call StartRoomCompositeEgress",
-		"room_name", req.Name)
+// WasStopped implements rooms.Egress. Only the latest egress counts, because an earlier one may be of an earlier meeting.
+func (a API) WasStopped(id room.ID, req *lkpb.CreateRoomRequest) (stopped bool) {
+	if !hasComposite(req.Egress) {
+		return false
+	}
+	r, err := requestOfRoom(req)
+	if err != nil {
+		return false
+	}
+
+	wanted, latest := &lkpb.EgressInfo{}, int64(0)
+	repeatRequest(wanted, r.original)
+	for _, known := range a.Tracker.records.Local(sharedrecord.Selection{Group: string(id)}) {
+		info := &lkpb.EgressInfo{}
+		isSame := proto.Unmarshal(known.Info, info) == nil && proto.Equal(&lkpb.EgressInfo{Request: info.Request}, wanted)
+		if isSame && info.StartedAt > latest {
+			latest, stopped = info.StartedAt, known.Stopped != 0
+		}
+	}
+	return stopped
 }
 
 func (r record) failed(cause error, now time.Time) record {

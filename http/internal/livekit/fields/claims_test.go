@@ -23,9 +23,11 @@ func TestRoomConfigurationOfAToken(t *testing.T) {
 		`"roomPreset":"a"`:  "roomPreset",
 		`"roomConfig":{"name":"a","minPlayoutDelay":0,"tags":{},"agents":[{"threadId":"","later":"LATER_OFF"}]}`: "<nil>",
 		`"roomConfig":{"agents":[{"threadId":"AT_a"}]}`:                                                          "agents.thread_id",
-		`"roomConfig":{"later":true}`:                                                                            `"later"`,
+		`"roomConfig":{"later":true}`:                                                                            "<nil>",
+		`"roomConfig":{"maxParticipant":2}`:                                                                      "max_participants",
+		`"roomConfig":{"agents":[{"threadId":"AT_1"}]}`:                                                          "agents.thread_id",
 		`"roomConfig":{"minPlayoutDelay":9}`:                                                                     "<nil>",
-		`"roomConfig":{"later":true},"fjord":{"peer":"p"}`:                                                       "<nil>",
+		`"roomPreset":"a","fjord":{"peer":"p"}`:                                                                  "<nil>",
 		`"roomConfig":{"agents":1},"fjord":{"peer":"p"}`:                                                         "roomConfig",
 	} {
 		var c auth.Claims
@@ -33,7 +35,7 @@ func TestRoomConfigurationOfAToken(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if _, err := c.RoomConfiguration(); !strings.Contains(fmt.Sprint(err), want) {
+		if _, _, err := c.RoomConfiguration(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %s", claims, err, want)
 		}
 	}

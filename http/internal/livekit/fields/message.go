@@ -25,9 +25,9 @@ func (f *findings) inMessage(m protoreflect.Message, parent string) {
 		if hasValue(field, m.Get(field)) {
 			f.known(e, parent)
 		}
-		f.inField(field, m.Get(field), parent+e.name)
+		f.inField(m, field, m.Get(field), parent+e.name)
 	}
-	f.inUndeclared(entries, m.GetUnknown(), parent)
+	f.inUndeclared(entries, m, parent)
 }
 
 // hasValue is false for an optional field that is present with its default.
@@ -41,23 +41,25 @@ func hasValue(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 	return !v.Equal(field.Default())
 }
 
-func (f *findings) inField(field protoreflect.FieldDescriptor, v protoreflect.Value, path string) {
+func (f *findings) inField(m protoreflect.Message, field protoreflect.FieldDescriptor, v protoreflect.Value, path string) {
 	switch value := v.Interface().(type) {
 	case protoreflect.List:
 		for i := range value.Len() {
-			f.inField(field, value.Get(i), path)
+			f.inField(m, field, value.Get(i), path)
 		}
 	case protoreflect.Message:
 		f.inMessage(value, path+".")
 	case protoreflect.EnumNumber:
-		if field.Enum().Values().ByNumber(value) == nil {
-			f.unknownValue(path)
+		isUnknown := field.Enum().Values().ByNumber(value) == nil
+		if isUnknown && f.unknownValue(field, path) {
+			m.Clear(field) // as the decoder of JSON does with an unknown name
 		}
 	}
 }
 
 // inUndeclared reads the fields that lkpb lacks. The decoder has found them well-formed.
-func (f *findings) inUndeclared(entries []entry, raw []byte, parent string) {
+func (f *findings) inUndeclared(entries []entry, m protoreflect.Message, parent string) {
+	raw := m.GetUnknown()
 	for len(raw) > 0 && len(f.refused) < maxFindings {
 		number, _, tagSize := protowire.ConsumeTag(raw)
 		_, _, size := protowire.ConsumeField(raw)
@@ -70,7 +72,7 @@ func (f *findings) inUndeclared(entries []entry, raw []byte, parent string) {
 
 		i := slices.IndexFunc(entries, func(e entry) bool { return e.number == number })
 		if i < 0 {
-			f.unknown(fmt.Sprintf("the field number %s%d", parent, number), isSet)
+			f.unknown(fmt.Sprintf("the field number %s%d", parent, number), isSet && lacksStorage(m.Descriptor(), m.Has))
 		} else if isSet {
 			f.known(entries[i], parent)
 		}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // maxFindings bounds the refusals and the warnings of one request.
@@ -30,23 +32,7 @@ func ReadProtobuf(body []byte, into proto.Message) (warnings []string, err error
 
 // ReadJSON is ReadProtobuf for JSON.
 func ReadJSON(body []byte, into proto.Message) (warnings []string, err error) {
-	return new(findings).readJSON(body, into)
-}
-
-// ReadClaim is ReadJSON for a claim of a token.
-func ReadClaim(text []byte, into proto.Message) error {
-	_, err := (&findings{hasDefaults: true}).readJSON(text, into)
-	return err
-}
-
-// findings are what Fjord does not follow in a request.
-type findings struct {
-	// hasDefaults says that the text may have fields that the user has not set, as the tokens of the JavaScript SDK do.
-	hasDefaults       bool
-	refused, warnings []string
-}
-
-func (f *findings) readJSON(body []byte, into proto.Message) ([]string, error) {
+	var f findings
 	if protojson.Unmarshal(body, into) != nil {
 		err := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(body, into)
 		if err != nil {
@@ -62,6 +48,12 @@ func (f *findings) readJSON(body []byte, into proto.Message) ([]string, error) {
 	return f.result()
 }
 
+// Header is the value of the header Warning for a warning.
+func Header(warning string) string { return "299 - " + strconv.Quote(warning) }
+
+// findings are what Fjord does not follow in a request.
+type findings struct{ refused, warnings []string }
+
 // known notes a field of the table that has a value.
 func (f *findings) known(e entry, parent string) {
 	switch e.treatment {
@@ -72,17 +64,41 @@ func (f *findings) known(e entry, parent string) {
 	}
 }
 
-// unknown notes a field of a later protocol, or a misspelt one. An SDK may send it empty without being asked to.
-func (f *findings) unknown(description string, isSet bool) {
-	if isSet {
-		note(&f.refused, "%s (it is not in protocol 1.56)", description)
+// unknown notes a field of a later protocol. LiveKit ignores it too, and SDKs fill such fields unasked.
+// mayBeStorage says that it has a value, in a message that lacksStorage.
+func (f *findings) unknown(description string, mayBeStorage bool) {
+	if mayBeStorage {
+		note(&f.refused, "%s (it may name a storage: remove it, or set s3 or gcp)", description)
 	} else {
 		note(&f.warnings, "%s is unknown to Fjord, and is ignored", description)
 	}
 }
 
-func (f *findings) unknownValue(path string) {
-	note(&f.refused, "the value of %s (it is not in protocol 1.56)", path)
+// restrictingEnums are those whose default may permit more, or encrypt less, than an unknown value.
+var restrictingEnums = []protoreflect.Name{"SIPMediaEncryption", "SIPTransport"}
+
+// unknownValue notes a value that a field's enum lacks. It reports whether the field's default takes its place.
+func (f *findings) unknownValue(field protoreflect.FieldDescriptor, path string) (isIgnored bool) {
+	isPermission := field.ContainingMessage().Name() == "ParticipantPermission"
+	if isPermission || slices.Contains(restrictingEnums, field.Enum().Name()) {
+		note(&f.refused, "the value of %s (it is not in protocol 1.56)", path)
+		return false
+	}
+
+	f.unknown("the value of "+path, false)
+	return true
+}
+
+// lacksStorage reports whether a message chooses a storage, and has none that Fjord knows.
+func lacksStorage(message protoreflect.MessageDescriptor, has func(protoreflect.FieldDescriptor) bool) bool {
+	if message.Fields().ByName("s3") == nil {
+		return false
+	}
+
+	return !slices.ContainsFunc([]protoreflect.Name{"s3", "gcp", "azure", "aliOSS"}, func(name protoreflect.Name) bool {
+		field := message.Fields().ByName(name)
+		return field != nil && has(field)
+	})
 }
 
 func note(list *[]string, format string, args ...any) {

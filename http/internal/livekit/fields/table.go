@@ -20,6 +20,7 @@ type treatment string
 
 const (
 	refuses      treatment = "refuses"
+	ignores      treatment = "ignores"
 	approximates treatment = "approximates"
 )
 

@@ -124,3 +124,41 @@ func TestCrashEndsWhatBeganBeforeIt(t *testing.T) {
 		}
 	}
 }
+
+// meetingWebhooks are those of 100 participants that join, publish two tracks each, and leave.
+func meetingWebhooks(metadata int) (count, size int) {
+	translator := Translator{URL: "http://backend.example"}
+	in := room.Room{ID: "r", Attributes: map[string]string{livekit.MetadataAttribute: strings.Repeat("x", metadata)}}
+	events := []room.Event{room.RoomCreated{ID: "r"}}
+	for i := range 100 {
+		peer := room.Endpoint{Peer: fmt.Sprint("p", i)}
+		events = append(events, room.PeerConnected{ID: "r", Peer: peer.Peer},
+			room.TrackAdded{ID: "r", Endpoint: peer, Track: room.Track{ID: "a"}}, room.TrackAdded{ID: "r", Endpoint: peer, Track: room.Track{ID: "v"}})
+	}
+
+	for _, e := range append(events, room.RoomDeleted{ID: "r"}) {
+		for _, r := range translator.Translate(e, in, true) {
+			count, size = count+1, size+len(r.Message)
+		}
+	}
+	return count, size
+}
+
+func TestMeetingWithTheLargestMetadataFitsIntoTheEventLog(t *testing.T) {
+	const defaultLogSize = 256 << 20
+	if count, size := meetingWebhooks(livekit.MaxRoomMetadata); count != 602 || size < 202*livekit.MaxRoomMetadata || size > defaultLogSize/2 {
+		t.Errorf("%d webhooks have %d bytes", count, size)
+	}
+}
+
+func BenchmarkWebhooksOfARoomOf100(b *testing.B) {
+	for _, kib := range []int{0, 64, 512} {
+		b.Run(fmt.Sprint(kib, "KiB"), func(b *testing.B) {
+			size := 0
+			for b.Loop() {
+				_, size = meetingWebhooks(kib << 10)
+			}
+			b.ReportMetric(float64(size)/1e6, "MB")
+		})
+	}
+}

@@ -11,6 +11,10 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
+// maxTrackMetadata bounds the room's metadata in the events of tracks, where LiveKit has none. These are most
+// events, so one meeting of 100 could otherwise displace the whole event log.
+const maxTrackMetadata = 64 << 10
+
 // roster is what the webhooks have said about one room.
 //
 // Invariant: each participant_joined is followed by one participant_left, and the events of its
@@ -46,7 +50,8 @@ func (r *roster) follow(e room.Event, in room.Room) (notices []notice) {
 		r.finish(room.EndReason(e.Reason))
 	case room.PeerConnected:
 		m := r.peer(e.Peer, e.Identity)
-		if m.connected = true; e.Identity.Attributes.Map()[livekit.KindAttribute] == nil { // else its profile follows
+		m.connected = true
+		if !m.HasSDK() { // else its profile follows
 			r.enter(m)
 		}
 	case room.PeerMetadataUpdated:
@@ -77,6 +82,9 @@ func (r *roster) peer(id string, identity room.Identity) *member {
 		r.members[id] = &member{}
 	}
 	m := r.members[id]
+	if m.Decoded == nil || m.Identity != identity {
+		m.Decoded = new(livekit.Decoded)
+	}
 	m.ID, m.Identity = id, identity
 	return m
 }
@@ -84,7 +92,7 @@ func (r *roster) peer(id string, identity room.Identity) *member {
 // update takes a new sid for a new join. A peer keeps its last profile while it is disconnected.
 func (r *roster) update(m *member, metadata any) {
 	next := m.Endpoint
-	next.Metadata = metadata
+	next.Metadata, next.Decoded = metadata, new(livekit.Decoded)
 	was, had := m.Profile()
 	is, has := next.Profile()
 	switch {
@@ -159,7 +167,7 @@ func (r *roster) publish(e room.TrackAdded, components []room.Component) {
 		m = r.peer(e.Endpoint.Component, room.Identity{})
 		m.component, m.connected = true, true
 		if i := slices.IndexFunc(components, func(c room.Component) bool { return c.ID == m.ID }); i >= 0 {
-			m.Type = components[i].Type
+			m.Type, m.Decoded = components[i].Type, new(livekit.Decoded)
 		}
 	}
 	if m != nil && m.connected {
@@ -206,4 +214,7 @@ func (r *roster) tellOfTrack(m *member, event string, track room.Track) {
 	m.role = m.Role()
 	n, by := r.tell(event), m.Endpoint.Participant()
 	n.Participant, n.Track = &lkpb.ParticipantInfo{Sid: by.Sid, Identity: by.Identity}, m.Track(track)
+	if len(n.Room.Metadata) > maxTrackMetadata {
+		n.Room.Metadata = ""
+	}
 }

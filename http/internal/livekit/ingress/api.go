@@ -12,48 +12,59 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
+// maxOfProject leaves room in the table for other projects.
+const maxOfProject = sharedrecord.MaxRows / 10
+
 // Register adds the methods. If s is nil, the list is empty and no ingress can be created.
 func (s *Service) Register(mux *twirp.Mux[auth.Claims]) {
 	if s == nil {
-		handle(mux, "ListIngress", func(context.Context, *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
+		handle(mux, "ListIngress", twirp.ProjectRead, func(context.Context, auth.Claims, *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
 			return &lkpb.ListIngressResponse{}, nil
 		})
 		return
 	}
-	handle(mux, "CreateIngress", s.create)
-	handle(mux, "ListIngress", s.list)
-	handle(mux, "DeleteIngress", s.delete)
+	handle(mux, "CreateIngress", twirp.ProjectChange, s.create)
+	handle(mux, "ListIngress", twirp.ProjectRead, s.list)
+	handle(mux, "DeleteIngress", twirp.ProjectChange, s.delete)
 }
 
-func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, call func(context.Context, In) (Out, error)) {
-	twirp.Handle(mux, "livekit.Ingress/"+method, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+func handle[In, Out proto.Message](mux *twirp.Mux[auth.Claims], method string, rule twirp.Rule, call func(context.Context, auth.Claims, In) (Out, error)) {
+	twirp.Handle(mux, "livekit.Ingress/"+method, rule, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		if !c.Video.IngressAdmin {
 			return out, twirp.NeedsGrant("ingressAdmin")
 		}
-		return call(ctx, in)
+		return call(ctx, c, in)
 	})
 }
 
-func (s *Service) create(ctx context.Context, req *lkpb.CreateIngressRequest) (*lkpb.IngressInfo, error) {
+func (s *Service) create(ctx context.Context, c auth.Claims, req *lkpb.CreateIngressRequest) (*lkpb.IngressInfo, error) {
 	if err := check(req); err != nil {
 		return nil, err
 	}
 	d := definition{
-		Key: newKey(), Input: req.InputType, URL: s.options.RTMPURL, Name: req.Name, Room: req.RoomName,
+		Key: newKey(), Input: req.InputType, URL: s.options.RTMPURL, Name: req.Name, Room: req.RoomName, Project: c.Caller.Project,
 		Identity: req.ParticipantIdentity, ParticipantName: req.ParticipantName, Metadata: req.ParticipantMetadata,
 	}
 	if d.ID = idOf(d.Key); d.Input == lkpb.IngressInput_WHIP_INPUT {
-		d.URL = s.options.WHIPURL + "/" + string(rooms.ID(d.Room))
+		d.URL = s.options.WHIPURL + "/" + string(d.roomID())
 	}
 	if d.URL == "" {
 		return nil, twirp.Errorf(twirp.FailedPrecondition, "RTMP is off: set FJ_RTMP_PORT, and restart the node")
 	}
+	if d.Project != "" && len(s.definitions.Having(d.Project.Prefix())) >= maxOfProject {
+		return nil, twirp.Errorf(twirp.ResourceExhausted, "the project has %d ingresses: delete some", maxOfProject)
+	}
+
 	err := s.definitions.Write(ctx, d.ID, d)
+	if s.options.Keys.Projects.Deleted(d.Project) { // during this request
+		s.deleteOrphans(ctx)
+	}
 	if errors.Is(err, sharedrecord.ErrFull) {
 		return nil, twirp.Errorf(twirp.ResourceExhausted, "there are %d ingresses: delete some", sharedrecord.MaxRows)
 	}
@@ -85,10 +96,10 @@ func isDefault(source, usual lkpb.TrackSource) bool {
 }
 
 // find also fetches the ingress's stream.
-func (s *Service) find(ctx context.Context, id string) (definition, error) {
+func (s *Service) find(ctx context.Context, caller project.Caller, id string) (definition, error) {
 	d, found, silent := s.definitions.Find(ctx, id)
 	switch {
-	case found:
+	case found && caller.Reaches(string(d.roomID())):
 		s.streams.Fetch(ctx, sharedrecord.Selection{ID: id})
 		return d, nil
 	case len(silent) > 0:
@@ -98,35 +109,57 @@ func (s *Service) find(ctx context.Context, id string) (definition, error) {
 }
 
 // list ignores the room beside an id, as LiveKit does.
-func (s *Service) list(ctx context.Context, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
+func (s *Service) list(ctx context.Context, c auth.Claims, req *lkpb.ListIngressRequest) (*lkpb.ListIngressResponse, error) {
 	if req.IngressId != "" {
-		d, err := s.find(ctx, req.IngressId)
+		d, err := s.find(ctx, c.Caller, req.IngressId)
 		if err != nil {
 			return nil, err
 		}
-		return &lkpb.ListIngressResponse{Items: []*lkpb.IngressInfo{d.describe(s.latest(d.ID))}}, nil
+		return &lkpb.ListIngressResponse{Items: []*lkpb.IngressInfo{s.describeFor(c, d)}}, nil
 	}
 	response := &lkpb.ListIngressResponse{}
-	for _, d := range s.definitionsOf(ctx, req.RoomName) {
-		response.Items = append(response.Items, d.describe(s.latest(d.ID)))
+	for _, d := range s.definitionsOf(ctx, c, req.RoomName) {
+		response.Items = append(response.Items, s.describeFor(c, d))
 	}
 	return response, nil
 }
 
-// definitionsOf returns the ingresses of a room, or of all rooms for "", sorted by id.
-func (s *Service) definitionsOf(ctx context.Context, roomName string) []definition {
-	if roomName == "" {
-		return s.definitions.List(ctx)
+func (s *Service) describeFor(c auth.Claims, d definition) *lkpb.IngressInfo {
+	if c.Caller.ReadOnly {
+		d.Key = ""
 	}
-	s.definitions.RefreshHaving(ctx, roomName)
-	found := s.definitions.Having(roomName)
-	slices.SortFunc(found, func(a, b definition) int { return cmp.Compare(a.ID, b.ID) })
-	return found
+	d.Room = c.RoomName(d.roomID(), d.Room)
+	return d.describe(s.latest(d.ID))
+}
+
+// definitionsOf returns the caller's ingresses of a room, or of all its rooms for "", sorted by id.
+func (s *Service) definitionsOf(ctx context.Context, c auth.Claims, roomName string) (found []definition) {
+	id, term := c.RoomID(roomName), cmp.Or(roomName, c.Caller.Project.Prefix())
+	if roomName != "" && project.Of(id) != "" {
+		term = string(id)
+	}
+
+	if term == "" {
+		found = s.definitions.List(ctx)
+	} else {
+		s.definitions.RefreshHaving(ctx, term)
+		found = s.definitions.Having(term)
+		slices.SortFunc(found, func(a, b definition) int { return cmp.Compare(a.ID, b.ID) })
+	}
+	return slices.DeleteFunc(found, func(d definition) bool {
+		own := d.roomID()
+		return !c.Caller.Reaches(string(own)) || roomName != "" && own != id
+	})
 }
 
 // delete succeeds also if the encoder's room does not respond. The encoder's own node then disconnects it.
-func (s *Service) delete(ctx context.Context, req *lkpb.DeleteIngressRequest) (*lkpb.IngressInfo, error) {
-	d, err := s.find(ctx, req.IngressId)
+func (s *Service) delete(ctx context.Context, c auth.Claims, req *lkpb.DeleteIngressRequest) (*lkpb.IngressInfo, error) {
+	d, err := s.find(ctx, c.Caller, req.IngressId)
+	isForeign := err != nil && d.ID != ""
+	if isForeign {
+		return nil, err
+	}
+
 	err = cmp.Or(s.definitions.Delete(ctx, req.IngressId), err)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/participant"
 	"github.com/fjord-media/fjord/internal/state/nodes"
@@ -38,7 +39,10 @@ func (o *others) AskAll(context.Context, string, []byte) []nodes.Reply {
 func openService(t *testing.T) (*Service, *others) {
 	t.Helper()
 	cluster := &others{}
-	s, err := Open(Options{Records: sharedrecord.Options{Nodes: cluster, Logger: slog.Default()}, Participants: &participant.Host{}, RTMPURL: "rtmp://127.0.0.1/live"})
+	s, err := Open(Options{
+		Records: sharedrecord.Options{Nodes: cluster, Logger: slog.Default()}, Participants: &participant.Host{}, RTMPURL: "rtmp://127.0.0.1/live",
+		WebhookURL: func(room.ID) string { return "" },
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +50,7 @@ func openService(t *testing.T) (*Service, *others) {
 }
 
 func createIngress(t *testing.T, s *Service) (*lkpb.IngressInfo, error) {
-	return s.create(t.Context(), &lkpb.CreateIngressRequest{RoomName: "talk", ParticipantIdentity: "studio"})
+	return s.create(t.Context(), auth.Claims{}, &lkpb.CreateIngressRequest{RoomName: "talk", ParticipantIdentity: "studio"})
 }
 
 func TestIngressesAreLimited(t *testing.T) {
@@ -68,7 +72,7 @@ func TestListOfARoomDoesNotReadOtherRooms(t *testing.T) {
 	}
 	list := func() {
 		before := cluster.requests
-		found, err := s.list(t.Context(), &lkpb.ListIngressRequest{RoomName: "talk"})
+		found, err := s.list(t.Context(), auth.Claims{}, &lkpb.ListIngressRequest{RoomName: "talk"})
 		byID := func(a, b *lkpb.IngressInfo) int { return strings.Compare(a.IngressId, b.IngressId) }
 		if err != nil || len(found.Items) != 10 || !slices.IsSortedFunc(found.Items, byID) || cluster.requests != before+1 {
 			t.Fatalf("%d requests list %v: %v", cluster.requests-before, found, err)
@@ -128,7 +132,7 @@ func TestNodeWithoutAnSFURefusesEncoders(t *testing.T) {
 func TestSilentNodeMayHaveTheIngress(t *testing.T) {
 	s, cluster := openService(t)
 	cluster.silent = []string{"b"}
-	if _, err := s.delete(t.Context(), &lkpb.DeleteIngressRequest{IngressId: "IN_none"}); err == nil || !strings.Contains(err.Error(), "b does not respond") {
+	if _, err := s.delete(t.Context(), auth.Claims{}, &lkpb.DeleteIngressRequest{IngressId: "IN_none"}); err == nil || !strings.Contains(err.Error(), "b does not respond") {
 		t.Error(err)
 	}
 }
@@ -147,7 +151,7 @@ func (r *removals) DeletePeer(_ context.Context, _ room.ID, peer string) error {
 func TestDeletionDisconnectsTheEncoder(t *testing.T) {
 	for name, remove := range map[string]func(*Service, string) error{
 		"by a request": func(s *Service, id string) error {
-			_, err := s.delete(t.Context(), &lkpb.DeleteIngressRequest{IngressId: id})
+			_, err := s.delete(t.Context(), auth.Claims{}, &lkpb.DeleteIngressRequest{IngressId: id})
 			return err
 		},
 		"by a node that could not reach the room": func(s *Service, id string) error {

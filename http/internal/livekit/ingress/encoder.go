@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/endpoint"
 	"github.com/fjord-media/fjord/internal/room"
@@ -41,6 +40,9 @@ func (s *Service) Authenticate(ctx context.Context, key string, whip bool) (*Enc
 	if !found || subtle.ConstantTimeCompare([]byte(key), []byte(d.Key)) != 1 || (d.Input == lkpb.IngressInput_WHIP_INPUT) != whip {
 		return nil, ErrKey
 	}
+	if s.options.Keys.Projects.Deleted(d.Project) {
+		return nil, ErrKey
+	}
 	if s.options.Participants.Engine == nil {
 		return nil, room.ErrPeersDisabled
 	}
@@ -48,13 +50,13 @@ func (s *Service) Authenticate(ctx context.Context, key string, whip bool) (*Enc
 }
 
 // RoomID is that of the ingress's room, which may not exist.
-func (e *Encoder) RoomID() room.ID { return rooms.ID(e.Room) }
+func (e *Encoder) RoomID() room.ID { return e.roomID() }
 
 // EnsureRoom creates the room if a client's join would.
 func (e *Encoder) EnsureRoom(ctx context.Context) (err error) {
 	var in room.Room
 	if all := e.service.rooms; e.service.options.AutoCreate {
-		in, err = all.Ensure(ctx, &lkpb.CreateRoomRequest{Name: e.Room})
+		in, err = all.Ensure(ctx, e.RoomID(), &lkpb.CreateRoomRequest{Name: e.Room})
 	} else {
 		in, err = all.Service.Get(room.WithAttendingPeers(ctx), e.RoomID())
 	}
@@ -69,7 +71,7 @@ func (e *Encoder) EnsureRoom(ctx context.Context) (err error) {
 func (e *Encoder) participant() participant.Options {
 	return participant.Options{
 		Room: e.RoomID(), Identity: e.Identity, Kind: kind, Exempt: true,
-		Profile: livekit.Profile{Name: e.ParticipantName, Metadata: e.Metadata, Attributes: map[string]string{"ingress.ingressID": e.ID}},
+		Profile: livekit.NewProfile(e.ParticipantName, e.Metadata, map[string]string{"ingress.ingressID": e.ID}),
 	}
 }
 

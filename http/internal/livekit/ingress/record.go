@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -29,7 +30,7 @@ func newKey() string { return keyPrefix + rand.Text()[:idSize] + rand.Text()[:se
 
 func idOf(key string) string { return idPrefix + key[len(keyPrefix):][:idSize] }
 
-// definition is an ingress, in the format ingress-1. It never changes.
+// definition is an ingress, in the format ingress-2. It never changes.
 type definition struct {
 	ID       string            `json:"id"`
 	Key      string            `json:"key"`
@@ -38,13 +39,24 @@ type definition struct {
 	Name     string            `json:"name,omitempty"`
 	Room     string            `json:"room"` // its name
 	Identity string            `json:"identity"`
+	Project  project.ID        `json:"project,omitzero"` // of the room; it is new in ingress-2
 
 	ParticipantName string `json:"participantName,omitempty"`
 	Metadata        string `json:"metadata,omitempty"`
 }
 
+func (d definition) roomID() room.ID { return room.IDOfName(d.Project, d.Room) }
+
+// termInProject is that of every ingress with a project. A room's name can equal any term, so readers check what they find.
+const termInProject = "in a project"
+
 // Terms implements sharedrecord.Indexed.
-func (d definition) Terms() []string { return []string{d.Room} }
+func (d definition) Terms() []string {
+	if d.Project == "" {
+		return []string{d.Room}
+	}
+	return []string{string(d.roomID()), d.Project.Prefix(), termInProject}
+}
 
 // stream is the latest stream of an ingress, in the format ingress-1. It is a separate record, so that
 // an encoder that reconnects does not rewrite the definition. Its times are in Unix nanoseconds.

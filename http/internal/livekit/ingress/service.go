@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/fjord-media/fjord/http/internal/livekit/auth"
 	"github.com/fjord-media/fjord/http/internal/livekit/hooks"
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -38,7 +39,8 @@ type Options struct {
 	RoomDefaults rooms.Defaults
 	// RTMPURL and WHIPURL are where encoders connect. The first is empty if RTMP is off.
 	RTMPURL, WHIPURL string
-	WebhookURL       string
+	Keys             auth.Keys
+	WebhookURL       func(room.ID) string  // "": the room has no receiver
 	Append           func(eventlog.Record) // queues a webhook, and must not block
 }
 
@@ -68,7 +70,12 @@ func Open(o Options) (_ *Service, err error) {
 // Start comes before the first request and the first encoder.
 func (s *Service) Start(tasks *run.Group, all room.Service) {
 	s.tasks, s.rooms = tasks, rooms.Rooms{Service: all, Defaults: s.options.RoomDefaults}
+	projectChanges := s.options.Keys.Projects.Changes()
 	tasks.GoRestarting("ingress changes", func(ctx context.Context) error {
+		if !s.options.Keys.AwaitUse(ctx) {
+			return nil
+		}
+
 		tick := time.NewTicker(sweepPeriod)
 		defer tick.Stop()
 		for {
@@ -76,12 +83,30 @@ func (s *Service) Start(tasks *run.Group, all room.Service) {
 			case <-ctx.Done():
 				return nil
 			case <-s.changed:
+			case <-projectChanges:
+				s.deleteOrphans(ctx)
 			case <-tick.C:
 				s.sweep(ctx)
 			}
 			s.streams.Send(ctx)
 		}
 	})
+}
+
+// deleteOrphans deletes the ingresses of deleted projects. Every node does so when it learns of a deletion.
+func (s *Service) deleteOrphans(ctx context.Context) {
+	for _, d := range s.definitions.Having(termInProject) {
+		if !s.options.Keys.Projects.Deleted(d.Project) {
+			continue
+		}
+
+		if err := s.definitions.Delete(ctx, d.ID); err != nil { // it is in force, and the next start repeats it
+			s.options.Records.Logger.Warn("Cannot store that the ingress of a deleted project is deleted", "ingress_id", d.ID, "reason", err)
+		}
+		if last := s.latest(d.ID); last.runs() {
+			s.disconnect(ctx, last)
+		}
+	}
 }
 
 func (s *Service) latest(id string) stream {
@@ -152,8 +177,9 @@ func (s *Service) finish(d definition, started int64, cause error) {
 // notify omits the key, because the event log stores webhooks without encryption. s.mu is held.
 func (s *Service) notify(event string, d definition, changed stream) {
 	s.store(changed)
-	if d.Key = ""; s.options.WebhookURL != "" {
-		s.options.Append(hooks.OfIngress(changed.Room, event, d.describe(changed), s.options.WebhookURL, time.Now()))
+	d.Key = ""
+	if url := s.options.WebhookURL(changed.Room); url != "" {
+		s.options.Append(hooks.OfIngress(changed.Room, event, d.describe(changed), url, time.Now()))
 	}
 }
 

@@ -23,30 +23,30 @@ type API struct {
 	AutoCreate bool
 }
 
-// Register adds the methods to a mux.
+// Register adds the methods to a mux. They take only FJ_LIVEKIT_KEYS, because trunks are shared, and rules have PINs.
 func (a API) Register(mux *twirp.Mux[auth.Claims]) {
 	list(a, mux, "ListSIPTrunk", a.listTrunks)
 	list(a, mux, "ListSIPInboundTrunk", a.listInbound)
 	list(a, mux, "ListSIPOutboundTrunk", a.listOutbound)
 	list(a, mux, "ListSIPDispatchRule", a.listRules)
-	change(a, mux, "CreateSIPInboundTrunk", a.createInbound)
-	change(a, mux, "UpdateSIPInboundTrunk", a.updateInbound)
-	change(a, mux, "CreateSIPOutboundTrunk", a.createOutbound)
-	change(a, mux, "UpdateSIPOutboundTrunk", a.updateOutbound)
-	change(a, mux, "GetSIPInboundTrunk", a.getInbound)
-	change(a, mux, "GetSIPOutboundTrunk", a.getOutbound)
-	change(a, mux, "DeleteSIPTrunk", a.deleteTrunk)
-	change(a, mux, "CreateSIPDispatchRule", a.createRule)
-	change(a, mux, "UpdateSIPDispatchRule", a.updateRule)
-	change(a, mux, "DeleteSIPDispatchRule", a.deleteRule)
+	handle(a, mux, "CreateSIPInboundTrunk", twirp.ServerChange, a.createInbound)
+	handle(a, mux, "UpdateSIPInboundTrunk", twirp.ServerChange, a.updateInbound)
+	handle(a, mux, "CreateSIPOutboundTrunk", twirp.ServerChange, a.createOutbound)
+	handle(a, mux, "UpdateSIPOutboundTrunk", twirp.ServerChange, a.updateOutbound)
+	handle(a, mux, "GetSIPInboundTrunk", twirp.ServerRead, a.getInbound)
+	handle(a, mux, "GetSIPOutboundTrunk", twirp.ServerRead, a.getOutbound)
+	handle(a, mux, "DeleteSIPTrunk", twirp.ServerChange, a.deleteTrunk)
+	handle(a, mux, "CreateSIPDispatchRule", twirp.ServerChange, a.createRule)
+	handle(a, mux, "UpdateSIPDispatchRule", twirp.ServerChange, a.updateRule)
+	handle(a, mux, "DeleteSIPDispatchRule", twirp.ServerChange, a.deleteRule)
 	const limit = telephony.MaxRinging + 15*time.Second
-	twirp.HandleWithin(mux, "livekit.SIP/CreateSIPParticipant", limit, a.dial)
-	twirp.HandleWithin(mux, "livekit.SIP/TransferSIPParticipant", limit, a.transfer)
+	twirp.HandleWithin(mux, "livekit.SIP/CreateSIPParticipant", twirp.ServerChange, limit, a.dial)
+	twirp.HandleWithin(mux, "livekit.SIP/TransferSIPParticipant", twirp.ServerChange, limit, a.transfer)
 }
 
 // list responds with no items while calls are off, because applications list when they start.
 func list[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) Out) {
-	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+	twirp.Handle(mux, "livekit.SIP/"+name, twirp.ServerRead, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		switch {
 		case !c.SIP.Admin:
 			return out, twirp.NeedsGrant("sip.admin")
@@ -58,8 +58,8 @@ func list[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string
 	})
 }
 
-func change[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, call func(context.Context, In) (Out, error)) {
-	twirp.Handle(mux, "livekit.SIP/"+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+func handle[In, Out proto.Message](a API, mux *twirp.Mux[auth.Claims], name string, rule twirp.Rule, call func(context.Context, In) (Out, error)) {
+	twirp.Handle(mux, "livekit.SIP/"+name, rule, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		if err = a.check(c.SIP.Admin, "sip.admin"); err == nil {
 			out, err = call(ctx, in)
 		}

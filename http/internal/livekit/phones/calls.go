@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/services/telephony"
@@ -77,7 +76,7 @@ func (a API) transfer(ctx context.Context, c auth.Claims, r *lkpb.TransferSIPPar
 		return nil, err
 	}
 	call, err := a.Service.Do(ctx, telephony.Command{
-		Room: rooms.ID(r.RoomName), Identity: r.ParticipantIdentity,
+		Room: c.RoomID(r.RoomName), Identity: r.ParticipantIdentity,
 		Transfer: &telephony.Referral{To: r.TransferTo, Headers: r.Headers, RingingSeconds: r.RingingTimeout.AsDuration().Seconds()},
 	})
 	for err == nil && call.Transfer.State == telephony.TransferPending {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -21,13 +22,14 @@ const lookupLimit = 5 * time.Second
 // Rooms implements telephony.Rooms. Like a client's, a call's room is not stored.
 type Rooms func() rooms.Rooms
 
-// ID implements telephony.Rooms. Unlike rooms.ID, it takes a digest for the id that it is, because a
-// backend sends the roomId of an earlier response. That opens no room to a token: SIP's grants cover all rooms.
+// ID implements telephony.Rooms. Unlike room.IDOfName, it takes a digest for the id that it is, because a
+// backend sends the roomId of an earlier response. That opens no room to a token: SIP's grants cover all
+// rooms without a project.
 func (Rooms) ID(name string) room.ID {
-	if id := room.ID(name); id.Valid() && len(id) <= room.MaxID {
+	if id := room.ID(name); id.Valid() && len(id) <= room.MaxID && project.Of(id) == "" {
 		return id
 	}
-	return rooms.ID(name)
+	return room.IDOfName("", name)
 }
 
 // Check implements telephony.Rooms.
@@ -43,9 +45,7 @@ func (Rooms) Check(name string, config json.RawMessage) error {
 func (r Rooms) Ensure(ctx context.Context, name string, config json.RawMessage) error {
 	c, err := configOf(config)
 	if err == nil {
-		creator := r()
-		creator.ID = r.ID(name)
-		_, err = creator.Ensure(ctx, &lkpb.CreateRoomRequest{
+		_, err = r().Ensure(ctx, r.ID(name), &lkpb.CreateRoomRequest{
 			Name: name, EmptyTimeout: c.GetEmptyTimeout(), DepartureTimeout: c.GetDepartureTimeout(), MaxParticipants: c.GetMaxParticipants(),
 			Metadata: c.GetMetadata(), Agents: c.GetAgents(),
 		})

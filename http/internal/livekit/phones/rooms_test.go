@@ -27,7 +27,7 @@ func (c createdRooms) Create(_ context.Context, cfg room.Config) (room.Created, 
 
 func TestReturnedRoomIDMeansTheSameRoom(t *testing.T) {
 	const name = "call_+15550111_abc"
-	id := rooms.ID(name)
+	id := room.IDOfName("", name)
 	for _, requests := range [][]string{{name, string(id)}, {string(id), name}} {
 		created := createdRooms{byID: map[room.ID]room.Room{}}
 		all := Rooms(func() rooms.Rooms { return rooms.Rooms{Service: created} })
@@ -40,7 +40,7 @@ func TestReturnedRoomIDMeansTheSameRoom(t *testing.T) {
 			t.Errorf("%q have created %v", requests, created.byID)
 		}
 	}
-	if rooms.ID(string(id)) == id {
+	if room.IDOfName("", string(id)) == id {
 		t.Error("a token with the id as its room's name would open the room")
 	}
 }

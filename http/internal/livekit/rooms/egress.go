@@ -4,9 +4,12 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fjord-media/fjord/http/internal/ensure"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -20,9 +23,10 @@ type Egress interface {
 	// Check refuses a request that no room can start. It does not use the network.
 	Check(*lkpb.CreateRoomRequest) error
 	// StartWithRoom also reports a failure as a failed egress.
-	StartWithRoom(ctx context.Context, roomSID string, req *lkpb.CreateRoomRequest) error
-	// SkipWithRoom logs that a new room does not get its egress.
-	SkipWithRoom(context.Context, *lkpb.CreateRoomRequest)
+	StartWithRoom(ctx context.Context, of project.ID, roomSID string, req *lkpb.CreateRoomRequest) error
+	// WasStopped reports whether the backend has stopped the latest egress that equals the request's egress of the
+	// whole room. It does not use the network.
+	WasStopped(room.ID, *lkpb.CreateRoomRequest) bool
 }
 
 // EgressError says that a room was created, but that its egress has failed to start.
@@ -43,6 +47,21 @@ func (r Rooms) CheckEgress(req *lkpb.CreateRoomRequest) error {
 	return r.Egress.Check(req)
 }
 
+// WithoutStoppedEgress is the request of a client that reconnects. It returns its argument unless the backend has
+// stopped the egress of the whole room. Those of participants and tracks stay, because each join starts them again.
+func (r Rooms) WithoutStoppedEgress(id room.ID, req *lkpb.CreateRoomRequest) *lkpb.CreateRoomRequest {
+	if req.GetEgress() == nil || r.Egress == nil || !r.Egress.WasStopped(id, req) {
+		return req
+	}
+
+	rest := proto.CloneOf(req)
+	rest.Egress.Room, rest.Egress.RoomEgress = nil, nil
+	if rest.Egress.Participant == nil && rest.Egress.Tracks == nil {
+		rest.Egress = nil
+	}
+	return rest
+}
+
 // ensureWithEgress starts the egress once, because only one request creates the room. No later request
 // would start it, so this one continues when its client has left.
 // If this node is killed between the creation and the start, the room has no egress.
@@ -53,14 +72,10 @@ func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkp
 	if !created {
 		return found, err
 	}
-	if r.Reconnects { // the backend may have stopped the first egress, and a second file could replace the meeting's
-		r.Egress.SkipWithRoom(ctx, req)
-		return found, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, egressLimit)
 	defer cancel()
 	sid := livekit.Room(string(c.Config.RoomID), roomattr.Decode(c.Config.Attributes)).Sid
-	if err := r.Egress.StartWithRoom(ctx, sid, req); err != nil {
+	if err := r.Egress.StartWithRoom(ctx, project.Of(c.Config.RoomID), sid, req); err != nil {
 		return found, &EgressError{err}
 	}
 	return get(ctx) // with the egress's components

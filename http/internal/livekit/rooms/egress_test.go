@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -29,7 +30,7 @@ func (c *leavingClient) Create(context.Context, room.Config) (room.Created, erro
 	return room.Created{}, nil
 }
 
-func (c *leavingClient) StartWithRoom(ctx context.Context, _ string, _ *lkpb.CreateRoomRequest) error {
+func (c *leavingClient) StartWithRoom(ctx context.Context, _ project.ID, _ string, _ *lkpb.CreateRoomRequest) error {
 	c.started = ctx.Err() == nil
 	return ctx.Err()
 }
@@ -39,7 +40,7 @@ func TestEgressStartsAfterTheCreatorOfItsRoomHasLeft(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c := &leavingClient{leave: cancel}
-	_, err := Rooms{Service: c, Egress: c}.Ensure(ctx, &lkpb.CreateRoomRequest{Name: "talk", Egress: &lkpb.RoomEgress{}})
+	_, err := Rooms{Service: c, Egress: c}.Ensure(ctx, room.IDOfName("", "talk"), &lkpb.CreateRoomRequest{Name: "talk", Egress: &lkpb.RoomEgress{}})
 	if err != nil || !c.started {
 		t.Errorf("started: %t; %v", c.started, err)
 	}

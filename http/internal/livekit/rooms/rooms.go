@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/http/internal/ensure"
+	"github.com/fjord-media/fjord/internal/base/jsonvalue"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -28,9 +28,6 @@ const (
 	peerTimeout      = 30  // seconds for which a disconnected peer is kept
 )
 
-// ID is the id of the room with a name.
-func ID(name string) room.ID { return room.IDOfName(name) }
-
 // CheckName returns a *room.InputError for a name that no room can have.
 func CheckName(name string) error {
 	if name == "" || len(name) > livekit.MaxName || !utf8.ValidString(name) {
@@ -41,8 +38,8 @@ func CheckName(name string) error {
 
 // CheckMetadata returns a *room.InputError for metadata that no room can have.
 func CheckMetadata(text string) error {
-	if len(text) > livekit.MaxMetadata {
-		return &room.InputError{Field: "metadata", Expected: fmt.Sprintf("a text of at most %d bytes", livekit.MaxMetadata)}
+	if len(text) > livekit.MaxRoomMetadata {
+		return &room.InputError{Field: "metadata", Expected: fmt.Sprintf("a text of at most %d bytes", livekit.MaxRoomMetadata)}
 	}
 	return nil
 }
@@ -61,20 +58,16 @@ type Rooms struct {
 	Persistent bool
 	// Recreates gives the rooms which it creates RecreatedAttribute.
 	Recreates bool
-	// Reconnects says that the request continues a participant of an earlier room, which has had the request's egress.
-	Reconnects bool
-	// ID is that of the room which it creates; "": the one of the request's name.
-	ID room.ID
 	// Check, if set, may refuse a creation.
 	Check func(context.Context) error
 	// Egress starts the egresses of the rooms which it creates; nil: CheckEgress refuses them.
 	Egress Egress
 }
 
-// Ensure returns the room with the request's name, and creates it if there is none. An existing room
+// Ensure returns the room with an id, and creates it under the request's name if there is none. An existing room
 // stays as it is, and may lack its disconnected peers. Errors are those of package room, or an *EgressError. The request has passed CheckEgress.
-func (r Rooms) Ensure(ctx context.Context, req *lkpb.CreateRoomRequest) (room.Room, error) {
-	cfg := r.configOf(req)
+func (r Rooms) Ensure(ctx context.Context, id room.ID, req *lkpb.CreateRoomRequest) (room.Room, error) {
+	cfg := r.configOf(id, req)
 	cfg.Persistent = r.Persistent
 	if err := cmp.Or(CheckName(req.GetName()), CheckMetadata(req.GetMetadata()), CheckAgents(req.GetAgents()...), cfg.CheckLimits()); err != nil {
 		return room.Room{}, err
@@ -100,7 +93,7 @@ func (r Rooms) Keep(ctx context.Context, changed room.Room) error {
 	return r.Service.Moderate(ctx, changed.ID, room.Retain{Until: time.Now().Add(keepTime)})
 }
 
-func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
+func (r Rooms) configOf(id room.ID, req *lkpb.CreateRoomRequest) room.Config {
 	now := time.Now()
 	fixed := &lkpb.Room{
 		Sid: "RM_" + rand.Text()[:12], Name: req.GetName(), CreationTime: now.Unix(), CreationTimeMs: now.UnixMilli(),
@@ -125,7 +118,7 @@ func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 		attributes[AgentsAttribute] = encode(req.GetAgents())
 	}
 	cfg := room.Config{
-		RoomID: cmp.Or(r.ID, ID(fixed.Name)), PeerlessPurgeTimeout: new(toInt(fixed.EmptyTimeout)), PeerDisconnectedTimeout: new(peerTimeout),
+		RoomID: id, PeerlessPurgeTimeout: new(toInt(fixed.EmptyTimeout)), PeerDisconnectedTimeout: new(peerTimeout),
 		Attributes: roomattr.Encode(roomattr.Apply(nil, attributes)), Dialect: livekit.Dialect,
 	}
 	if fixed.MaxParticipants > 0 {
@@ -137,6 +130,6 @@ func (r Rooms) configOf(req *lkpb.CreateRoomRequest) room.Config {
 func toInt(n uint32) int { return int(min(n, math.MaxInt32)) }
 
 func encode(message any) string {
-	text, _ := json.Marshal(message) // only strings and integers
+	text, _ := jsonvalue.Encode(message) // only strings and integers
 	return string(text)
 }

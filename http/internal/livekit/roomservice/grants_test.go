@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // watchedRooms records the ids of the rooms that requests reach, and fails those requests.
@@ -37,13 +38,13 @@ func (w *watchedRooms) Moderate(_ context.Context, id room.ID, _ room.Action) er
 
 // call sends a request about the room "a/b". A nil grant stands for a token of another key.
 func call(grant *auth.Grant, verb, method, padding string) (status int, reached []room.ID) {
-	keys, watched := auth.Keys{{Name: "key", Secret: "secret"}}, &watchedRooms{}
+	keys, watched := auth.Keys{Configured: []auth.Key{{Name: "key", Secret: "secret"}}}, &watchedRooms{}
 	mux := twirp.New(keys.FromRequest, slog.New(slog.DiscardHandler))
 	Register(mux, rooms.Rooms{Service: watched}, Options{})
 	if grant == nil {
-		keys, grant = auth.Keys{{Name: "key", Secret: "other"}}, &auth.Grant{RoomCreate: true, RoomList: true, RoomAdmin: true, Room: "a/b"}
+		keys, grant = auth.Keys{Configured: []auth.Key{{Name: "key", Secret: "other"}}}, &auth.Grant{RoomCreate: true, RoomList: true, RoomAdmin: true, Room: "a/b"}
 	}
-	token, _ := keys.Sign(auth.Claims{Video: *grant}, time.Minute)
+	token, _ := keys.Sign(auth.Claims{Caller: project.Caller{Key: "key"}, Video: *grant}, time.Minute)
 	body := cmp.Or(map[string]string{"CreateRoom": `{"name":"a/b"}`, "ListRooms": `{"names":["a/b"]}`}[method], `{"room":"a/b"}`)
 	request := httptest.NewRequest(verb, "/twirp/"+prefix+method, strings.NewReader(body+padding))
 	request.Header.Set("Authorization", "Bearer "+token)
@@ -57,7 +58,7 @@ func TestEachMethodNeedsItsGrant(t *testing.T) {
 	grants := map[string]*auth.Grant{
 		"create": {RoomCreate: true}, "list": {RoomList: true}, "admin": {RoomAdmin: true, Room: "a/b"},
 		"admin of another room": {RoomAdmin: true, Room: "other"}, "admin of no room": {RoomAdmin: true},
-		"admin of the room's id": {RoomAdmin: true, Room: string(rooms.ID("a/b"))},
+		"admin of the room's id": {RoomAdmin: true, Room: string(room.IDOfName("", "a/b"))},
 		"participant":            {RoomJoin: true, Room: "a/b", Agent: true, Recorder: true}, "another key": nil,
 	}
 	for method, needed := range map[string]string{
@@ -67,7 +68,7 @@ func TestEachMethodNeedsItsGrant(t *testing.T) {
 	} {
 		for name, grant := range grants {
 			status, reached := call(grant, http.MethodPost, method, "")
-			served := status == http.StatusServiceUnavailable && len(reached) == 1 && reached[0] == rooms.ID("a/b")
+			served := status == http.StatusServiceUnavailable && len(reached) == 1 && reached[0] == room.IDOfName("", "a/b")
 			refused := status == http.StatusUnauthorized && len(reached) == 0
 			if name == needed && !served || name != needed && !refused {
 				t.Errorf("%s as %s: status %d, reached %v", method, name, status, reached)
@@ -86,7 +87,7 @@ func TestRequestsAreCheckedBeforeTheirMethodRuns(t *testing.T) {
 		{nil, http.MethodPost, "Unknown", "", http.StatusUnauthorized},
 		{nil, http.MethodPost, "DeleteRoom", "malformed", http.StatusUnauthorized},
 		{creator, http.MethodGet, "DeleteRoom", "", http.StatusNotFound},
-		{creator, http.MethodPost, "DeleteRoom", strings.Repeat(" ", 1<<20), http.StatusBadRequest},
+		{creator, http.MethodPost, "DeleteRoom", strings.Repeat(" ", 4<<20), http.StatusBadRequest},
 	} {
 		if status, reached := call(c.grant, c.verb, c.method, c.padding); status != c.want || len(reached) > 0 {
 			t.Errorf("%s %s: status %d, want %d; reached %v", c.verb, c.method, status, c.want, reached)

@@ -15,6 +15,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/services/telephony"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
@@ -33,12 +34,16 @@ type Mover struct {
 	Clients    *rtc.Sessions
 	Nodes      nodes.Cluster
 	AutoCreate bool
+
+	project project.ID // of both rooms of one request
 }
+
+func (m Mover) roomID(name string) room.ID { return room.IDOfName(m.project, name) }
 
 // Register adds the method to a mux.
 func (m Mover) Register(mux *twirp.Mux[auth.Claims]) {
 	m.Rooms.Persistent = false // like the room of any call
-	twirp.Handle(mux, prefix+"MoveParticipant", m.move)
+	twirp.Handle(mux, prefix+"MoveParticipant", twirp.ProjectChange, m.move)
 }
 
 func checkMove(c auth.Claims, req *lkpb.MoveParticipantRequest) error {
@@ -63,7 +68,8 @@ func (m Mover) move(ctx context.Context, c auth.Claims, req *lkpb.MoveParticipan
 	if err := checkMove(c, req); err != nil {
 		return nil, err
 	}
-	p, err := service{Rooms: m.Rooms}.find(ctx, rooms.ID(req.Room), req.Identity)
+	m.project = c.Caller.Project
+	p, err := service{Rooms: m.Rooms}.find(ctx, m.roomID(req.Room), req.Identity)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +101,7 @@ func (m Mover) intoDestination(ctx context.Context, req *lkpb.MoveParticipantReq
 		return err
 	}
 
-	if _, err = m.Rooms.Ensure(ctx, &lkpb.CreateRoomRequest{Name: req.DestinationRoom}); err != nil {
+	if _, err = m.Rooms.Ensure(ctx, m.roomID(req.DestinationRoom), &lkpb.CreateRoomRequest{Name: req.DestinationRoom}); err != nil {
 		return err
 	}
 	return move()
@@ -107,8 +113,9 @@ func (m Mover) movePhone(ctx context.Context, req *lkpb.MoveParticipantRequest, 
 	}
 
 	move := telephony.Move{
-		SID: profile.SID, From: rooms.ID(req.Room), To: rooms.ID(req.DestinationRoom),
+		SID: profile.SID, From: m.roomID(req.Room), To: m.roomID(req.DestinationRoom),
 		Identity: req.Identity, Name: profile.Name, Metadata: profile.Metadata, Attributes: maps.Clone(profile.Attributes),
+		Overwritten: profile.Overwritten,
 	}
 	err := m.intoDestination(ctx, req, func() error { return m.Phones.Move(ctx, move) })
 	if err != nil {

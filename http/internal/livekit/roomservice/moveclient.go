@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/rtc"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
@@ -16,15 +15,16 @@ import (
 
 const (
 	// readyWait is how long a move waits for a client that is connecting or resuming.
-	readyWait  = 3 * time.Second
+	readyWait  = 5 * time.Second
 	readyRetry = 200 * time.Millisecond
-	// settleTime is the least age of a session that moves. An SDK that is asked to leave while it publishes
-	// its tracks again forgets them.
-	settleTime = time.Second
-	// tracksWait is how long the response waits for those tracks, once the destination lists the client.
+	// tracksWait is how long the response waits for the tracks of a client that the destination lists.
 	tracksWait = 2 * time.Second
 	// arrivalWait is how long the response waits for the client in its destination. Server SDKs give up after 10 s.
 	arrivalWait = 8 * time.Second
+	// responseTime, from the request on, ends tracksWait early, so that those SDKs still learn of a slow move's success.
+	responseTime = 8 * time.Second
+	// causeWait is how long a client that its room lists may take to open its websocket.
+	causeWait = time.Second
 )
 
 // departure is a client that has been asked to join its destination.
@@ -32,45 +32,32 @@ type departure struct {
 	sid       string // in the room that it leaves
 	formerSID string // see rtc.Sessions.Move
 	tracks    int    // that it has published
+	requested time.Time
 }
 
 func (m Mover) moveClient(ctx context.Context, req *lkpb.MoveParticipantRequest) error {
-	release, err := m.Clients.Claim(ctx, m.Nodes, rtc.Place{Room: rooms.ID(req.DestinationRoom), Identity: req.Identity})
+	release, err := m.Clients.Claim(ctx, m.Nodes, rtc.Place{Room: m.roomID(req.DestinationRoom), Identity: req.Identity})
 	if err != nil {
 		return moveError(req, err)
 	}
 	defer release()
 
 	for began := time.Now(); ; time.Sleep(readyRetry) {
-		p, err := m.findReady(ctx, req)
+		p, err := service{Rooms: m.Rooms}.find(ctx, m.roomID(req.Room), req.Identity)
 		if err != nil {
 			return err
 		}
 
 		d, err := m.sendOff(ctx, req, p)
 		if err == nil {
+			d.requested = began
 			// The claim must last until the client arrives, also if the backend no longer waits.
 			return m.awaitArrival(context.WithoutCancel(ctx), req, d)
 		}
-		if !errors.Is(err, rtc.ErrAway) || time.Since(began) > readyWait {
+		if !errors.Is(err, rtc.ErrAway) || time.Since(began) > readyWait || ctx.Err() != nil {
 			return moveError(req, err)
 		}
 	}
-}
-
-// findReady waits for the media connection of a client that has just joined, because SDKs put off a
-// reconnection while they are connecting. A client without media may never have one.
-func (m Mover) findReady(ctx context.Context, req *lkpb.MoveParticipantRequest) (p participant, err error) {
-	room.Await(ctx, readyWait, func(ctx context.Context) bool {
-		p, err = service{Rooms: m.Rooms}.find(ctx, rooms.ID(req.Room), req.Identity)
-		if err != nil {
-			return true
-		}
-		profile, _ := p.Profile()
-		age := time.Since(time.UnixMilli(profile.JoinedAtMs))
-		return (!profile.Connecting && age > settleTime) || age > readyWait
-	})
-	return p, err
 }
 
 func (m Mover) sendOff(ctx context.Context, req *lkpb.MoveParticipantRequest, p participant) (departure, error) {
@@ -85,7 +72,7 @@ func (m Mover) sendOff(ctx context.Context, req *lkpb.MoveParticipantRequest, p 
 	d := departure{sid: profile.SID, tracks: len(p.Published())}
 
 	err = m.intoDestination(ctx, req, func() (err error) {
-		d.formerSID, err = m.Clients.Move(ctx, m.Nodes, rtc.Move{To: req.DestinationRoom, Profile: profile, Info: encoded})
+		d.formerSID, err = m.Clients.Move(ctx, m.Nodes, rtc.Move{Project: m.project, To: req.DestinationRoom, Profile: profile, Info: encoded})
 		return err
 	})
 	return d, err
@@ -96,36 +83,53 @@ func (m Mover) awaitArrival(ctx context.Context, req *lkpb.MoveParticipantReques
 	ctx, cancel := context.WithTimeout(ctx, arrivalWait)
 	defer cancel()
 
-	var arrived, returned bool
+	var arrived bool
+	var returnedAs string // its new sid in the old room
 	room.Await(ctx, arrivalWait, func(ctx context.Context) bool {
 		there, here := m.sidIn(ctx, req.DestinationRoom, req.Identity), m.sidIn(ctx, req.Room, req.Identity)
 		arrived = arrived || (there != "" && there != d.formerSID)
-		returned = here != "" && here != d.sid
-		return returned || (arrived && here == "")
+		if here != d.sid {
+			returnedAs = here
+		}
+		return returnedAs != "" || (arrived && here == "")
 	})
 
 	switch {
 	case arrived:
 		m.awaitTracks(ctx, req, d)
 		return nil
-	case returned:
-		return twirp.Errorf(twirp.Unavailable, "%q could not join the room %q, and is back in %q", req.Identity, req.DestinationRoom, req.Room)
+	case returnedAs != "":
+		return m.returnError(ctx, req, returnedAs)
 	}
 	return twirp.Errorf(twirp.Unavailable, "%q has left %q, but has not joined the room %q within %v; it may still arrive",
 		req.Identity, req.Room, req.DestinationRoom, arrivalWait)
 }
 
+// returnError blames the destination only if that has refused the client.
+func (m Mover) returnError(ctx context.Context, req *lkpb.MoveParticipantRequest, sid string) error {
+	var refusal string
+	room.Await(ctx, causeWait, func(ctx context.Context) (known bool) {
+		refusal, known = m.Clients.TurnedBack(ctx, m.Nodes, sid)
+		return known
+	})
+
+	if refusal == "" {
+		return twirp.Errorf(twirp.Unavailable, "the client of %q has joined %q again instead of %q; repeat the request", req.Identity, req.Room, req.DestinationRoom)
+	}
+	return twirp.Errorf(twirp.Unavailable, "%q could not join the room %q (%s), and is back in %q", req.Identity, req.DestinationRoom, refusal, req.Room)
+}
+
 // awaitTracks lets the backend's next request find the tracks. The client has moved even if the wait ends first.
 func (m Mover) awaitTracks(ctx context.Context, req *lkpb.MoveParticipantRequest, d departure) {
-	room.Await(ctx, tracksWait, func(ctx context.Context) bool {
-		p, err := service{Rooms: m.Rooms}.find(ctx, rooms.ID(req.DestinationRoom), req.Identity)
+	room.Await(ctx, min(tracksWait, responseTime-time.Since(d.requested)), func(ctx context.Context) bool {
+		p, err := service{Rooms: m.Rooms}.find(ctx, m.roomID(req.DestinationRoom), req.Identity)
 		return err != nil || len(p.Published()) >= d.tracks
 	})
 }
 
 // sidIn is empty unless a room lists the identity.
 func (m Mover) sidIn(ctx context.Context, name, identity string) string {
-	p, err := service{Rooms: m.Rooms}.find(ctx, rooms.ID(name), identity)
+	p, err := service{Rooms: m.Rooms}.find(ctx, m.roomID(name), identity)
 	if err != nil {
 		return ""
 	}

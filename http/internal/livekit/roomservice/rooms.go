@@ -38,17 +38,17 @@ type service struct {
 // Register adds the methods to a mux.
 func Register(mux *twirp.Mux[auth.Claims], all rooms.Rooms, o Options) {
 	s := service{Rooms: all, options: o}
-	twirp.Handle(mux, prefix+"CreateRoom", s.createRoom)
-	twirp.Handle(mux, prefix+"DeleteRoom", s.deleteRoom)
-	twirp.Handle(mux, prefix+"ListRooms", s.listRooms)
-	handleAdmin(mux, "UpdateRoomMetadata", s.updateMetadata)
-	handleAdmin(mux, "ListParticipants", s.listParticipants)
-	handleAdmin(mux, "GetParticipant", s.getParticipant)
-	handleAdmin(mux, "RemoveParticipant", s.removeParticipant)
-	handleAdmin(mux, "UpdateParticipant", s.updateParticipant)
-	handleAdmin(mux, "MutePublishedTrack", s.muteTrack)
-	handleAdmin(mux, "UpdateSubscriptions", s.updateSubscriptions)
-	handleAdmin(mux, "SendData", s.sendData)
+	twirp.Handle(mux, prefix+"CreateRoom", twirp.ProjectChange, s.createRoom)
+	twirp.Handle(mux, prefix+"DeleteRoom", twirp.ProjectChange, s.deleteRoom)
+	twirp.Handle(mux, prefix+"ListRooms", twirp.ProjectRead, s.listRooms)
+	handleAdmin(mux, "UpdateRoomMetadata", twirp.ProjectChange, s.updateMetadata)
+	handleAdmin(mux, "ListParticipants", twirp.ProjectRead, s.listParticipants)
+	handleAdmin(mux, "GetParticipant", twirp.ProjectRead, s.getParticipant)
+	handleAdmin(mux, "RemoveParticipant", twirp.ProjectChange, s.removeParticipant)
+	handleAdmin(mux, "UpdateParticipant", twirp.ProjectChange, s.updateParticipant)
+	handleAdmin(mux, "MutePublishedTrack", twirp.ProjectChange, s.muteTrack)
+	handleAdmin(mux, "UpdateSubscriptions", twirp.ProjectChange, s.updateSubscriptions)
+	handleAdmin(mux, "SendData", twirp.ProjectChange, s.sendData)
 }
 
 type aboutRoom interface {
@@ -57,12 +57,12 @@ type aboutRoom interface {
 }
 
 // handleAdmin adds a method that needs the grant roomAdmin for the room of its request.
-func handleAdmin[In aboutRoom, Out proto.Message](mux *twirp.Mux[auth.Claims], name string, call func(context.Context, room.ID, In) (Out, error)) {
-	twirp.Handle(mux, prefix+name, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
+func handleAdmin[In aboutRoom, Out proto.Message](mux *twirp.Mux[auth.Claims], name string, rule twirp.Rule, call func(context.Context, room.ID, In) (Out, error)) {
+	twirp.Handle(mux, prefix+name, rule, func(ctx context.Context, c auth.Claims, in In) (out Out, err error) {
 		if !c.Video.RoomAdmin || c.Video.Room != in.GetRoom() {
 			return out, lacks("roomAdmin for this room")
 		}
-		return call(ctx, rooms.ID(in.GetRoom()), in)
+		return call(ctx, c.RoomID(in.GetRoom()), in)
 	})
 }
 
@@ -77,7 +77,7 @@ func (s service) createRoom(ctx context.Context, c auth.Claims, req *lkpb.Create
 	if err := s.CheckEgress(req); err != nil {
 		return nil, err
 	}
-	r, err := s.Ensure(ctx, req)
+	r, err := s.Ensure(ctx, c.RoomID(req.Name), req)
 	return rooms.Describe(r), err
 }
 
@@ -85,7 +85,7 @@ func (s service) deleteRoom(ctx context.Context, c auth.Claims, req *lkpb.Delete
 	if !c.Video.RoomCreate {
 		return nil, lacks("roomCreate")
 	}
-	return &emptypb.Empty{}, s.Service.Delete(ctx, rooms.ID(req.Room))
+	return &emptypb.Empty{}, s.Service.Delete(ctx, c.RoomID(req.Room))
 }
 
 func (s service) listRooms(ctx context.Context, c auth.Claims, req *lkpb.ListRoomsRequest) (*lkpb.ListRoomsResponse, error) {
@@ -94,13 +94,17 @@ func (s service) listRooms(ctx context.Context, c auth.Claims, req *lkpb.ListRoo
 	}
 	ids := map[room.ID]bool{}
 	for _, name := range req.Names {
-		ids[rooms.ID(name)] = true
+		ids[c.RoomID(name)] = true
 	}
 	found, err := s.read(ctx, ids)
 	slices.SortFunc(found, func(a, b room.Room) int { return cmp.Compare(a.ID, b.ID) }) // the same at every node
 	response := &lkpb.ListRoomsResponse{}
 	for _, r := range found {
-		response.Rooms = append(response.Rooms, rooms.Describe(r))
+		if c.Caller.Reaches(string(r.ID)) {
+			info := rooms.Describe(r)
+			info.Name = c.RoomName(r.ID, info.Name)
+			response.Rooms = append(response.Rooms, info)
+		}
 	}
 	return response, err
 }
@@ -127,10 +131,10 @@ func (s service) updateMetadata(ctx context.Context, id room.ID, req *lkpb.Updat
 	}
 	r, err := s.Service.Get(room.WithAttendingPeers(ctx), id)
 	if err == nil {
-		err = s.do(ctx, id, room.SetAttributes{Changes: map[string]string{livekit.MetadataAttribute: req.Metadata}})
+		err = s.Keep(ctx, r) // first, so that a change which cannot be stored has no effect
 	}
 	if err == nil {
-		err = s.Keep(ctx, r)
+		err = s.do(ctx, id, room.SetAttributes{Changes: map[string]string{livekit.MetadataAttribute: req.Metadata}})
 	}
 	info := rooms.Describe(r)
 	info.Metadata = req.Metadata

@@ -74,7 +74,7 @@ func examples() []example {
 	track := `"` + livekit.TrackSID("b", "t") + `"`
 	return []example{
 		{"ListRooms", `"future":0`, 503, ""},
-		{"ListRooms", `"future":1`, 501, ""},
+		{"CreateRoom", `"name":"x","maxParticipant":2`, 501, ""},
 		{"CreateRoom", `"name":"x","room_preset":"a"`, 501, ""},
 		{"RemoveParticipant", `"identity":"b","revoke_token_ts":946684800`, 200, ""}, // the start of simulated time
 		{"RemoveParticipant", `"identity":"b","revoke_token_ts":946684740`, 501, ""},
@@ -84,7 +84,7 @@ func examples() []example {
 		{"CreateRoom", `"name":""`, 400, ""},
 		{"CreateRoom", `"name":"x","egress":{}`, 501, ""},
 		{"UpdateRoomMetadata", `"metadata":""`, 200, `{"livekit.metadata":""}`},
-		{"UpdateRoomMetadata", `"metadata":"` + strings.Repeat("x", livekit.MaxMetadata+1) + `"`, 400, ""},
+		{"UpdateRoomMetadata", `"metadata":"` + strings.Repeat("x", livekit.MaxRoomMetadata+1) + `"`, 400, ""},
 		{"GetParticipant", `"identity":"camera"`, 200, ""},
 		{"GetParticipant", `"identity":"stream"`, 404, ""},
 		{"RemoveParticipant", `"identity":"away"`, 404, ""},

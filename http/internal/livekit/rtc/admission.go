@@ -29,18 +29,23 @@ type Admission struct {
 	AutoCreate bool
 	// Deletions and Removed are shared with join tokens.
 	Deletions *admit.Deletions
-	Removed   func(peer string) bool
+	Removed   func(id room.ID, peer string) bool
+	Limits    room.ProjectLimits
 }
 
 func (j *join) token() admit.Token {
 	return admit.Token{
-		Room: string(j.room), Subject: j.claims.Subject, Issued: j.peer.Issued, Signed: j.peer.Entry.Signed,
+		Room: string(j.room), Subject: j.claims.Subject, Issued: j.peer.Issued, Signed: j.peer.Entry.Signed, Undated: j.peer.Entry.OwnUndated(),
 		Asks: grant.Effective(j.peer.Permissions.Effective(), j.peer.Entry.Grants),
 	}
 }
 
-// checkEgress refuses a token whose egress no room can start, because the application would take the room for recorded.
-func (a Admission) checkEgress(j *join) error {
+// checkConfig is for a join that creates its room. It also refuses an egress that no room can start, because the
+// application would take the room for recorded.
+func (a Admission) checkConfig(j *join) error {
+	if j.badConfig != nil {
+		return refusal{http.StatusBadRequest, j.badConfig}
+	}
 	if err := a.Rooms.CheckEgress(j.create); err != nil {
 		return refusal{http.StatusBadRequest, fmt.Errorf("roomConfig: egress: %w", err)}
 	}
@@ -62,7 +67,7 @@ func (a Admission) checkRevocations(j *join) error {
 	switch {
 	case j.peer.IssuedUntil(a.Deletions.Until(string(j.room))):
 		return errRoomDeleted
-	case a.Deletions.Refuses(j.token()), a.Removed(j.claims.Refresh.Peer):
+	case a.Deletions.Refuses(j.token()), a.Removed(j.room, j.claims.Refresh.Peer):
 		return room.ErrTokenRevoked
 	}
 	return nil
@@ -88,20 +93,31 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 	if err = a.checkRevocations(j); err != nil {
 		return peer, err
 	}
-	if !a.mayCreate(j) || !ensure.CreateFirst(a.Rooms.Service, j.room) {
+	badConfig := a.checkConfig(j)
+	if !a.mayCreate(j) || badConfig != nil || !ensure.CreateFirst(a.Rooms.Service, j.room) {
 		if peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer); !errors.Is(err, room.ErrNotFound) || !a.mayCreate(j) {
 			return peer, err
 		}
 	}
-	creator := a.Rooms
-	creator.Reconnects = j.claims.Refresh.Peer != ""
-	creator.Recreates = creator.Reconnects || j.claims.Video.Agent
+	if badConfig != nil {
+		return peer, badConfig
+	}
+
+	creator, request := a.Rooms, j.create
+	reconnects := j.claims.Refresh.Peer != ""
+	creator.Recreates = reconnects || j.claims.Video.Agent
+	if reconnects {
+		request = a.Rooms.WithoutStoppedEgress(j.room, request)
+	}
 	creator.Check = func(ctx context.Context) error {
 		a.Deletions.Sync(ctx, string(j.room))
-		return a.checkCreation(j)
+		if err := a.checkCreation(j); err != nil {
+			return err
+		}
+		return a.Limits.CheckPeer(ctx, j.room, "")
 	}
 	var reported *rooms.EgressError // the client's retry would find the room, so a refusal would only delay the join
-	if _, err = creator.Ensure(ctx, j.create); err != nil && !errors.As(err, &reported) {
+	if _, err = creator.Ensure(ctx, j.room, request); err != nil && !errors.As(err, &reported) {
 		return peer, err
 	}
 	peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer)
@@ -153,14 +169,17 @@ func (a Admission) currentSID(ctx context.Context, j *join) (string, error) {
 func (a Admission) validate(ctx context.Context, j *join) error {
 	ctx, cancel := context.WithTimeout(ctx, admitLimit)
 	defer cancel()
-	_, err := a.find(ctx, j)
+	peer, err := a.find(ctx, j)
 	if errors.Is(err, room.ErrPeerNotFound) {
 		err = a.checkPlace(ctx, j)
 	}
 	if errors.Is(err, room.ErrNotFound) && a.mayCreate(j) {
-		return a.checkCreation(j)
+		err = cmp.Or(a.checkConfig(j), a.checkCreation(j), a.Limits.Rooms.Check(ctx, string(j.room)))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return a.Limits.CheckPeer(ctx, j.room, peer.ID)
 }
 
 func (a Admission) checkPlace(ctx context.Context, j *join) error {

@@ -99,7 +99,7 @@ func (o *onePeer) AddPeer(ctx context.Context, id room.ID, _ room.PeerConfig) (r
 func admissionOf(p room.Peer) Admission {
 	return Admission{
 		Rooms: rooms.Rooms{Service: &onePeer{peer: p}}, AutoCreate: true, Deletions: &admit.Deletions{},
-		Removed: func(peer string) bool { return peer == "removed" },
+		Removed: func(_ room.ID, peer string) bool { return peer == "removed" },
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
@@ -16,7 +15,7 @@ func TestRemovalRevokesOnlyTokensThatNameTheRoom(t *testing.T) {
 		claims.Video.Room = name
 
 		a := admissionOf(room.Peer{})
-		a.Deletions.Add(admit.SubjectKey(string(rooms.ID(name)), "ana"), 2_000_999)
+		a.Deletions.Add(admit.SubjectKey(string(room.IDOfName("", name)), "ana"), 2_000_999)
 
 		left, err := a.LimitRights(claims)
 		if !errors.Is(err, want) || err == nil && !left.Video.RoomList {

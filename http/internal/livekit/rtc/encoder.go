@@ -16,8 +16,8 @@ import (
 
 // Encoder is a WHIP client with a join token. It is admitted like any other client, but has no websocket.
 type Encoder struct {
-	admission Admission
-	join      *join
+	handler *Handler
+	join    *join
 }
 
 // EncoderJoin is one join of an Encoder.
@@ -35,10 +35,8 @@ func (h *Handler) ReadEncoder(r *http.Request) (*Encoder, error) {
 		j.details = room.NewClientDetails(r.UserAgent(), j.claims.SignedAttributes())
 		err = j.readClaims()
 	}
-	if err == nil {
-		err = h.Admission.checkEgress(j)
-	}
-	return &Encoder{admission: h.Admission, join: j}, err
+	h.logWarnings(j)
+	return &Encoder{handler: h, join: j}, err
 }
 
 // RoomID is that of the token's room, which may not exist.
@@ -77,7 +75,7 @@ func (e *Encoder) Track(kind string) (*lkpb.TrackInfo, error) {
 func (e *Encoder) Admit(ctx context.Context) (EncoderJoin, error) {
 	var peer room.Peer
 	err := outlastPause(ctx, func(ctx context.Context) (err error) {
-		peer, err = e.admission.admit(ctx, e.join)
+		peer, err = e.handler.Admission.admit(ctx, e.join)
 		return err
 	})
 	if err != nil {
@@ -93,18 +91,22 @@ func (e *Encoder) Admit(ctx context.Context) (EncoderJoin, error) {
 
 // Find returns the peer of the token's identity, if a sid is one of that peer. It changes nothing.
 func (e *Encoder) Find(ctx context.Context, sid string) (string, error) {
-	peer, err := e.admission.find(ctx, e.join)
+	peer, err := e.handler.Admission.find(ctx, e.join)
 	if errors.Is(err, room.ErrPeerNotFound) || (err == nil && !livekit.IsSIDOf(peer.ID, sid)) {
 		return "", refusal{http.StatusNotFound, errors.New("participant does not exist")}
 	}
 	return peer.ID, err
 }
 
+// Key is the name of the key that has signed the token.
+func (e *Encoder) Key() string { return e.join.claims.Caller.Key }
+
 // Refusal is the response to an error of the other methods, or of the peer's join.
-func (e *Encoder) Refusal(err error) (status int, text string) {
+func (e *Encoder) Refusal(r *http.Request, err error) (status int, text string) {
 	status, text = describe(err)
 	if errors.Is(err, room.ErrPeerLimit) { // as on livekit-server; only its SDKs need a status below 500
 		status = http.StatusServiceUnavailable
 	}
+	e.handler.auditRefusal(r, e.join, status)
 	return status, text
 }

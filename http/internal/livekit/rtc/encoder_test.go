@@ -28,7 +28,7 @@ func TestEncoderFindsOnlyItsOwnSession(t *testing.T) {
 	for identity, sid := range map[string]string{"ana": livekit.NewParticipantSID("other"), "bo": ana.Profile.SID} {
 		e := encoder(identity)
 		_, err := e.Find(l.ctx, sid)
-		if got := fmt.Sprintln(e.Refusal(err)); got != "404 participant does not exist\n" {
+		if got := fmt.Sprintln(e.Refusal(httptest.NewRequestWithContext(l.ctx, http.MethodDelete, "/", nil), err)); got != "404 participant does not exist\n" {
 			t.Errorf("%s: %s", identity, got)
 		}
 	}

@@ -4,15 +4,19 @@ package rtc
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
+	"github.com/fjord-media/fjord/http/internal/audit"
 	"github.com/fjord-media/fjord/http/internal/livekit/auth"
+	"github.com/fjord-media/fjord/http/internal/livekit/fields"
 	"github.com/fjord-media/fjord/http/internal/sockets"
 	"github.com/fjord-media/fjord/internal/base/logx"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/rules/budget"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -28,6 +32,7 @@ type Handler struct {
 	Draining  func() bool
 	Log       *slog.Logger
 	Refusals  *logx.Repeats
+	Audit     *audit.Log // may be nil
 	// Joining counts the joins and resumes that have no result yet. It may be nil.
 	Joining *atomic.Int64
 	// Sessions lets a backend move the clients. It may be nil.
@@ -39,6 +44,14 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 	if h == nil {
 		return nil
 	}
+	serve := h.route(r)
+	if serve == nil || !h.Keys.Serve(r) {
+		return nil
+	}
+	return serve
+}
+
+func (h *Handler) route(r *http.Request) http.HandlerFunc {
 	serve := (*Handler).connect
 	switch strings.Trim(r.URL.Path, "/") {
 	case "rtc", "rtc/v1":
@@ -61,8 +74,9 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 			return
 		}
 		j, err := readJoin(h.Keys, r)
-		if err == nil {
-			err = h.Admission.checkEgress(j)
+		h.logWarnings(j)
+		for _, text := range j.warnings {
+			w.Header().Add("Warning", fields.Header("roomConfig: "+text))
 		}
 		if err == nil {
 			err = serve(h, w, r, j)
@@ -74,8 +88,27 @@ func (h *Handler) Route(r *http.Request) http.HandlerFunc {
 		if err != nil {
 			status, text := describe(err)
 			h.Refusals.Log(slog.LevelWarn, text, "LiveKit client refused", "room_id", j.room, j.roomName(), "identity", j.peer.Identity.Subject, "reason", err)
+			h.auditRefusal(r, j, status)
 			http.Error(w, text, status)
 		}
+	}
+}
+
+func (h *Handler) auditRefusal(r *http.Request, j *join, status int) {
+	if !audit.IsRefusal(status) {
+		return
+	}
+
+	c, target := j.claims, r.URL.Path
+	if c.Caller.Key != "" {
+		target += fmt.Sprintf(" identity=%.150q room=%.150q", c.Subject, c.Video.Room)
+	}
+	h.Audit.Write(audit.Entry{Key: c.Caller.Key, Project: c.Caller.Project, Remote: r.RemoteAddr, Method: r.Method, Target: target, Status: status})
+}
+
+func (h *Handler) logWarnings(j *join) {
+	for _, text := range j.warnings {
+		h.Refusals.Log(slog.LevelWarn, text, "a token's roomConfig: "+text, "room_id", j.room, j.roomName())
 	}
 }
 
@@ -126,6 +159,7 @@ func (h *Handler) connect(w http.ResponseWriter, r *http.Request, j *join) error
 	}
 	defer socket.End()
 	defer h.Sessions.add(s)()
+	defer h.Keys.Projects.AfterRevocation(j.claims.Caller.Key, func() { run.Timer(0, s.crash, s.revoke) })()
 	for ctx := context.WithoutCancel(r.Context()); ; {
 		message, err := socket.Read(ctx)
 		if err == nil {

@@ -2,12 +2,14 @@ package rtc
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,6 +21,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
@@ -31,7 +34,7 @@ func TestRefusals(t *testing.T) {
 	l.refuses(tokenOf("ana", `,"roomJoin":false`, ""), 401, "roomJoin")
 	l.refuses(tokenOf("", "", ""), 400, "identity")
 	l.refuses(tokenOf("ana", "", `,"name":"`+strings.Repeat("x", 257)+`"`), 400, "name")
-	l.refuses(tokenOf("ana", "", `,"roomConfig":{"egress":{}}`), 400, "egress")
+	l.refuses(tokenOf("ana", `,"roomCreate":true`, `,"roomConfig":{"egress":{}}`), 400, "egress")
 	l.refuses(token+"&join_request=!", 400, "join_request")
 	l.refuses(token+"&join_request="+wrap(&lkpb.JoinRequest{Metadata: "mine"}), 401, "canUpdateOwnMetadata")
 	l.refuses(token, 404, "requested room does not exist")
@@ -325,7 +328,7 @@ func TestBadMessagesEndTheirConnection(t *testing.T) {
 
 func TestRefreshTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first, _ := testKeys.Verify(tokenOf("ana", `,"roomAdmin":true`, `,"kind":"agent","metadata":"first","sip":{"admin":true}`))
+		first, _ := testKeys.Verify(context.Background(), tokenOf("ana", `,"roomAdmin":true`, `,"kind":"agent","metadata":"first","sip":{"admin":true}`))
 		first.ExpiresAt.Time = time.Now()
 		sent := make(chan []byte, 1)
 		r := &refresher{keys: testKeys, first: first, log: slog.New(slog.DiscardHandler), send: func(m []byte) { sent <- m }}
@@ -336,13 +339,46 @@ func TestRefreshTokens(t *testing.T) {
 			for range 5 {
 				var m lkpb.SignalResponse
 				_ = proto.Unmarshal(<-sent, &m)
-				c, err := testKeys.Verify(m.GetRefreshToken())
+				c, err := testKeys.Verify(context.Background(), m.GetRefreshToken())
 				if err != nil || c.Metadata != want || c.Kind != "agent" || c.Video.RoomAdmin || c.SIP.Admin || !proto.Equal(c.Video.Permission(), may) || time.Until(c.ExpiresAt.Time) != refreshLife {
 					t.Fatalf("%+v %v", c, err)
 				}
 			}
 		}
 	})
+}
+
+func TestAnOwnNameIsNotTheBackendsAfterAReconnect(t *testing.T) {
+	for _, given := range []string{"Ana", ""} {
+		first := mustJoinOf(t, tokenOf("ana", "", `,"name":"`+given+`"`))
+		renamed, _ := first.profile.WithOwn("The host", "", nil)
+		r := &refresher{keys: testKeys, first: first.claims}
+		token, err := r.sign(r.claims("peer", renamed))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		again := mustJoinOf(t, token).profile
+		if again.Name != "The host" || again.BackendName() != given {
+			t.Errorf("the name is %q, and the backend's %q, want %q", again.Name, again.BackendName(), given)
+		}
+		if updated, _ := again.With("Anna", "", nil); updated.BackendName() != "Anna" {
+			t.Errorf("after an update, the backend's name is %q", updated.BackendName())
+		}
+	}
+}
+
+// See docs/develop/formats.md.
+func TestSampleTokenHasTheBackendsName(t *testing.T) {
+	claims, err := os.ReadFile("../../../../testdata/formats/given-name-1/claims.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	p := mustJoinOf(t, testkit.SignJWT("secret", `{"alg":"HS256"}`, string(claims))).profile
+	if p.Name != "The host" || p.BackendName() != "Ana" {
+		t.Errorf("the name is %q, and the backend's %q", p.Name, p.BackendName())
+	}
 }
 
 func TestRecentRequestsAreBounded(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -35,6 +36,12 @@ type join struct {
 	create  *lkpb.CreateRoomRequest
 	peer    room.PeerConfig
 	profile livekit.Profile // without a sid
+
+	// badConfig is why the token cannot create its room. An existing room does not use the configuration.
+	badConfig error
+	warnings  []string // about the configuration
+	// turnedBack is the refusal of the room that a move was to take the client to.
+	turnedBack string
 }
 
 // roomName is for the log. It is empty if the name is the id, or invalid.
@@ -50,6 +57,9 @@ func readToken(keys auth.Keys, r *http.Request) (j *join, err error) {
 	j = &join{addr: access.ClientAddr(r)}
 	if j.claims, err = keys.FromRequest(r); err != nil {
 		return j, refusal{http.StatusUnauthorized, err}
+	}
+	if j.claims.Caller.ReadOnly {
+		return j, refusal{http.StatusForbidden, auth.ErrReadOnly}
 	}
 	if !j.claims.Video.RoomJoin || j.claims.Video.Room == "" {
 		return j, refusal{http.StatusUnauthorized, errors.New("permissions denied: the token needs the grants roomJoin and room")}
@@ -82,22 +92,20 @@ func readJoin(keys auth.Keys, r *http.Request) (j *join, err error) {
 
 // readClaims needs j.request.
 func (j *join) readClaims() error {
-	if err := cmp.Or(j.readRoom(), j.readPeer(), j.readProfile()); err != nil {
+	if err := cmp.Or(j.claims.CheckSpelling(), j.readRoom(), j.readPeer(), j.readProfile()); err != nil {
 		return refusal{http.StatusBadRequest, err}
 	}
 	return nil
 }
 
 func (j *join) readRoom() error {
-	c, err := j.claims.RoomConfiguration()
-	if err != nil {
-		return err
+	c, warnings, err := j.claims.RoomConfiguration()
+	j.room, j.create = j.claims.RoomID(j.claims.Video.Room), &lkpb.CreateRoomRequest{
+		Name: j.claims.Video.Room, EmptyTimeout: c.GetEmptyTimeout(), DepartureTimeout: c.GetDepartureTimeout(), MaxParticipants: c.GetMaxParticipants(),
+		Metadata: c.GetMetadata(), Agents: c.GetAgents(), Egress: c.GetEgress(),
 	}
-	j.room, j.create = rooms.ID(j.claims.Video.Room), &lkpb.CreateRoomRequest{
-		Name: j.claims.Video.Room, EmptyTimeout: c.EmptyTimeout, DepartureTimeout: c.DepartureTimeout, MaxParticipants: c.MaxParticipants,
-		Metadata: c.Metadata, Agents: c.Agents, Egress: c.Egress,
-	}
-	return cmp.Or(rooms.CheckName(j.create.Name), rooms.CheckMetadata(c.Metadata), rooms.CheckAgents(c.Agents...))
+	j.warnings, j.badConfig = warnings, cmp.Or(err, rooms.CheckMetadata(c.GetMetadata()), rooms.CheckAgents(c.GetAgents()...))
+	return cmp.Or(rooms.CheckName(j.create.Name), j.claims.CheckSecrets())
 }
 
 func (j *join) readPeer() error {
@@ -113,7 +121,7 @@ func (j *join) readPeer() error {
 		Step:    admit.Connect,
 		Entry: admit.Entry{
 			Overrides: true, Exempt: kind == "agent", Name: j.claims.Name,
-			Grants: livekit.Further(j.claims.Video.Permission()), Signed: j.claims.Refresh.First,
+			Grants: livekit.Further(j.claims.Video.Permission()), Signed: j.claims.Refresh.First, Undated: undated(j.claims),
 		},
 		Permissions: room.Permissions{
 			PublishAudio: &may.PublishAudio, PublishVideo: &may.PublishVideo, PublishScreen: &may.PublishScreen,
@@ -124,13 +132,18 @@ func (j *join) readPeer() error {
 }
 
 // issued is the latest time at which a token can have been signed, in Unix milliseconds, so that a
-// new one is never taken for revoked. Some SDKs write no iat, and an nbf of 0.
+// new one is never taken for revoked.
 func issued(c auth.Claims) int64 {
-	at := time.Now()
-	if date := cmp.Or(c.IssuedAt, c.NotBefore); date != nil && date.Unix() > 0 {
-		at = date.Time
-	}
+	at := cmp.Or(c.SignedAt(), time.Now())
 	return cmp.Or(c.Refresh.Issued, admit.EndOfSecond(at.UnixMilli()))
+}
+
+// undated is admit.Entry.Undated.
+func undated(c auth.Claims) int64 {
+	if !c.SignedAt().IsZero() || c.ExpiresAt == nil {
+		return c.Refresh.Undated
+	}
+	return c.ExpiresAt.Unix()
 }
 
 func (j *join) readProfile() (err error) {
@@ -139,7 +152,12 @@ func (j *join) readProfile() (err error) {
 	}
 	own := j.request.ParticipantAttributes
 	maps.DeleteFunc(own, func(_, value string) bool { return value == "" }) // a join deletes none of the token's
-	j.profile, err = livekit.Profile{Metadata: j.claims.Metadata, Attributes: j.claims.Attributes, KindDetails: j.claims.Details()}.With(j.claims.Name, j.request.Metadata, own)
+	signed := livekit.Profile{
+		Name: j.claims.Name, GivenName: j.claims.Refresh.GivenName,
+		Metadata: j.claims.Metadata, Attributes: j.claims.Attributes, KindDetails: j.claims.Details(),
+		Overwritten: roomattr.Changes(j.claims.Attributes, j.claims.SignedAttributes()),
+	}
+	j.profile, err = signed.WithOwn("", j.request.Metadata, own)
 	j.request.Metadata, j.request.ParticipantAttributes = "", nil
 	return err
 }

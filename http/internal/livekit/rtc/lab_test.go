@@ -32,7 +32,7 @@ import (
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
-var testKeys = auth.Keys{{Name: "key", Secret: "secret"}}
+var testKeys = auth.Keys{Configured: []auth.Key{{Name: "key", Secret: "secret"}}}
 
 // tokenOf is for the room "r", and a minute old. grants and claims begin with a comma.
 func tokenOf(identity, grants, claims string) string {
@@ -118,7 +118,7 @@ func start(t *testing.T, autoCreate bool) *lab {
 		Keys: testKeys, Sockets: sockets.New(ctx, sockets.Options{Logger: log}), Draining: l.draining.Load, Log: log, Refusals: logx.NewRepeats(log),
 		Admission: Admission{
 			Rooms: rooms.Rooms{Service: l}, AutoCreate: autoCreate, Deletions: &admit.Deletions{},
-			Removed: func(peer string) bool { return l.removals.Until(peer) != 0 },
+			Removed: func(_ room.ID, peer string) bool { return l.removals.Until(peer) != 0 },
 		},
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { l.handler.Route(r)(w, r) }))

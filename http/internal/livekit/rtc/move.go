@@ -13,6 +13,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -37,13 +38,14 @@ const (
 // Refusals of a Move, beside those of its destination.
 var (
 	ErrMoving   = errors.New("another move of this identity is running")
-	ErrAway     = errors.New("its client is reconnecting, or does not respond")
+	ErrAway     = errors.New("its client is connecting or reconnecting, or does not respond")
 	ErrTooLarge = fmt.Errorf("its metadata and attributes do not fit into a token of %d bytes", maxRefreshToken)
 )
 
 // Move is a request to take a client to another room. It goes between nodes as JSON.
 type Move struct {
-	To string // the room's name
+	Project project.ID `json:",omitzero"` // of both rooms
+	To      string     // the room's name
 	// Profile and Info, an encoded lkpb.ParticipantInfo, are what the client's room shows.
 	Profile livekit.Profile
 	Info    []byte
@@ -59,7 +61,7 @@ func (s *session) move(ctx context.Context, m Move) (formerSID string, err error
 
 	ctx, cancel := context.WithTimeout(ctx, moveLimit)
 	defer cancel()
-	if s.dismissed.Load() || !s.client.Answers(ctx) {
+	if !s.canMove() || !s.client.Answers(ctx) {
 		return "", ErrAway
 	}
 
@@ -85,6 +87,8 @@ func (s *session) move(ctx context.Context, m Move) (formerSID string, err error
 	return former.SID, s.depart(m, destination, peer.ID, claims.Refresh.Issued)
 }
 
+func (s *session) canMove() bool { return !s.dismissed.Load() && s.readiness.isReady() }
+
 // claimsFor treats the move as a new token of the backend, with what the participant is now.
 func (s *session) claimsFor(m Move, peer string, issued int64) auth.Claims {
 	c := s.tokens.claims("", s.tokens.latest(m.Profile))
@@ -105,7 +109,7 @@ func (s *session) signMove(c auth.Claims) (string, error) {
 func (s *session) depart(m Move, destination *lkpb.Room, peer string, issued int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.peer == nil || s.dismissed.Load() {
+	if s.peer == nil || !s.canMove() {
 		return ErrAway
 	}
 
@@ -127,7 +131,7 @@ func (s *session) depart(m Move, destination *lkpb.Room, peer string, issued int
 
 	left := &lkpb.SignalRequest_Leave{Leave: &lkpb.LeaveRequest{Reason: lkpb.DisconnectReason_MIGRATION}}
 	s.peer.Receive(s.recent.add(encode(&lkpb.SignalRequest{Message: left}), time.Now()))
-	s.detach(room.Left)
+	s.detach(room.MovedOut)
 	return nil
 }
 
@@ -151,7 +155,7 @@ func encodeRoomMoved(destination *lkpb.Room, token string, participant []byte) [
 
 // reserve adds the peer of a move under the rules of its destination, which then keeps its place for admit.Hold.
 func (a Admission) reserve(ctx context.Context, c auth.Claims) (room.Peer, *lkpb.Room, error) {
-	j := &join{claims: c, room: rooms.ID(c.Video.Room)}
+	j := &join{claims: c, room: c.RoomID(c.Video.Room)}
 	if err := j.readPeer(); err != nil {
 		return room.Peer{}, nil, err
 	}
@@ -202,6 +206,7 @@ func (j *join) wayBack(refused error) *join {
 	}
 
 	back := &join{claims: j.claims, request: j.request, oneConnection: j.oneConnection, addr: j.addr, details: j.details}
+	_, back.turnedBack = describe(refused)
 	way := j.claims.Refresh.Back
 	back.claims.Video.Room, back.claims.Refresh = way.Room, way.Refresh
 	back.claims.Refresh.Signed = j.claims.Refresh.Signed // it belongs to the attributes of this token

@@ -35,6 +35,10 @@ func describe(err error) (status int, text string) {
 		return http.StatusServiceUnavailable, "the node of the room runs Fishjam, or does not take LiveKit's clients"
 	case errors.Is(err, room.ErrNotFound):
 		return http.StatusNotFound, "requested room does not exist"
+	case errors.Is(err, room.ErrProjectRooms):
+		return http.StatusForbidden, room.ErrProjectRooms.Error()
+	case errors.Is(err, room.ErrProjectPeers):
+		return http.StatusForbidden, room.ErrProjectPeers.Error()
 	case errors.Is(err, room.ErrPeerLimit):
 		return http.StatusForbidden, "room is full"
 	}
@@ -96,7 +100,7 @@ func leaveForClose(code websocket.StatusCode, reason string) leave {
 	case code != websocket.StatusNormalClosure:
 	case reason == closereason.Removed+": "+admit.OtherDevice:
 		return leave{reason: lkpb.DisconnectReason_DUPLICATE_IDENTITY}
-	case closereason.Of(reason) == closereason.Removed:
+	case closereason.Of(reason) == closereason.Removed, reason == closereason.KeyRevoked:
 		return leave{reason: lkpb.DisconnectReason_PARTICIPANT_REMOVED}
 	case reason == closereason.RoomStopped:
 		return leave{reason: lkpb.DisconnectReason_ROOM_DELETED}

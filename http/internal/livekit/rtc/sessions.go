@@ -1,6 +1,7 @@
 package rtc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,8 +20,9 @@ import (
 
 // The requests between nodes.
 const (
-	moveRequest  = "move_livekit_client"
-	claimRequest = "livekit_move_claim"
+	moveRequest   = "move_livekit_client"
+	claimRequest  = "livekit_move_claim"
+	returnRequest = "livekit_move_return"
 )
 
 const (
@@ -51,7 +53,9 @@ type moveResponse struct {
 
 // Handlers serve the requests of other nodes.
 func (all *Sessions) Handlers() map[string]func(context.Context, []byte) ([]byte, error) {
-	return map[string]func(context.Context, []byte) ([]byte, error){moveRequest: all.serveMove, claimRequest: all.serveClaim}
+	return map[string]func(context.Context, []byte) ([]byte, error){
+		moveRequest: all.serveMove, claimRequest: all.serveClaim, returnRequest: all.serveReturn,
+	}
 }
 
 // add takes a session that has its sid. A resume replaces the earlier websocket.
@@ -135,7 +139,7 @@ func moveElsewhere(ctx context.Context, cluster nodes.Cluster, m Move) (formerSI
 
 func (all *Sessions) moveHere(ctx context.Context, m Move) (formerSID string, err error) {
 	s := all.find(m.Profile.SID)
-	if s == nil {
+	if s == nil || s.join.claims.Caller.Project != m.Project {
 		return "", ErrAway
 	}
 	return s.move(ctx, m)
@@ -151,10 +155,40 @@ func (all *Sessions) serveMove(ctx context.Context, args []byte) ([]byte, error)
 	return json.Marshal(moveResponse{formerSID, encodeRefusal(err)})
 }
 
+// TurnedBack returns the refusal after which a moved client has begun a session in its old room. It is empty
+// for a client that has joined it again by itself. known is false if no node that responds has the websocket.
+func (all *Sessions) TurnedBack(ctx context.Context, cluster nodes.Cluster, sid string) (refusal string, known bool) {
+	if s := all.find(sid); s != nil {
+		return s.join.turnedBack, true
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, claimLimit)
+	defer cancel()
+
+	args, _ := json.Marshal(sid) // a string
+	responses, _ := nodes.Gather[[]string](ctx, cluster, returnRequest, args, "")
+	found := slices.Concat(responses...)
+	return cmp.Or(found...), len(found) > 0
+}
+
+// serveReturn responds with an empty list unless this node has the websocket.
+func (all *Sessions) serveReturn(_ context.Context, args []byte) ([]byte, error) {
+	var sid string
+	if err := json.Unmarshal(args, &sid); err != nil {
+		return nil, err
+	}
+
+	found := []string{}
+	if s := all.find(sid); s != nil {
+		found = append(found, s.join.turnedBack)
+	}
+	return json.Marshal(found)
+}
+
 // refusals keep their identity between nodes.
 var refusals = []error{
-	ErrMoving, ErrAway, ErrTooLarge, room.ErrNotFound, room.ErrIdentityTaken, room.ErrPeerLimit, room.ErrTokenRevoked, room.ErrPeersDisabled,
-	room.ErrNoIdentities, admit.ErrLocked, admit.ErrDenied, admit.ErrWaiting, admit.ErrWaitingRoomFull, admit.ErrNoDialect,
+	ErrMoving, ErrAway, ErrTooLarge, room.ErrNotFound, room.ErrIdentityTaken, room.ErrProjectPeers, room.ErrPeerLimit, room.ErrTokenRevoked,
+	room.ErrPeersDisabled, room.ErrNoIdentities, admit.ErrLocked, admit.ErrDenied, admit.ErrWaiting, admit.ErrWaitingRoomFull, admit.ErrNoDialect,
 }
 
 func encodeRefusal(err error) string {

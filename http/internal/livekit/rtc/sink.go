@@ -38,6 +38,8 @@ func (k *sink) Send(frame []byte) {
 		k.Close(int(websocket.StatusInternalError), err.Error())
 	case out.Profile != nil:
 		s.tokens.update(k.peer, *out.Profile)
+	case out.Connecting, out.Connected:
+		s.readiness.setConnecting(out.Connecting)
 	case out.Response != nil:
 		s.respond(out.Response)
 	}
@@ -65,5 +67,6 @@ func (k *sink) Answers(ctx context.Context) bool { return k.session.client.Answe
 func (k *sink) Ticket() admit.Ticket             { return k.ticket }
 
 func (k *sink) Client() room.Client {
-	return room.Client{Dialect: livekit.Dialect, ID: k.session.sid, ResumeGrace: resumeGrace, Addr: k.session.join.addr, Details: k.session.join.details}
+	j := k.session.join
+	return room.Client{Dialect: livekit.Dialect, ID: k.session.sid, ResumeGrace: resumeGrace, Addr: j.addr, Details: j.details, SignedBy: j.claims.Caller.Key}
 }

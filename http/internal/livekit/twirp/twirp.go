@@ -12,13 +12,13 @@ import (
 	"mime"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fjord-media/fjord/http/internal/audit"
 	"github.com/fjord-media/fjord/http/internal/livekit/fields"
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/room"
@@ -27,7 +27,8 @@ import (
 )
 
 const (
-	maxBody = 1 << 20
+	// maxBody has room for the largest metadata, of which JSON may write each byte as six.
+	maxBody = 4 << 20
 	// callLimit is below the 10 s after which LiveKit's SDKs give up, so that they get the cause.
 	callLimit    = 8 * time.Second
 	typeJSON     = "application/json"
@@ -94,6 +95,8 @@ func CodeOf(err error) Code {
 		return Unavailable
 	case is(room.ErrNotFound, room.ErrPeerNotFound, room.ErrPeerNotConnected, room.ErrTrackNotFound, room.ErrComponentNotFound, room.ErrSourceNotFound):
 		return NotFound
+	case is(room.ErrProjectLimit):
+		return ResourceExhausted
 	case is(room.ErrTooLarge), errors.As(err, &input):
 		return InvalidArgument
 	case is(room.ErrNoModeration, room.ErrNoIdentities, room.ErrNoAgents, room.ErrHiddenViewer, admit.ErrNoHostTools, room.ErrUnsupported):
@@ -113,27 +116,36 @@ func messageOf(err error) string {
 }
 
 // Mux serves all paths below /twirp/. C is the type of a caller's claims.
-type Mux[C any] struct {
+type Mux[C Claims] struct {
+	Audit *audit.Log // may be nil
+	// Allow, if set, counts a request, and reports whether it is within its caller's limit.
+	Allow func(C) bool
+
 	authenticate func(*http.Request) (C, error)
 	log          *slog.Logger
 	warnings     *logx.Repeats
-	methods      map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error)
+	methods      map[string]method[C]
+}
+
+type method[C Claims] struct {
+	rule Rule
+	call func(context.Context, C, func(proto.Message) error) (proto.Message, error)
 }
 
 // New makes one without methods. No body is read before authenticate has accepted the request.
-func New[C any](authenticate func(*http.Request) (C, error), log *slog.Logger) *Mux[C] {
-	return &Mux[C]{authenticate: authenticate, log: log, warnings: logx.NewRepeats(log), methods: map[string]func(context.Context, C, func(proto.Message) error) (proto.Message, error){}}
+func New[C Claims](authenticate func(*http.Request) (C, error), log *slog.Logger) *Mux[C] {
+	return &Mux[C]{authenticate: authenticate, log: log, warnings: logx.NewRepeats(log), methods: map[string]method[C]{}}
 }
 
 // Handle adds a method such as "livekit.RoomService/ListRooms", before the Mux serves. call checks the grants.
-func Handle[C any, In, Out proto.Message](m *Mux[C], name string, call func(context.Context, C, In) (Out, error)) {
-	HandleWithin(m, name, callLimit, call)
+func Handle[C Claims, In, Out proto.Message](m *Mux[C], name string, rule Rule, call func(context.Context, C, In) (Out, error)) {
+	HandleWithin(m, name, rule, callLimit, call)
 }
 
 // HandleWithin is Handle for a method for which the SDKs wait longer.
-func HandleWithin[C any, In, Out proto.Message](m *Mux[C], name string, limit time.Duration, call func(context.Context, C, In) (Out, error)) {
-	m.methods[name] = func(ctx context.Context, claims C, decode func(proto.Message) error) (proto.Message, error) {
-		ctx, cancel := context.WithTimeout(ctx, limit)
+func HandleWithin[C Claims, In, Out proto.Message](m *Mux[C], name string, rule Rule, limit time.Duration, call func(context.Context, C, In) (Out, error)) {
+	m.methods[name] = method[C]{rule, func(ctx context.Context, claims C, decode func(proto.Message) error) (proto.Message, error) {
+		ctx, cancel := context.WithTimeout(claims.Backend().Narrow(ctx), limit)
 		defer cancel()
 		var in In
 		in, _ = in.ProtoReflect().New().Interface().(In)
@@ -141,7 +153,7 @@ func HandleWithin[C any, In, Out proto.Message](m *Mux[C], name string, limit ti
 			return nil, err
 		}
 		return call(ctx, claims, in)
-	}
+	}}
 }
 
 // Methods lists the names that Handle has added.
@@ -150,7 +162,9 @@ func (m *Mux[C]) Methods() []string { return slices.Sorted(maps.Keys(m.methods))
 // ServeHTTP implements http.Handler.
 func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	body, err := m.call(w, r, kind)
+	_, name, _ := strings.Cut(r.URL.Path, "/twirp/")
+	entry := audit.Entry{Remote: r.RemoteAddr, Method: fmt.Sprintf("%.100s", name)}
+	body, err := m.call(w, r, name, kind, &entry)
 	status := http.StatusOK
 	if err != nil {
 		code := CodeOf(err)
@@ -164,25 +178,39 @@ func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		body, _ = json.Marshal(object) // only strings
 	}
+	known, exists := m.methods[name]
+	entry.Status = status
+	if audit.IsRefusal(status) || exists && !known.rule.reads() {
+		m.Audit.Write(entry)
+	}
+
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the caller has gone
 }
 
-func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]byte, error) {
+// call completes the entry with the caller and the target.
+func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, name, kind string, entry *audit.Entry) ([]byte, error) {
 	claims, err := m.authenticate(r)
-	_, name, _ := strings.Cut(r.URL.Path, "/twirp/")
-	method := m.methods[name]
+	caller, method := claims.Backend(), m.methods[name]
+	entry.Key, entry.Project = caller.Key, caller.Project
 	switch {
 	case err != nil:
 		return nil, Errorf(Unauthenticated, "%v", err)
-	case method == nil:
+	case m.Allow != nil && !m.Allow(claims):
+		w.Header().Set("Retry-After", "1")
+		return nil, Errorf(ResourceExhausted, "the project has exceeded its limit of requests per second")
+	case method.call == nil:
 		return nil, Errorf(Unimplemented, "Fjord does not implement %.100s", name)
 	case r.Method != http.MethodPost:
 		return nil, Errorf(BadRoute, "the method must be POST")
 	case kind != typeJSON && kind != typeProtobuf:
 		return nil, Errorf(BadRoute, "the Content-Type must be %s or %s", typeJSON, typeProtobuf)
 	}
+	if err := method.rule.check(caller); err != nil {
+		return nil, err
+	}
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	if err != nil {
 		return nil, Errorf(Malformed, "cannot read the request, which may have %d bytes: %v", maxBody, err)
@@ -192,16 +220,22 @@ func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, kind string) ([]by
 	if kind == typeJSON {
 		read, encode = fields.ReadJSON, protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal
 	}
-	out, err := method(r.Context(), claims, func(in proto.Message) error {
+	var named target
+	defer func() { entry.Target = named.String() }()
+	out, err := method.call(r.Context(), claims, func(in proto.Message) error {
 		warnings, err := read(body, in)
+		named.add(in)
 		for _, text := range warnings {
-			w.Header().Add("Warning", "299 - "+strconv.Quote(text))
+			w.Header().Add("Warning", fields.Header(text))
 			m.warnings.Log(slog.LevelWarn, name+" "+text, name+": "+text)
 		}
 		return decodingError(err)
 	})
 	if err != nil {
 		return nil, err
+	}
+	if !method.rule.reads() {
+		named.add(out) // the id of a new item
 	}
 	return encode(out)
 }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 
-	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 
-	"github.com/fjord-media/fjord/internal/component"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 )
 
 // Video goes to ffmpeg as IVF and returns as FLV. Both carry a timestamp and a length in front of
@@ -71,7 +71,7 @@ func ReadFLV(r io.Reader, emit func(unit [][]byte, ms uint32) error) error {
 		}
 		var unit h264.AVCC
 		if record := data[1] == 0; record {
-			unit = component.AVCRecordSets(data[videoHeader:size])
+			unit = accessunit.AVCRecordSets(data[videoHeader:size])
 		} else if err := unit.Unmarshal(data[videoHeader:size]); err != nil {
 			return err
 		}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (
@@ -53,10 +55,7 @@ func (p *Probe) Run(ctx context.Context, log *slog.Logger) {
 		if passed {
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(probePeriod):
-		}
+		run.Sleep(ctx, probePeriod)
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"image"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h265"
-
-	"github.com/fjord-media/fjord/internal/component"
 )
 
 // Codec is a video codec.
@@ -62,7 +62,7 @@ func WholeFrame(data []byte, timestamp uint32, entry bool) Frame {
 // NALFrame is an access unit of H.264 or H.265. It has no empty NAL unit.
 func NALFrame(unit [][]byte, timestamp uint32, h265 bool) Frame {
 	f := Frame{Parts: unit, timestamp: timestamp, Empty: true}
-	syntax, whole := component.Assembler{H265: h265}, false
+	syntax, whole := accessunit.Assembler{H265: h265}, false
 	for _, nal := range unit {
 		if slice, first := syntax.Slice(nal); slice && f.Empty {
 			f.Empty, whole = false, first

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 
-	"github.com/fjord-media/fjord/internal/component"
+	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 )
 
 // readH264 notes what a NAL unit says about its frame.
@@ -19,7 +19,7 @@ func (f *Frame) readH264(nal []byte) {
 	case h264.NALUTypeSEI:
 		f.entry = f.entry || hasRecoveryPoint(nal)
 	case h264.NALUTypeNonIDR:
-		slice := component.ParseSlice(nal)
+		slice := accessunit.ParseSlice(nal)
 		f.bSlices = f.bSlices || slice.Bidirectional
 		f.entry = f.entry || slice.Intra && slice.First
 	}
@@ -60,7 +60,7 @@ const maxIDRInterval = 30 * time.Second
 // h264Traits finds the obstacle of an H264 stream. A profile that allows one does not count.
 type h264Traits struct {
 	sps        []byte
-	format     component.SPSFormat
+	format     accessunit.SPSFormat
 	reordered  bool
 	idr        time.Time // of the latest IDR frame
 	idrOverdue bool
@@ -73,7 +73,7 @@ func (t *h264Traits) observe(f Frame, now time.Time) obstacle {
 			continue
 		}
 		t.sps = bytes.Clone(set)
-		if format, ok := component.ParseSPSFormat(set); ok {
+		if format, ok := accessunit.ParseSPSFormat(set); ok {
 			t.format = format
 		}
 	}

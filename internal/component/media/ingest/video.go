@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/fjord-media/fjord/internal/component/media/ffmpeg"
 	"github.com/fjord-media/fjord/sfu"
 )
@@ -42,7 +43,7 @@ type Video struct {
 	openingBytes int
 	opened       bool // no more frames are kept
 
-	direct     *component.H264 // nil unless frames are passed through
+	direct     *accessunit.H264 // nil unless frames are passed through
 	transcoder transcoder
 	size       image.Point  // of the frames that ffmpeg gets
 	pending    [][]byte     // parameter sets for the next frame for ffmpeg
@@ -69,7 +70,7 @@ func (s *Source) NewVideo(codec Codec, sets [][]byte, sampled func(timestamp uin
 
 // Publish comes before the first Write.
 func (v *Video) Publish() error {
-	return v.source.publish(&v.source.video, sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: videoRate, FMTP: component.FMTP})
+	return v.source.publish(&v.source.video, sfu.TrackConfig{Kind: sfu.Video, Codec: "H264", ClockRate: videoRate, FMTP: accessunit.FMTP})
 }
 
 // Backlog is how far ffmpeg's output is behind the latest frame of Write. ok is false without such output.
@@ -154,12 +155,12 @@ func (v *Video) keep(f Frame) {
 }
 
 // newPublisher begins a new stream on the feed, without the parameter sets of the previous one.
-func (v *Video) newPublisher() (*component.H264, error) {
+func (v *Video) newPublisher() (*accessunit.H264, error) {
 	v.source.video.Restart()
-	return component.NewH264(v.source.video, v.source.Problems)
+	return accessunit.NewH264(v.source.video, v.source.Problems)
 }
 
-func (v *Video) write(out *component.H264, unit [][]byte, timestamp uint32) error {
+func (v *Video) write(out *accessunit.H264, unit [][]byte, timestamp uint32) error {
 	if clock := v.clock.Swap(nil); clock != nil {
 		out.Feed.SetSampled(clock.Timestamp, clock.At)
 	}

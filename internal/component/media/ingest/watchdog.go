@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -55,16 +56,7 @@ func newWatchdog(device Device, problems *component.Problems, redact func(error)
 
 // Run checks the video until ctx is done.
 func (w *Watchdog) Run(ctx context.Context) error {
-	ticker := time.NewTicker(checkPeriod)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-			w.check(time.Now())
-		}
-	}
+	return run.Every(ctx, checkPeriod, func() error { w.check(time.Now()); return nil })
 }
 
 func (w *Watchdog) check(now time.Time) {

@@ -12,6 +12,8 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
+
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // Track numbers in both containers, and the clocks of MP4 in Hz.
@@ -99,11 +101,7 @@ func marshalFragment(sequence uint32, video, audio []sample) ([]byte, error) {
 	if len(audio) > 0 {
 		part.Tracks = append(part.Tracks, partTrack(audioID, audioRate, audio))
 	}
-	var b seekablebuffer.Buffer
-	if err := part.Marshal(&b); err != nil {
-		return nil, fmt.Errorf("MP4 fragment: %w", err)
-	}
-	return b.Bytes(), nil
+	return mp4.Marshal("MP4 fragment", part.Marshal)
 }
 
 // partTrack rounds times, not durations, so that errors do not add up.

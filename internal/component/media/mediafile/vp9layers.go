@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/mp4"
 )
 
 // vp9Layers makes a superframe with spatial layers one frame for every decoder. WebRTC marks each layer as
@@ -49,19 +50,19 @@ func (l *vp9Layers) showTop(superframe []byte) []byte {
 
 // hidden returns a frame with show_frame cleared. Unless it is a keyframe, it then needs the bit intra_only.
 func (h vp9Header) hidden(frame []byte) []byte {
-	var w bitWriter
+	var w mp4.BitWriter
 	for at := range h.length {
 		bit := int(frame[at/8] >> (7 - at%8) & 1)
 		if at == h.showBit {
 			bit = 0
 		}
 
-		w.write(bit, 1)
+		w.Bits(bit, 1)
 		if at == h.showBit+1 && !h.key {
-			w.write(0, 1)
+			w.Bits(0, 1)
 		}
 	}
-	return append(w.data, frame[(h.length+7)/8:]...)
+	return append(w.Data, frame[(h.length+7)/8:]...)
 }
 
 // splitSuperframe returns the frames of a superframe (annex B), or all its data if it has no valid index.

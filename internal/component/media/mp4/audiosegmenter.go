@@ -2,11 +2,9 @@ package mp4
 
 import (
 	"bytes"
-	"fmt"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 )
 
@@ -67,12 +65,12 @@ func (s *AudioSegmenter) Drain() error {
 		c.Header = &Header{Data: header, Codecs: s.AudioName}
 	}
 
-	var data seekablebuffer.Buffer
 	part := fmp4.Part{SequenceNumber: s.sequence, Tracks: []*fmp4.PartTrack{{ID: 1, BaseTime: uint64(s.start + toSamples(s.Offset)), Samples: s.units}}}
-	if err := part.Marshal(&data); err != nil {
-		return fmt.Errorf("fragment: %w", err)
+	data, err := Marshal("fragment", part.Marshal)
+	if err != nil {
+		return err
 	}
-	c.Data = data.Bytes()
+	c.Data = data
 
 	s.units, s.start = nil, s.end
 	s.sequence++

@@ -2,11 +2,9 @@ package mp4
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 )
 
 // What a playlist of a Segmenter's output may declare, in seconds.
@@ -224,11 +222,10 @@ func (s *Segmenter) emit(end ticks, endsSegment bool) error {
 	if len(audio.Samples) > 0 {
 		p.Tracks = append(p.Tracks, audio)
 	}
-	var b seekablebuffer.Buffer
-	if err := p.Marshal(&b); err != nil {
-		return fmt.Errorf("fragment: %w", err)
+	c.Data, err = Marshal("fragment", p.Marshal)
+	if err != nil {
+		return err
 	}
-	c.Data = b.Bytes()
 	s.sequence++
 	// The players' buffer covers the wait for a keyframe, so that wait does not delay later chunks.
 	s.delay, s.readyAt = min(cmp.Or(s.readyAt, s.now())-end, maxDelay+s.overtime), 0

@@ -1,11 +1,9 @@
 package mp4
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 )
 
@@ -39,11 +37,7 @@ func NewFiller(keyframe [][]byte, like *Segmenter) (f *Filler, err error) {
 }
 
 func audioInit(audio codecs.Codec) ([]byte, error) {
-	var b seekablebuffer.Buffer
-	if err := (fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: audioRate, Codec: audio}}}).Marshal(&b); err != nil {
-		return nil, fmt.Errorf("init segment: %w", err)
-	}
-	return b.Bytes(), nil
+	return Marshal("init segment", fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: audioRate, Codec: audio}}}.Marshal)
 }
 
 // Segment is the fragment between two timestamps. Its audio continues that of the adjacent ones exactly.
@@ -64,12 +58,7 @@ func (f *Filler) Segment(from, to time.Duration) ([]byte, error) {
 		audio.Samples = append(audio.Samples, &fmp4.Sample{Duration: uint32(unit), Payload: f.Silence})
 	}
 	part.Tracks = append(part.Tracks, audio)
-
-	var b seekablebuffer.Buffer
-	if err := part.Marshal(&b); err != nil {
-		return nil, fmt.Errorf("fragment: %w", err)
-	}
-	return b.Bytes(), nil
+	return Marshal("fragment", part.Marshal)
 }
 
 func (f *Filler) video(from, to ticks) (*fmp4.PartTrack, error) {

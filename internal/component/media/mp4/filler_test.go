@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/seatlab"
@@ -47,7 +48,7 @@ func TestFillersDecodeToTheirDuration(t *testing.T) {
 	source := testkit.EncodeClip(t, strings.Fields("-f lavfi -i testsrc2=size=320x180 -frames:v 1 -c:v libx264 -bf 0 -pix_fmt yuv420p -f h264 -")...)
 	const segments, each = 20, 1010 * time.Millisecond
 
-	for _, keyframe := range [][][]byte{must(component.NewAnnexB(bytes.NewReader(source)).Next()), nil} {
+	for _, keyframe := range [][][]byte{must(accessunit.NewAnnexB(bytes.NewReader(source)).Next()), nil} {
 		f := must(NewFiller(keyframe, silentTemplate(t)))
 		fragmented, transport, last := slices.Clone(f.Init), []byte{}, []byte{}
 		for i := range time.Duration(segments) {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
-
-	"github.com/fjord-media/fjord/internal/component"
 )
 
 // H264 keeps the newest parameter sets of a video. The zero value has none.
@@ -49,7 +49,7 @@ func (v *H264) Describe() (codec *codecs.H264, width, height int, err error) {
 	if err := sps.Unmarshal(v.sps); err != nil {
 		return nil, 0, 0, fmt.Errorf("SPS: %w", err)
 	}
-	if err := component.CheckPPS(v.pps); err != nil {
+	if err := accessunit.CheckPPS(v.pps); err != nil {
 		return nil, 0, 0, err
 	}
 	return &codecs.H264{SPS: v.sps, PPS: v.pps}, sps.Width(), sps.Height(), CheckSize(sps.Width(), sps.Height())

@@ -4,6 +4,7 @@ package mp4
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
@@ -41,9 +42,18 @@ func newHeader(video *H264, audio codecs.Codec, audioName string) (*Header, erro
 		return nil, err
 	}
 	tracks := []*fmp4.InitTrack{{ID: videoTrack, TimeScale: videoRate, Codec: codec}, {ID: audioTrack, TimeScale: audioRate, Codec: audio}}
-	var b seekablebuffer.Buffer
-	if err := (fmp4.Init{Tracks: tracks}).Marshal(&b); err != nil {
-		return nil, fmt.Errorf("init segment: %w", err)
+	data, err := Marshal("init segment", fmp4.Init{Tracks: tracks}.Marshal)
+	if err != nil {
+		return nil, err
 	}
-	return &Header{Data: b.Bytes(), Width: width, Height: height, Codecs: fmt.Sprintf("avc1.%x,%s", codec.SPS[1:4], audioName)}, nil
+	return &Header{Data: data, Width: width, Height: height, Codecs: fmt.Sprintf("avc1.%x,%s", codec.SPS[1:4], audioName)}, nil
+}
+
+// Marshal returns the bytes of an init segment or a fragment. what names it in an error.
+func Marshal(what string, marshal func(io.WriteSeeker) error) ([]byte, error) {
+	var b seekablebuffer.Buffer
+	if err := marshal(&b); err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	return b.Bytes(), nil
 }

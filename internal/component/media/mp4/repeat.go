@@ -69,33 +69,33 @@ func (r *repeater) repeat() [][]byte {
 	numberBits, orderBits := int(min(sps.Log2MaxFrameNumMinus4, 12))+4, int(min(sps.Log2MaxPicOrderCntLsbMinus4, 12))+4
 	number, order := r.position(numberBits, orderBits)
 
-	var w bitWriter // §7.3.3
-	w.golomb(0, 5, pps.id)
-	w.bits(number+1, numberBits)
+	var w BitWriter // §7.3.3
+	w.Golomb(0, 5, pps.id)
+	w.Bits(number+1, numberBits)
 	if !sps.FrameMbsOnlyFlag {
-		w.bits(0, 1) // a frame, not a field
+		w.Bits(0, 1) // a frame, not a field
 	}
 	if sps.PicOrderCntType == 0 {
-		w.bits(order+1, orderBits)
+		w.Bits(order+1, orderBits)
 	} else if sps.PicOrderCntType == 1 && !sps.DeltaPicOrderAlwaysZeroFlag {
-		w.golomb(0)
+		w.Golomb(0)
 	}
 	if pps.bottomFieldOrder && (sps.PicOrderCntType == 0 || sps.PicOrderCntType == 1 && !sps.DeltaPicOrderAlwaysZeroFlag) {
-		w.golomb(0)
+		w.Golomb(0)
 	}
 	if pps.redundant {
-		w.golomb(0)
+		w.Golomb(0)
 	}
-	w.bits(0b110, 3) // one reference frame, in the default order
+	w.Bits(0b110, 3) // one reference frame, in the default order
 	if pps.weighted {
-		w.bits(0b1100, 4) // denominators of 1, and no weights
+		w.Bits(0b1100, 4) // denominators of 1, and no weights
 	}
 	if pps.cabac {
-		w.golomb(2) // cabac_init_idc
+		w.Golomb(2) // cabac_init_idc
 	}
 	w.signed(51 - pps.initialQP)
 	if pps.deblocks {
-		w.golomb(1) // off
+		w.Golomb(1) // off
 	}
 	macroblocks := int(min(sps.PicWidthInMbsMinus1+1, MaxSide/16) * min(sps.PicHeightInMapUnitsMinus1+1, MaxSide/16))
 	if !sps.FrameMbsOnlyFlag {
@@ -104,8 +104,8 @@ func (r *repeater) repeat() [][]byte {
 	if pps.cabac {
 		w.skipWithCABAC(macroblocks, sps.MbAdaptiveFrameFieldFlag)
 	} else {
-		w.golomb(macroblocks)
-		w.bits(1, 1)
+		w.Golomb(macroblocks)
+		w.Bits(1, 1)
 	}
 	return [][]byte{w.nal(byte(h264.NALUTypeNonIDR))}
 }
@@ -136,15 +136,15 @@ var rangeLPS = [...][4]int{
 
 // skipWithCABAC writes slice data in which all macroblocks are skipped (§9.3.4). With only more
 // probable symbols, the coder's interval starts at 0 until the slice ends, so it shifts out zeros.
-func (w *bitWriter) skipWithCABAC(macroblocks int, inPairs bool) {
-	for w.count%8 != 0 {
-		w.bits(1, 1)
+func (w *BitWriter) skipWithCABAC(macroblocks int, inPairs bool) {
+	for w.used != 0 {
+		w.Bits(1, 1)
 	}
 	width, state := 510, 0
 	narrow := func(by int) {
 		if width -= by; width < 256 {
 			width *= 2
-			w.bits(0, 1)
+			w.Bits(0, 1)
 		}
 	}
 	for i := range macroblocks {
@@ -154,7 +154,7 @@ func (w *bitWriter) skipWithCABAC(macroblocks int, inPairs bool) {
 			narrow(2) // end_of_slice_flag is 0
 		}
 	}
-	w.bits((width-2)|1, 9) // end_of_slice_flag is 1; the last bit is also the stop bit
+	w.Bits((width-2)|1, 9) // end_of_slice_flag is 1; the last bit is also the stop bit
 }
 
 // bitReader reads the start of a NAL unit, and zeros beyond its end.
@@ -182,34 +182,36 @@ func (r *bitReader) signed() int {
 	return int(v)
 }
 
-type bitWriter struct {
-	data  []byte
-	count int
+// BitWriter appends bits to Data, the most significant first. They begin with a new byte.
+type BitWriter struct {
+	Data []byte
+	used int // bits of the last byte; 0: all
 }
 
-// bits writes the lowest n bits of v.
-func (w *bitWriter) bits(v, n int) {
+// Bits writes the lowest n bits of v.
+func (w *BitWriter) Bits(v, n int) {
 	for i := n - 1; i >= 0; i-- {
-		if w.count%8 == 0 {
-			w.data = append(w.data, 0)
+		if w.used == 0 {
+			w.Data = append(w.Data, 0)
 		}
-		w.data[len(w.data)-1] |= byte(v>>i&1) << (7 - w.count%8)
-		w.count++
+		w.Data[len(w.Data)-1] |= byte(v>>i&1) << (7 - w.used)
+		w.used = (w.used + 1) % 8
 	}
 }
 
-func (w *bitWriter) golomb(values ...int) {
+// Golomb writes unsigned Exp-Golomb codes.
+func (w *BitWriter) Golomb(values ...int) {
 	for _, v := range values {
-		w.bits(v+1, 2*bits.Len(uint(v+1))-1)
+		w.Bits(v+1, 2*bits.Len(uint(v+1))-1)
 	}
 }
 
-func (w *bitWriter) signed(v int) { w.golomb(max(2*v-1, -2*v)) }
+func (w *BitWriter) signed(v int) { w.Golomb(max(2*v-1, -2*v)) }
 
 // nal returns what was written, with a header and emulation prevention.
-func (w *bitWriter) nal(header byte) []byte {
+func (w *BitWriter) nal(header byte) []byte {
 	out, zeros := []byte{header}, 0
-	for _, b := range w.data {
+	for _, b := range w.Data {
 		if zeros == 2 && b <= 3 {
 			out, zeros = append(out, 3), 0
 		}

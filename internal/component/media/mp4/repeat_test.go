@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/component/media/accessunit"
+
 	"github.com/fjord-media/fjord/internal/testkit"
 )
 
@@ -49,7 +50,7 @@ func TestRepeatsChangeNoFrame(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			source := testkit.EncodeClip(t, strings.Fields("-f lavfi -i testsrc2=rate=5:duration=4 -c:v libx264 -bf 0 -g 18 -pix_fmt yuv420p "+options+" -f h264 -")...)
-			s, units := simulate(t), component.NewAnnexB(bytes.NewReader(source))
+			s, units := simulate(t), accessunit.NewAnnexB(bytes.NewReader(source))
 			for at := time.Duration(0); ; at += 350 * time.Millisecond {
 				unit, err := units.Next()
 				if errors.Is(err, io.EOF) {

@@ -20,10 +20,10 @@ type Encoded struct {
 	longestFill         int64 // in samples; a longer gap is left to the caller
 }
 
-// NewEncoded reads a component's options audioBitrate, audioMixing and videoOnly. With the last, the track is silent.
-func NewEncoded(o component.Options, opus bool) (Encoded, error) {
-	encoder, err := sound.NewMixEncoder(opus, o.Or("audioBitrate", 0)*1000)
-	return Encoded{encoder, o.Is("videoOnly"), o.Text("audioMixing") == "dual-channel-agent", maxSilence}, err
+// NewEncoded makes a silent track for VideoOnly.
+func NewEncoded(o component.Encoding, opus bool) (Encoded, error) {
+	encoder, err := sound.NewMixEncoder(opus, o.AudioBitrate*1000)
+	return Encoded{encoder, o.VideoOnly, o.AudioMixing == "dual-channel-agent", maxSilence}, err
 }
 
 // Run emits each unit with its time on the room's clock, until ctx is done. emit may keep the unit.

@@ -17,7 +17,7 @@ type lastUnit struct {
 }
 
 func (u *lastUnit) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	mix, err := NewEncoded(o, u.opus)
+	mix, err := NewEncoded(component.Decode(o, component.Encoding{}), u.opus)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ type opusFile struct {
 }
 
 func (f *opusFile) Run(ctx context.Context, s *component.Seat, o component.Options) error {
-	mix, err := NewEncoded(o, true)
+	mix, err := NewEncoded(component.Decode(o, component.Encoding{}), true)
 	if err != nil {
 		return err
 	}

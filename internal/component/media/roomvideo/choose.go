@@ -1,6 +1,7 @@
 package roomvideo
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fjord-media/fjord/sfu"
@@ -45,11 +46,5 @@ func choose(candidates, tracks []*sfu.Track, now *sfu.Track) *sfu.Track {
 			speaker = t
 		}
 	}
-	switch {
-	case screen != nil:
-		return screen
-	case speaker != nil:
-		return speaker
-	}
-	return first
+	return cmp.Or(screen, speaker, first)
 }

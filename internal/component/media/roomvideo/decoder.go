@@ -55,10 +55,7 @@ func (d *decoder) run(ctx context.Context) error {
 		if d.tile.decoderFailed(err); time.Since(started) > time.Minute {
 			pause = restartPeriod
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		run.Sleep(ctx, pause)
 		pause = min(2*pause, maxPause)
 	}
 }

@@ -33,11 +33,11 @@ type Format struct {
 	keyFrameInterval time.Duration
 }
 
-// FormatOf reads a component's options. The default size is 1280x720.
-func FormatOf(o component.Options) Format {
+// FormatOf has the default size of 1280x720.
+func FormatOf(o component.Encoding) Format {
 	return Format{
-		Layout: o.Text("layout"), size: size{o.Or("width", smallSize().width) &^ 1, o.Or("height", smallSize().height) &^ 1},
-		maxRate: o.Or("framerate", 0), bitrate: o.Or("videoBitrate", 0), keyFrameInterval: o.Seconds("keyFrameInterval"),
+		Layout: o.Layout, size: size{cmp.Or(o.Width, smallSize().width) &^ 1, cmp.Or(o.Height, smallSize().height) &^ 1},
+		maxRate: o.Framerate, bitrate: o.VideoBitrate, keyFrameInterval: o.KeyFrameInterval.Duration(),
 	}
 }
 

@@ -1,6 +1,9 @@
 package roomvideo
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 const (
 	maxTiles = 16
@@ -38,16 +41,7 @@ func layout(canvas size, count, screen int) []place {
 		return grid(count, canvas.width, canvas.height)
 	}
 	above := canvas.height / 5 &^ 1
-	places := make([]place, 0, count)
-	others := row(count-1, canvas.width, above)
-	for i := range count {
-		if i == screen {
-			places = append(places, place{0, above, size{canvas.width, canvas.height - above}})
-		} else {
-			places, others = append(places, others[0]), others[1:]
-		}
-	}
-	return places
+	return slices.Insert(row(count-1, canvas.width, above), screen, place{0, above, size{canvas.width, canvas.height - above}})
 }
 
 // grid has as many rows as columns, or one less. On a portrait canvas its cells are about square.

@@ -79,14 +79,6 @@ func (t *tile) await(ctx context.Context, condition func() bool) bool {
 	return condition()
 }
 
-func frameBytes(f component.Frame) int {
-	n := len(f.Data)
-	for _, nal := range f.NALs {
-		n += len(nal)
-	}
-	return n
-}
-
 // push queues a frame without blocking.
 func (t *tile) push(f component.Frame) {
 	t.mu.Lock()
@@ -112,13 +104,13 @@ func (t *tile) push(f component.Frame) {
 		t.busySince = time.Now()
 	}
 	t.newest, t.pending = f.At, append(t.pending, f.At)
-	t.queue, t.queuedBytes = append(t.queue, f), t.queuedBytes+frameBytes(f)
+	t.queue, t.queuedBytes = append(t.queue, f), t.queuedBytes+f.Size()
 	t.changed.Broadcast()
 }
 
 func (t *tile) dropQueued(n int) {
 	for _, f := range t.queue[:n] {
-		t.queuedBytes -= frameBytes(f)
+		t.queuedBytes -= f.Size()
 	}
 	t.queue = slices.Delete(t.queue, 0, n)
 }
@@ -154,7 +146,7 @@ func (t *tile) setSparse(sparse bool) {
 	if sparse && !t.sparse {
 		t.queue = slices.DeleteFunc(t.queue, func(f component.Frame) bool {
 			if !f.Key {
-				t.queuedBytes -= frameBytes(f)
+				t.queuedBytes -= f.Size()
 				t.pending = slices.DeleteFunc(t.pending, func(at int64) bool { return at == f.At })
 				t.chained = false
 			}

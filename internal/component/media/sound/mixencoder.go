@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
-	"github.com/thesyncim/gopus"
 )
 
 // MixEncoder encodes what a Mixer gives.
@@ -25,21 +24,17 @@ func NewMixEncoder(opus bool, bitrate int) (MixEncoder, error) {
 	return newStreamEncoder(bitrate)
 }
 
-type opusMixEncoder struct {
-	opus   *gopus.Encoder
-	pcm    []int16
-	packet []byte
-}
+type opusMixEncoder struct{ *Encoder }
 
 func newOpusMixEncoder(bitrate int) (*opusMixEncoder, error) {
-	o, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: Rate, Channels: channels, Application: gopus.ApplicationAudio})
-	if err == nil && bitrate > 0 {
-		err = o.SetBitrate(bitrate)
+	e, err := NewEncoder(Rate, channels)
+	if err != nil || bitrate <= 0 {
+		return &opusMixEncoder{e}, err
 	}
-	if err != nil {
+	if err := e.opus.SetBitrate(bitrate); err != nil {
 		return nil, fmt.Errorf("opus: %w", err)
 	}
-	return &opusMixEncoder{opus: o, packet: make([]byte, 1275)}, nil
+	return &opusMixEncoder{e}, nil
 }
 
 // Codec describes the stream to a container.
@@ -53,15 +48,5 @@ func (e *opusMixEncoder) Encode(samples []byte, emit func(unit []byte, frames in
 	for i := 0; i+2 <= len(samples); i += 2 {
 		e.pcm = append(e.pcm, int16(samples[i])|int16(samples[i+1])<<8)
 	}
-	for len(e.pcm) >= frameTicks*channels {
-		n, err := e.opus.EncodeInt16(e.pcm[:frameTicks*channels], e.packet)
-		if err != nil {
-			return fmt.Errorf("opus: %w", err)
-		}
-		e.pcm = append(e.pcm[:0], e.pcm[frameTicks*channels:]...)
-		if err := emit(e.packet[:n], frameTicks); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.drain(func(packet []byte, _ uint32) error { return emit(packet, frameTicks) })
 }

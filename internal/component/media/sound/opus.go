@@ -112,6 +112,11 @@ func (e *Encoder) Encode(pcm []int16, timestamp uint32, emit func(packet []byte,
 		pcm = e.resampler.Write(pcm)
 	}
 	e.pcm = append(e.pcm, pcm...)
+	return e.drain(emit)
+}
+
+// drain encodes the whole packets that wait.
+func (e *Encoder) drain(emit func(packet []byte, timestamp uint32) error) error {
 	for len(e.pcm) >= e.frame {
 		n, err := e.opus.EncodeInt16(e.pcm[:e.frame], e.packet)
 		if err != nil {

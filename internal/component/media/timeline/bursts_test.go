@@ -34,3 +34,21 @@ func TestNewTrackCatchesUpInTwoBursts(t *testing.T) {
 		}
 	}
 }
+
+// The burst is longer than the output waits. It is no jitter, because the output has held all of it.
+func TestFirstBurstLeavesNoDelay(t *testing.T) {
+	const begin, period, stall, rate = time.Minute, 20 * time.Millisecond, 6 * time.Second, 1000
+	track := NewSource(Live).NewTrack(true, rate)
+	track.Absorb(2 * time.Second)
+
+	for sent := time.Duration(0); sent < stall+3*time.Second; sent += period {
+		timestamp := uint32(sent.Milliseconds())
+		settled := track.Observe(Packet{Timestamp: timestamp, Arrival: int64(begin + max(sent, stall))})
+		if sent > stall+riseWindow && !settled {
+			t.Fatalf("the packet of %v still waits", sent)
+		}
+		if late := time.Duration(track.Time(timestamp)) - begin - sent; settled && late.Abs() > deadBand {
+			t.Fatalf("the packet of %v is %v late", sent, late)
+		}
+	}
+}

@@ -24,6 +24,8 @@ type delay struct {
 	floor int64 // of the fastest recent packet
 
 	began     int64 // the current window
+	newest    int64 // its latest arrival
+	extended  bool  // it has begun again, see add
 	low, high int64
 	highs     [keptWindows]int64 // of the windows before, the newest first
 
@@ -35,7 +37,7 @@ type delay struct {
 }
 
 func newDelay(sample, now int64) delay {
-	d := delay{floor: sample, began: now, low: sample, high: sample}
+	d := delay{floor: sample, began: now, newest: now, low: sample, high: sample}
 	for i := range d.highs {
 		d.highs[i] = sample
 	}
@@ -62,15 +64,21 @@ func (d *delay) add(sample, now int64, rise time.Duration) {
 	keepsPace := now-d.levelAt >= int64(riseWindow)
 	isLasting := now-d.roseAt >= int64(unevenRiseWindow)
 
+	// A few late packets before a pause may be retransmissions, so a second window must confirm their delay.
+	isUnconfirmed := d.newest-d.began < int64(window/2) && d.low-d.floor > int64(disproof) && !d.extended
+	d.newest = now
+
 	switch {
 	case d.rising && (keepsPace || isLasting):
 		*d = newDelay(d.riseLow, now)
 		d.risen = now
 	case now-d.began < int64(window):
 		d.high = max(d.high, sample)
+	case isUnconfirmed:
+		d.began, d.high, d.extended = now, max(d.high, sample), true
 	default:
 		d.endWindow(rise)
-		d.began, d.low, d.high = now, sample, sample
+		d.began, d.low, d.high, d.extended = now, sample, sample, false
 	}
 }
 

@@ -9,6 +9,7 @@ package timeline
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -108,7 +109,7 @@ type Track struct {
 	last      int64 // the newest result of Time
 
 	doubtedUntil, offsetBefore int64 // see doubt
-	heldUpAt                   int64 // the last arrival of a new track that its sender reports show to be late
+	heldUntil                  int64 // see catchUp
 }
 
 // NewTrack adds a track with an RTP clock rate in Hz. Close removes it.
@@ -176,8 +177,10 @@ func (t *Track) Observe(p Packet) (settled bool) {
 	if first && t.audio && p.Reported && p.Arrival-p.Sampled > int64(riseWindow) { // the track may begin with the end of a stall
 		t.doubtedUntil, t.offsetBefore = p.Arrival+int64(riseWindow), p.Sampled-position
 	}
-	if t.isNew(p.Arrival) && p.Reported && p.Arrival-p.Sampled > int64(jump/2) {
-		t.heldUpAt = p.Arrival // what a stall has kept may arrive in several bursts
+	playsAtOnce := t.audio && t.source.mode.jitter > 0 && !t.waits
+	mayBeOld := p.Arrival == t.opened || t.isNew() && p.Reported && p.Arrival-p.Sampled > int64(jump/2)
+	if mayBeOld && !playsAtOnce {
+		t.heldUntil = p.Arrival + int64(riseWindow) // what a stall has kept may arrive in several bursts
 	}
 	if first {
 		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
@@ -185,20 +188,25 @@ func (t *Track) Observe(p Packet) (settled bool) {
 		t.offset -= fall // the timestamps jumped ahead
 		t.delay, t.slowest = newDelay(sample, p.Arrival), newRecentMax(sample, p.Arrival)
 	} else {
+		isHeld := t.arrival-elapsed < t.heldUntil
+		if isHeld && fall > 0 { // the delay of the packets before was that of a stall, and is no jitter
+			t.delay = newDelay(sample, p.Arrival)
+		}
+
 		t.delay.add(sample, p.Arrival, t.largeRise())
 		t.slowest.add(sample, p.Arrival)
 		if t.delay.risen == p.Arrival {
 			t.doubt()
 		}
 		t.takeBack(sample)
-		t.shortenPause(t.nanos(advance))
+		t.catchUp(t.nanos(advance), isHeld)
 	}
 	t.steer(first, elapsed)
-	return sample-t.delay.floor <= int64(jump) && !t.mayCatchUp(t.arrival)
+	return sample-t.delay.floor <= int64(jump) && t.arrival >= t.heldUntil
 }
 
 // isNew reports whether the place that the first packets have given the track is still in doubt.
-func (t *Track) isNew(arrival int64) bool { return arrival-t.opened < int64(doubtTime) }
+func (t *Track) isNew() bool { return t.arrival-t.opened < int64(doubtTime) }
 
 // doubt precedes a large rise of the offset. Its cause may have been a stall, which also holds back sender reports.
 func (t *Track) doubt() {
@@ -208,7 +216,7 @@ func (t *Track) doubt() {
 	t.doubtedUntil = t.arrival + int64(doubtTime)
 }
 
-// takeBack undoes as much of a doubted rise as a packet disproves. The slew would take minutes for that.
+// takeBack undoes as much of an unconfirmed rise as a packet disproves. The slew would take minutes for that.
 // A conversation keeps its delay after a spike on purpose.
 func (t *Track) takeBack(sample int64) {
 	proven := max(sample, t.offsetBefore)
@@ -222,27 +230,21 @@ func (t *Track) takeBack(sample int64) {
 	}
 }
 
-// shortenPause moves a track towards its goal by the pause that precedes a packet. A track whose first packet
-// was held up is late by as much, and nothing is lost in a pause.
-func (t *Track) shortenPause(advance int64) {
-	pause := advance - int64(longestFrame)
-	if t.audio {
-		pause = advance - int64(longestPacket)
-	}
-	if pause <= 0 || t.source.mode.spike > 0 {
-		return
+// catchUp moves a track whose first packets were late, as from a cache or after a stall, back to its goal as far as
+// no media is lost. That is all the way while the output holds the previous packet, or can retime a new video, and
+// otherwise by the silence that precedes this packet. A conversation keeps its delay on purpose.
+func (t *Track) catchUp(advance int64, isHeld bool) {
+	spare := advance - int64(longestFrame)
+	if isHeld || !t.audio && t.isNew() {
+		spare = math.MaxInt64
+	} else if t.audio {
+		spare = advance - int64(longestPacket)
 	}
 
 	goal, _ := t.goal()
-	t.offset = min(t.offset, approach(t.offset, goal, pause))
-}
-
-// mayCatchUp reports whether the track is so new that its packets may belong to the past, and arrive at once. Another
-// node begins with the frames since the last keyframe, and a node that has paused finds what its sockets have kept.
-// Audio that is played from its first packet on is moved only by takeBack and shortenPause.
-func (t *Track) mayCatchUp(arrival int64) bool {
-	playsAtOnce := t.audio && t.source.mode.jitter > 0 && !t.waits
-	return arrival-max(t.opened, t.heldUpAt) < int64(riseWindow) && !playsAtOnce
+	if late := t.offset - goal; spare > 0 && late > int64(deadBand) && t.source.mode.spike == 0 {
+		t.offset -= min(spare, late)
+	}
 }
 
 // ObserveLate takes a packet that the output had stopped waiting for, so that it waits for the next such packet.
@@ -279,19 +281,12 @@ func (t *Track) steer(first bool, elapsed int64) {
 	}
 	goal, follows := t.goal()
 
-	// If the newest packets of a stall are lost, only the next one shows the true delay, however late it follows.
-	endsStall := t.heldUpAt != 0 && t.mayCatchUp(t.arrival-elapsed)
-	// Without sender reports, only a later frame shows that the first ones were old, and a slow camera takes its time.
-	beganLate := !t.audio && t.isNew(t.arrival) && t.offset-goal > int64(videoStep)
-
 	switch {
 	case first && follows:
 		t.offset = goal
 	case first:
 		t.offset = goal + t.lead
 	case follows && time.Duration(goal-t.offset).Abs() > videoStep, !follows && goal-t.offset > int64(mode.slack):
-		t.offset = goal
-	case (t.mayCatchUp(t.arrival) || endsStall || beganLate) && t.offset-goal > int64(deadBand):
 		t.offset = goal
 	case mode.spike > 0: // without a dead band, which would remain as delay
 		t.offset = min(max(goal, t.offset-elapsed/1000*mode.slew/1000), goal+int64(mode.maxLead))

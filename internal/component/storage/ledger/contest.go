@@ -15,24 +15,27 @@ func (l *Ledger) learn(m Manifest) (e *entry, changed bool) {
 
 	e, changed = l.merge(m)
 	for _, key := range e.Requested {
-		if !slices.Contains(known, key) {
-			l.contest(e, key)
+		if slices.Contains(known, key) {
+			continue
+		}
+		for _, marked := range l.index.contest(e, key) {
+			l.publish(marked)
 		}
 	}
 	return e, changed
 }
 
 // contest marks a new key of a recording, unless all others with it have ended. It also marks it in those
-// that may still upload. The marks stay, because the rival's manifest can expire before the upload. l.mu is held.
-func (l *Ledger) contest(e *entry, key string) {
+// that may still upload. The marks stay, because the rival's manifest can expire before the upload.
+func (x *index) contest(e *entry, key string) (marked []*entry) {
 	mark := func(e *entry) {
 		if !slices.Contains(e.Contested, key) {
 			e.Contested = union(e.Contested, []string{key})
-			l.publish(e)
+			marked = append(marked, e)
 		}
 	}
 
-	for _, other := range l.entries {
+	for _, other := range x.active() {
 		if other == e || !slices.Contains(other.Requested, key) {
 			continue
 		}
@@ -43,6 +46,7 @@ func (l *Ledger) contest(e *entry, key string) {
 			mark(other)
 		}
 	}
+	return marked
 }
 
 // Contested implements store.Options.Contested.

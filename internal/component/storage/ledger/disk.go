@@ -33,15 +33,14 @@ func (l *Ledger) dir() string {
 	return filepath.Join(l.options.Root, Folder, url.PathEscape(cmp.Or(l.options.Node, "standalone")))
 }
 
-func (l *Ledger) file(e *entry) string { return filepath.Join(l.dir(), e.Component+".json") }
+func (l *Ledger) file(component string) string { return filepath.Join(l.dir(), component+".json") }
 
 // Open reads the manifests of earlier runs. It adopts those of any node that is not running,
 // because a node's name may change in a restart.
 func (l *Ledger) Open(o Options) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.options, l.wake, l.entries = o, make(chan struct{}, 1), map[string]*entry{}
-	l.byRoom = map[string][]*entry{}
+	l.byRoom, l.writing = map[string][]*entry{}, make(chan struct{}, 1)
+	l.index = index{changed: map[*entry]bool{}, continued: map[*entry]bool{}}
 	var adopted []string
 	dirs, _ := os.ReadDir(filepath.Join(o.Root, Folder)) // most nodes have none
 	for _, d := range dirs {
@@ -62,13 +61,15 @@ func (l *Ledger) Open(o Options) {
 			}
 		}
 	}
-	written := true
 	for _, e := range l.entries {
 		l.hold()
-		if adopted != nil || !e.closed() || e.mayReopen() { // also seals with the current key
-			written = l.write(e) && written
+		if adopted != nil || !e.done() { // also seals with the current key
+			l.write(e)
 		}
 	}
+	l.Flush()
+
+	written := l.newest == nil || !l.newest.failed.Load()
 	for _, name := range adopted {
 		if written {
 			_ = store.RemoveFolder(name) // and the directory with its last file
@@ -116,55 +117,67 @@ func (l *Ledger) read(name string) error {
 	return nil
 }
 
-// hold creates the node's directory, and keeps other nodes from adopting it. l.mu is held.
+// hold creates the node's directory, and keeps other nodes from adopting it. Only Open and the writer call it.
 func (l *Ledger) hold() {
-	if durable.MkdirAll(l.dir(), 0o755) == nil && l.release == nil {
-		l.release = store.Hold(l.dir())
+	if durable.MkdirAll(l.dir(), 0o755) == nil && l.release.Load() == nil {
+		l.release.Store(new(store.Hold(l.dir())))
 	}
 }
 
 func (l *Ledger) close() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.release != nil {
-		l.release()
+	l.Flush()
+	if release := l.release.Load(); release != nil {
+		(*release)()
 	}
 }
 
-// write reports whether the entry is on disk. l.mu is held.
-func (l *Ledger) write(e *entry) bool {
-	var err error
-	done := e.closed() && !e.mayReopen()
-	if e.Webhook = nil; e.webhook != "" && !done {
-		e.Webhook, err = l.options.Uploads.Seal(e.webhook)
-	}
-	if done {
-		e.Meeting = nil
-	} else if e.Meeting != nil && err == nil {
-		e.Meeting.Order, err = l.options.Uploads.Seal(e.Meeting.order)
-	}
-	l.hold()
-	text, _ := json.Marshal(e) // strings, booleans and a time of the clock
-	if err = cmp.Or(err, durable.WriteFile(l.file(e), text, 0o600)); err != nil {
-		l.options.Logger.Warn("Cannot store the list of a recording's parts", "room_id", e.Room, "reason", err)
-	}
-	return err == nil
-}
-
+// expire forgets old manifests, but keeps those of which this disk has a part.
 func (l *Ledger) expire(now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for id, e := range l.entries {
-		_ = run.Item("recording", id, func() {
-			switch age := now.Sub(e.Changed); {
-			case age < ordinaryRetention, age < retention && !e.ordinary(), len(e.Own) > 0 && !e.closed() && now.Sub(e.idleSince) < missingWait:
-			case !e.ordinary() && slices.ContainsFunc(e.Parts, func(p Part) bool { return l.options.Stored(e.Room, p.Name) }):
-				e.Changed = now
-			default:
-				delete(l.entries, id)
-				l.unindex(e)
-				_ = os.Remove(l.file(e))
-			}
+	stored := map[string]bool{}
+	for _, m := range l.expired(now) {
+		_ = run.Item("recording", m.Component, func() {
+			stored[m.Component] = slices.ContainsFunc(m.Parts, func(p Part) bool { return l.options.Stored(m.Room, p.Name) })
 		})
 	}
+
+	defer l.Flush()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, isStored := range stored {
+		switch e := l.entries[id]; {
+		case e == nil || !e.expired(now):
+		case isStored && !e.ordinary():
+			e.Changed = now
+		default:
+			delete(l.entries, id)
+			l.unindex(e)
+			l.taskOf(id).changed = true
+		}
+	}
+}
+
+func (l *Ledger) expired(now time.Time) (list []Manifest) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now.Sub(l.expiredAt).Abs() < time.Minute { // it reads all entries, and Sync follows each change
+		return nil
+	}
+
+	l.expiredAt = now
+	for _, e := range l.entries {
+		if e.expired(now) {
+			list = append(list, e.Manifest)
+		}
+	}
+	return list
+}
+
+func (e *entry) expired(now time.Time) bool {
+	age := now.Sub(e.Changed)
+	if age < ordinaryRetention || age < retention && !e.ordinary() {
+		return false
+	}
+
+	waits := len(e.Own) > 0 && !e.closed() && now.Sub(e.idleSince) < missingWait
+	return !waits
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,6 +49,7 @@ func (l *Ledger) Serve(_ context.Context, request []byte) ([]byte, error) {
 }
 
 func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range manifests[:min(len(manifests), maxBatch)] {
@@ -59,7 +61,7 @@ func (l *Ledger) receive(manifests []Manifest) (merged []Manifest) {
 			e, changed := l.learn(m)
 			if merged = append(merged, e.Manifest); changed {
 				l.write(e)
-				l.signal()
+				run.Wake(l.wake)
 			}
 		})
 	}
@@ -98,11 +100,12 @@ func (l *Ledger) exchange(ctx context.Context, others nodes.Cluster, now time.Ti
 	due, revisions := l.dueManifests()
 	for batch := range slices.Chunk(due, maxBatch) {
 		request, _ := json.Marshal(batch) // strings and booleans
-		bodies, complete := askLedgers(ctx, others, request)
-		busy := l.busy()
-		for _, body := range bodies {
+		replies := nodes.Replies(ctx, others, Request, request)
+		busy, complete := l.busy(), true // complete: every node that has a ledger has responded
+		for _, reply := range replies {
 			var r response
-			complete = json.Unmarshal(body, &r) == nil && complete
+			err := cmp.Or(reply.Err, json.Unmarshal(reply.Body, &r))
+			complete = complete && (err == nil || errors.Is(err, nodes.ErrUnsupported))
 			busy = append(busy, r.Busy...)
 			l.receive(r.Manifests)
 		}
@@ -113,11 +116,13 @@ func (l *Ledger) exchange(ctx context.Context, others nodes.Cluster, now time.Ti
 
 // dueManifests returns the manifests to send, and their revisions by component.
 func (l *Ledger) dueManifests() (due []Manifest, revisions map[string]int) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	revisions = map[string]int{}
-	for id, e := range l.entries {
-		if e.sent < e.revision || (len(e.Own) > 0 && !e.closed()) || e.holds() {
+	for id, e := range l.index.active() {
+		isDue := e.sent < e.revision || (len(e.Own) > 0 && !e.closed()) || e.holds()
+		if isDue && !e.withheld {
 			due, revisions[id] = append(due, e.Manifest), e.revision
 		}
 	}
@@ -126,6 +131,7 @@ func (l *Ledger) dueManifests() (due []Manifest, revisions map[string]int) {
 
 // decideBatch applies the responses to the entries that have not changed since the request.
 func (l *Ledger) decideBatch(batch []Manifest, revisions map[string]int, busy []string, complete bool, now time.Time) (notified bool) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range batch {
@@ -137,19 +143,6 @@ func (l *Ledger) decideBatch(batch []Manifest, revisions map[string]int, busy []
 		}
 	}
 	return notified
-}
-
-// askLedgers sends a Request to the other nodes. complete is false if one of them did not respond.
-func askLedgers(ctx context.Context, others nodes.Cluster, request []byte) (responses [][]byte, complete bool) {
-	complete = true
-	for _, reply := range nodes.Replies(ctx, others, Request, request) {
-		if reply.Err == nil {
-			responses = append(responses, reply.Body)
-		} else if !errors.Is(reply.Err, nodes.ErrUnsupported) {
-			complete = false
-		}
-	}
-	return responses, complete
 }
 
 // decideOwned is decide, but a panic fails only this recording, which then waits. l.mu is held.
@@ -210,6 +203,6 @@ func (l *Ledger) notify(e *entry, o store.Outcome) {
 	if o.Webhook = e.webhook; o.Err != nil {
 		l.options.Logger.Warn("A recording is incomplete", "room_id", e.Room, "component_id", e.Component, "reason", o.Err)
 	}
-	l.options.Report(o)
+	l.report(o)
 	l.publish(e)
 }

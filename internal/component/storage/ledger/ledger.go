@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
@@ -44,12 +45,17 @@ type Options struct {
 type Ledger struct {
 	options Options
 	wake    chan struct{}
-	release func()
+	writing chan struct{} // has a value while a batch is committed
+	release atomic.Pointer[func()]
 
-	mu      sync.Mutex
-	entries map[string]*entry // by component
-	byRoom  map[string][]*entry
-	joins   *run.Group // nil before Run
+	mu        sync.Mutex
+	entries   map[string]*entry // by component
+	byRoom    map[string][]*entry
+	index     index
+	expiredAt time.Time  // see expire
+	joins     *run.Group // nil before Run
+	pending   *batch     // takes the next changes; nil: there are none
+	newest    *batch     // pending, or else the last one that was
 
 	leaving  bool // see BeginStop
 	stopping bool // see Stop
@@ -70,7 +76,11 @@ type entry struct {
 	sent      int       // the revision that all nodes have
 	idleSince time.Time // since when no node works on it
 	retryAt   time.Time // after a panic
+	withheld  bool      // see Ledger.withhold
 }
+
+// done reports whether this node needs the entry's secrets no more.
+func (e *entry) done() bool { return e.closed() && !e.mayReopen() }
 
 // ordinary reports whether the recording has ended in its first part. It is remembered for a
 // short time, for a run that was starting on another node at that moment.
@@ -94,29 +104,25 @@ func (l *Ledger) merge(m Manifest) (e *entry, changed bool) {
 	if changed = !reflect.DeepEqual(m, e.Manifest); changed {
 		e.Manifest, e.Changed = m, time.Now()
 	}
+	l.index.note(e)
 	return e, changed
 }
 
-// unindex removes an entry from l.byRoom. l.mu is held.
+// unindex removes an entry from l.byRoom and l.index. l.mu is held.
 func (l *Ledger) unindex(e *entry) {
+	l.index.remove(e)
 	l.byRoom[e.Room] = slices.DeleteFunc(l.byRoom[e.Room], func(other *entry) bool { return other == e })
 	if len(l.byRoom[e.Room]) == 0 {
 		delete(l.byRoom, e.Room)
 	}
 }
 
-// publish stores a change of this node, and has it sent. l.mu is held.
+// publish has a change of this node stored and sent. l.mu is held.
 func (l *Ledger) publish(e *entry) {
 	e.revision++
+	l.index.note(e)
 	l.write(e)
-	l.signal()
-}
-
-func (l *Ledger) signal() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	run.Wake(l.wake)
 }
 
 // NewPart describes a part that this node begins.
@@ -124,7 +130,7 @@ func (l *Ledger) NewPart(name string) Part {
 	return Part{Name: name, Node: l.options.Node, Address: l.options.Address}
 }
 
-// Note takes parts that a running component knows, and returns all that are known.
+// Note takes parts that a running component knows, and returns all that are known. It does not wait for the disk.
 func (l *Ledger) Note(room, component string, parts []Part) []Part {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +144,7 @@ func (l *Ledger) Note(room, component string, parts []Part) []Part {
 	return slices.Clone(e.Parts)
 }
 
-// Settle takes every outcome of the node. It reports at once those that need no other part.
+// Settle takes every outcome of the node. It reports at once those that need no other part, and stores the others.
 func (l *Ledger) Settle(o store.Outcome) {
 	if o.Kind == MeetingKind {
 		l.settleMeeting(o)
@@ -150,10 +156,19 @@ func (l *Ledger) Settle(o store.Outcome) {
 	}
 	p := l.NewPart(o.Part)
 	p.Location, p.Uploaded, p.Empty = o.Location, o.Uploaded, errors.Is(o.Err, store.ErrNoMedia)
-	p.Composed, p.Bare, p.Problem = o.Excepted, o.NothingElse, o.Problem
+	p.Composed, p.Bare, p.Problem, p.Extent = o.Excepted, o.NothingElse, o.Problem, o.Extent
 	if o.Err != nil && !p.Empty {
 		p.Failure = o.Err.Error()
 	}
+	if l.settlePart(p, o) {
+		l.options.Report(o)
+	} else {
+		l.Flush()
+	}
+}
+
+// settlePart reports whether the recording has ended in its first part.
+func (l *Ledger) settlePart(p Part, o store.Outcome) (ordinary bool) {
 	m := Manifest{Room: o.Room, Component: o.Component, Parts: []Part{p}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,12 +177,12 @@ func (l *Ledger) Settle(o store.Outcome) {
 	}
 	e, _ := l.merge(m)
 	if m.Reported {
-		l.options.Report(o)
-		return
+		return true
 	}
 	e.idleSince = time.Time{} // no exchange has renewed it while the part was written
 	e.Own, e.webhook = append(e.Own, p.Name), o.Webhook
 	l.publish(e)
+	return false
 }
 
 // Manifests returns the recordings that have several parts: those of a room, or all if it is "".
@@ -176,7 +191,7 @@ func (l *Ledger) Manifests(room string) (list []Manifest) {
 	defer l.mu.Unlock()
 	entries := l.byRoom[room]
 	if room == "" {
-		entries = slices.Collect(maps.Values(l.entries))
+		entries = slices.Collect(maps.Keys(l.index.continued))
 	}
 	for _, e := range entries {
 		if len(e.Parts) > 1 {

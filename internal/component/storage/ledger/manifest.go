@@ -27,6 +27,8 @@ type Part struct {
 	Bare     bool `json:"bare,omitempty"`
 	// Relocations counts the changes of Node, see Ledger.Relocate.
 	Relocations int `json:"relocations,omitempty"`
+	// Extent is new in extents-1.
+	store.Extent
 }
 
 // Manifest is what is known about a recording. Each field only grows, so copies merge in any order.
@@ -51,7 +53,7 @@ type Manifest struct {
 	Missed   []string `json:"missed,omitempty"`
 	Returned []string `json:"returned,omitempty"`
 	// Requested has the store.Uploads.KeyID of the meeting file and of the images' prefix, if a request has chosen them.
-	// Contested are those that another recording has too, see Ledger.contest. Both are new in names-2.
+	// Contested are those that another recording has too, see index.contest. Both are new in names-2.
 	Requested []string `json:"requested,omitempty"`
 	Contested []string `json:"contested,omitempty"`
 }
@@ -60,7 +62,8 @@ type Manifest struct {
 func (m Manifest) merged(o Manifest) Manifest {
 	o.Parts = slices.Concat(m.Parts, o.Parts)
 	slices.SortStableFunc(o.Parts, func(a, b Part) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations, strings.Compare(b.Problem, a.Problem))
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(b.Location, a.Location), b.Relocations-a.Relocations, strings.Compare(b.Problem, a.Problem),
+			cmp.Compare(b.Size, a.Size))
 	})
 	o.Parts = slices.CompactFunc(o.Parts, func(a, b Part) bool { return a.Name == b.Name })
 	o.Joined, o.Missed, o.Returned = union(m.Joined, o.Joined), union(m.Missed, o.Missed), union(m.Returned, o.Returned)
@@ -98,7 +101,7 @@ func (m Manifest) settled() bool {
 
 // outcome has the location of the first part with media, and the failures of all.
 func (m Manifest) outcome() store.Outcome {
-	o := store.Outcome{Room: m.Room, Component: m.Component, Kind: kind}
+	o := store.Outcome{Room: m.Room, Component: m.Component, Kind: kind, Extent: m.extent()}
 	var failures []string
 	for _, p := range m.Parts {
 		if p.Location == "" {
@@ -120,6 +123,20 @@ func (m Manifest) outcome() store.Outcome {
 		o.Location, o.Err = m.Parts[0].Location, store.ErrNoMedia
 	}
 	return o
+}
+
+// extent is unknown if that of a part is, because a sum without it would be wrong.
+func (m Manifest) extent() (sum store.Extent) {
+	for _, p := range m.Parts {
+		switch {
+		case p.Empty:
+		case p.Size == 0:
+			return store.Extent{}
+		default:
+			sum.Duration, sum.Size = sum.Duration+p.Duration, sum.Size+p.Size
+		}
+	}
+	return sum
 }
 
 // Shown reports whether a part has files, or had them before their upload. The newest one has the meeting file.

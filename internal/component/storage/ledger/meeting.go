@@ -96,8 +96,9 @@ type meeting struct {
 }
 
 // Expect says that a recording has a meeting file, before this node writes a part of it. order is
-// what Joiner needs to know, and may have secrets. requested is for Manifest.Requested.
+// what Joiner needs to know, and may have secrets. requested is for Manifest.Requested. It waits for the disk.
 func (l *Ledger) Expect(room, component string, parts []Part, order string, requested ...string) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, _ := l.learn(Manifest{Room: room, Component: component, Parts: parts, Requested: requested})
@@ -122,7 +123,7 @@ func (l *Ledger) AwaitsJoin(room, part string) bool {
 func (l *Ledger) Joining() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
+	for _, e := range l.index.active() {
 		if m := e.Meeting; m != nil && (m.joining || m.retryAt.IsZero() && e.notifies() && e.Last != "" && e.settled()) {
 			n++
 		}
@@ -171,6 +172,7 @@ func (l *Ledger) startJoin(e *entry, idle time.Duration, now time.Time) {
 
 // joined takes the result of an attempt, and reports whether there is a file to deliver.
 func (l *Ledger) joined(e *entry, m *meeting, partial, overdue bool, r Result, failure error) bool {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -192,16 +194,17 @@ func (l *Ledger) joined(e *entry, m *meeting, partial, overdue bool, r Result, f
 
 // settleMeeting takes the outcome of Joiner.Deliver.
 func (l *Ledger) settleMeeting(o store.Outcome) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.entries[o.Component]
 	switch o.Kind = kind; {
 	case e == nil || e.Meeting == nil: // the list of parts was lost
-		l.options.Report(o)
+		l.report(o)
 	case o.Retrying:
 		o.Webhook, o.Problem = e.webhook, e.outcome().Problem
-		l.options.Joiner.Notified(e.Meeting.order, Result{}, o)
-		l.options.Report(o)
+		l.tellJoiner(e.Meeting.order, Result{}, o)
+		l.report(o)
 	case o.Err != nil:
 		l.conclude(e, Result{Faults: o.Err.Error()}, store.Outcome{})
 	default:
@@ -214,7 +217,7 @@ func (l *Ledger) arrived(e *entry, o store.Outcome) {
 	m := e.Meeting
 	r := m.Result
 	if i := slices.IndexFunc(r.Further, func(f File) bool { return f.Name == o.File }); i >= 0 {
-		r.Further[i].Location = o.Location
+		r.Further[i].Location, r.Further[i].Key = o.Location, cmp.Or(o.Key, r.Further[i].Key)
 		l.write(e)
 	} else {
 		m.arrived = &o
@@ -238,6 +241,7 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 	o, order := e.outcome(), e.Meeting.order
 	if file.Location != "" {
 		o.Location, o.Uploaded, o.Address = file.Location, file.Uploaded, ""
+		o.Extent = store.Extent{Duration: r.Duration, Size: r.Size}
 	}
 	switch o.Retrying = r.Absent; {
 	case r.Faults != "" && (o.Err == nil || errors.Is(o.Err, store.ErrNoMedia)):
@@ -248,7 +252,7 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 		o.Err = store.ErrNoMedia
 	}
 	o.Key, o.Problem = file.Key, component.JoinProblems(r.Notes, o.Problem)
-	l.options.Joiner.Notified(order, r, o)
+	l.tellJoiner(order, r, o)
 	for _, f := range slices.Backward(r.Further) { // first, because the text may be cut
 		o.Problem = component.JoinProblems(f.Note+": "+f.Location, o.Problem)
 	}
@@ -265,11 +269,5 @@ func (l *Ledger) conclude(e *entry, r Result, file store.Outcome) {
 	}
 	e.Missed = union(e.Missed, r.Missed)
 	l.notify(e, o)
-	l.releaseJoined(e.Manifest) // after the notification is stored, because a repeated join needs the files
-}
-
-func (l *Ledger) releaseJoined(m Manifest) {
-	for _, part := range m.Joined {
-		l.options.Joiner.Release(m.Room, part)
-	}
+	l.releaseJoined(e.Manifest)
 }

@@ -4,6 +4,7 @@ import "slices"
 
 // Relocate records that another node has a copy of one of this node's parts, and is to serve it.
 func (l *Ledger) Relocate(room, part, node, address string) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.byRoom[room] {
@@ -22,6 +23,7 @@ func (l *Ledger) Relocate(room, part, node, address string) {
 // A component that still runs does not count.
 func (l *Ledger) Owed() (rooms []string) {
 	busy := l.busy()
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range l.entries {

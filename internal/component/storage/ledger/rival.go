@@ -67,7 +67,7 @@ func (l *Ledger) noteSilence(others nodes.Cluster) {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.entries {
+	for _, e := range l.index.active() {
 		m := e.Meeting
 		if m == nil {
 			continue

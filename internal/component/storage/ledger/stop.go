@@ -23,14 +23,22 @@ func (l *Ledger) BeginStop() {
 
 // Stop lists the unjoined recordings of which this node has written or stored a part. No join begins
 // after it: that would race with the caller's upload.
-func (l *Ledger) Stop() (list []Unjoined) {
+func (l *Ledger) Stop() []Unjoined {
+	return slices.DeleteFunc(l.stop(), func(u Unjoined) bool {
+		stored := func(p Part) bool { return p.Composed && l.options.Stored(u.Room, p.Name) }
+		return u.Order == "" && !slices.ContainsFunc(u.Parts, stored)
+	})
+}
+
+// stop lists all recordings that are not closed.
+func (l *Ledger) stop() (list []Unjoined) {
 	busy := l.busy()
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stopping = true
 	for _, e := range l.entries {
-		stored := func(p Part) bool { return p.Composed && l.options.Stored(e.Room, p.Name) }
-		if e.closed() || e.Meeting == nil && !slices.ContainsFunc(e.Parts, stored) {
+		if e.closed() {
 			continue
 		}
 		u := Unjoined{Manifest: e.Manifest, Part: e.finalPart(), Partial: true}
@@ -47,6 +55,7 @@ func (l *Ledger) Stop() (list []Unjoined) {
 
 // NoteKey sets Manifest.Key, after the upload of a preliminary file.
 func (l *Ledger) NoteKey(room, component, key string) {
+	defer l.Flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e, changed := l.merge(Manifest{Room: room, Component: component, Key: key}); changed {

@@ -78,12 +78,12 @@ func TestPutTakesTheAlternativeOfATakenKey(t *testing.T) {
 		s.objects["taken"] = "early"
 		configure(s)
 		for key, want := range map[string]string{"free": "free", "taken": "second"} {
-			if got, err := Put(t.Context(), s.target, Headers{}, name, key, "second"); got != want || err != nil {
+			if got, err := Put(t.Context(), s.target, Headers{}, name, Name{Key: key, Second: "second"}); got != want || err != nil {
 				t.Errorf("%s: %s goes to %s: %v", kind, key, got, err)
 			}
 		}
 		if !s.writeOnly { // as after a lost response
-			if got, err := Put(t.Context(), s.target, Headers{}, name, "free", "second"); got != "free" || err != nil {
+			if got, err := Put(t.Context(), s.target, Headers{}, name, Name{Key: "free", Second: "second"}); got != "free" || err != nil {
 				t.Errorf("%s: the same file goes to %s: %v", kind, got, err)
 			}
 		}
@@ -95,10 +95,10 @@ func TestPutTakesTheAlternativeOfATakenKey(t *testing.T) {
 
 func TestSpellingsOfOneBucket(t *testing.T) {
 	u := &Uploads{options: Options{Environment: &Target{Region: "eu-west-1", Bucket: "media"}}}
-	fields := func(endpoint string) map[string]any {
-		return map[string]any{"endpoint": endpoint, "bucket": "media", "accessKeyId": "id"}
+	fields := func(endpoint string) *Credentials {
+		return &Credentials{Endpoint: endpoint, Bucket: "media", AccessKeyID: "id"}
 	}
-	google := map[string]any{"bucket": "media", "egressGoogleAccount": "{}"}
+	google := googleOption("media", "{}")
 	if own := u.KeyID(nil, "a"); own != u.KeyID(fields("s3.eu-west-1.amazonaws.com"), "a") || own == u.KeyID(google, "a") {
 		t.Errorf("the node's bucket is %q", own)
 	}

@@ -17,6 +17,7 @@ var signedRegion = regexp.MustCompile(`/[0-9]{8}/([^/]*)/s3/aws4_request,`)
 type basePathTransport struct {
 	path        string // needs no escaping
 	credentials *credentials.Credentials
+	next        http.RoundTripper
 }
 
 func (t basePathTransport) RoundTrip(original *http.Request) (*http.Response, error) {
@@ -24,11 +25,11 @@ func (t basePathTransport) RoundTrip(original *http.Request) (*http.Response, er
 	r.URL.Path, r.URL.RawPath = t.path+r.URL.Path, t.path+r.URL.EscapedPath()
 	region := signedRegion.FindStringSubmatch(r.Header.Get("Authorization"))
 	if region == nil { // anonymous
-		return http.DefaultTransport.RoundTrip(r)
+		return t.next.RoundTrip(r)
 	}
 	key, err := t.credentials.GetWithContext(&credentials.CredContext{Client: http.DefaultClient})
 	if err != nil {
 		return nil, fmt.Errorf("credentials: %w", err)
 	}
-	return http.DefaultTransport.RoundTrip(signer.SignV4(*r, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, region[1]))
+	return t.next.RoundTrip(signer.SignV4(*r, key.AccessKeyID, key.SecretAccessKey, key.SessionToken, region[1]))
 }

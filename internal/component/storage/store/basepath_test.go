@@ -105,8 +105,8 @@ func TestPlainNotFoundNamesThePath(t *testing.T) {
 		if err := os.WriteFile(name, make([]byte, size), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := Put(t.Context(), target, Headers{}, name, "talk.ogg", "")
-		if !refused(err) || !strings.Contains(err.Error(), "404 to an upload: check the endpoint's path") {
+		_, err := Put(t.Context(), target, Headers{}, name, Name{Key: "talk.ogg"})
+		if !Refused(err) || !strings.Contains(err.Error(), "404 to an upload: check the endpoint's path") {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}

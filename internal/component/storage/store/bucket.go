@@ -44,12 +44,7 @@ type objectStore interface {
 // openStore opens a bucket whose new objects get headers. Google has only their Origin.
 func openStore(t Target, headers Headers) (objectStore, error) {
 	if t.Google != nil {
-		b, err := openGoogleBucket(t)
-		if err != nil {
-			return nil, err
-		}
-		b.metadata = headers.Origin.metadata()
-		return b, nil
+		return openGoogleBucket(t, headers.Origin)
 	}
 
 	b, err := openBucket(t)
@@ -69,6 +64,8 @@ type bucket struct {
 	unconditional bool
 	// unversioned is set once the store has taken a write that it had refused with If-Match.
 	unversioned bool
+	// bareETags is set once the store has taken an ETag without quotes that it had rejected with them, as Ceph does.
+	bareETags bool
 	// unsignedBody is set for a basePathTransport. Content-MD5 still protects the body.
 	unsignedBody bool
 	headers      Headers // of the objects that it writes
@@ -95,8 +92,8 @@ func responseOf(err error) (response minio.ErrorResponse) {
 	return response
 }
 
-// refused reports whether the store rejected a request for a reason that time alone does not fix.
-func refused(err error) bool {
+// Refused reports whether the store rejected a request for a reason that time alone does not fix.
+func Refused(err error) bool {
 	response := responseOf(err)
 	switch response.Code {
 	case "RequestTimeout", "IncompleteBody", "BadDigest", "SlowDown", "NoSuchUpload", "InvalidPart":
@@ -198,7 +195,7 @@ func (b *bucket) compare(ctx context.Context, key string, file *io.SectionReader
 	switch status := responseOf(err).StatusCode; {
 	case status == http.StatusNotFound:
 		return absent, nil
-	case refused(err), status == http.StatusNotImplemented:
+	case Refused(err), status == http.StatusNotImplemented:
 		return unreadable, nil
 	}
 	return found, err
@@ -254,8 +251,16 @@ func (b *bucket) put(ctx context.Context, key string, file *io.SectionReader, c 
 	switch {
 	case c.Absent && isUnknown:
 		b.unconditional = true
+	case c.Version != "" && exists(err) && !b.bareETags: // a real conflict fails in both forms
+		b.bareETags = true
+		version, err = b.putOnce(ctx, key, file, c, parts, changed)
+		b.bareETags = err == nil
+		if Refused(err) { // the store takes only the usual form, so its first response holds
+			err = response
+		}
+		return version, err
 	case c.Version != "" && response.StatusCode == http.StatusNotFound: // the object was deleted
-	case c.Version != "" && (isUnknown || refused(err)): // Amazon requires s3:GetObject for If-Match
+	case c.Version != "" && (isUnknown || Refused(err)): // Amazon requires s3:GetObject for If-Match
 		version, err = b.putOnce(ctx, key, file, Condition{}, parts, changed)
 		b.unversioned = err == nil
 		return version, err
@@ -282,6 +287,9 @@ func (b *bucket) putOnce(ctx context.Context, key string, file *io.SectionReader
 		options.SetMatchETagExcept("*")
 	} else if c.Version != "" {
 		options.SetMatchETag(c.Version)
+	}
+	if match := options.Header()["If-Match"]; b.bareETags && match != nil {
+		match[0] = c.Version // minio-go always adds quotes, but shares this slice with its request
 	}
 
 	var stored minio.UploadInfo

@@ -77,7 +77,7 @@ func (up *Upload) concluded() {
 	o.Uploaded = !up.entry.Local
 	up.uploads.options.Ending(up.journal, o)
 	if err := up.forget(true); err != nil {
-		up.log().Warn("Cannot delete the directory of an egress", "reason", err)
+		up.Log().Warn("Cannot delete the directory of an egress", "reason", err)
 	}
 	up.end(o)
 }

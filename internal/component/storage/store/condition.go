@@ -17,6 +17,3 @@ var (
 	ErrChanged    = errors.New("the key has another object than expected")
 	ErrUnreadable = errors.New("the store does not allow reading")
 )
-
-// Refused reports whether the store has rejected a request for a reason that time alone does not fix.
-func Refused(err error) bool { return refused(err) }

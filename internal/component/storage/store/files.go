@@ -107,19 +107,21 @@ func (up *Upload) empty() bool {
 	return err == nil && !up.hasExcepted() && !slices.ContainsFunc(files, func(f file) bool { return e.Kind != kindHLS || strings.HasSuffix(f.name, ".m4s") })
 }
 
-// size is the number of bytes that an upload would send now.
-func (up *Upload) size() (bytes int64) {
+// measure returns the paths of the files that an upload would send now, by their names, and their size. It
+// has none if the directory is unreadable.
+func (up *Upload) measure() (paths map[string]string, bytes int64) {
 	if up.entry.Kind == KindSegments { // they are stored as they are written
-		return 0
+		return nil, 0
 	}
 
 	files, _ := up.files()
+	paths = map[string]string{}
 	for _, f := range files {
 		if info, err := os.Stat(f.path); err == nil {
-			bytes += info.Size()
+			paths[f.name], bytes = f.path, bytes+info.Size()
 		}
 	}
-	return bytes
+	return paths, bytes
 }
 
 // forget deletes the journal with its progress and playlists, and with media set all the rest.

@@ -36,12 +36,12 @@ type googleBucket struct {
 	metadata map[string]string // of the objects that it writes
 }
 
-func openGoogleBucket(t Target) (*googleBucket, error) {
+func openGoogleBucket(t Target, origin Origin) (objectStore, error) {
 	account, err := t.Google.config()
 	if err != nil {
 		return nil, fmt.Errorf("gcp.credentials %w", err)
 	}
-	return &googleBucket{name: t.Bucket, url: cmp.Or(t.Google.urls.Storage, googleStorageURL), account: account, stall: stallTimeout}, nil
+	return &googleBucket{name: t.Bucket, url: cmp.Or(t.Google.urls.Storage, googleStorageURL), account: account, stall: stallTimeout, metadata: origin.metadata()}, nil
 }
 
 // googleObject is the metadata of an object. With MD5, the store checks what it has received.
@@ -140,7 +140,7 @@ func (b *googleBucket) compare(ctx context.Context, key string, file *io.Section
 		return unreadable, err
 	case response.StatusCode == http.StatusNotFound:
 		return absent, nil
-	case refused(err):
+	case Refused(err):
 		return unreadable, nil
 	case err != nil || file == nil:
 		return different, err

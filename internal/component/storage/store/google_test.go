@@ -20,8 +20,8 @@ func googleOptions(g *testkit.GoogleStorage) Options {
 	return Options{Google: GoogleURLs{Token: g.TokenURL, Storage: g.URL}}
 }
 
-func googleOption(bucket, account string) map[string]any {
-	return map[string]any{"bucket": bucket, component.GoogleAccountField: account}
+func googleOption(bucket, account string) *Credentials {
+	return &Credentials{Bucket: bucket, GoogleAccount: account}
 }
 
 func (n *testNode) googleEntry(g *testkit.GoogleStorage) Entry {
@@ -55,7 +55,7 @@ func TestGoogleSettings(t *testing.T) {
 		"sealed":        {"media", component.SealedPrefix + "AAAA", "gcp.credentials cannot be decrypted"},
 		"too large":     {"media", g.Account + strings.Repeat("x", maxAccountSize), "gcp.credentials has more than"},
 	} {
-		warning, err := CheckTarget(nil, "credentials", u.Foreign(googleOption(c.bucket, c.account)), "")
+		warning, err := CheckTarget(component.Output{}, "credentials", u.Foreign(googleOption(c.bucket, c.account)), "")
 		if text := fmt.Sprint(err); !strings.Contains(text, c.want) || strings.Contains(text, "PRIVATE") || warning != "" {
 			t.Errorf("%s: %q %v", name, warning, err)
 		}
@@ -65,7 +65,7 @@ func TestGoogleSettings(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return true
 	})
-	if warning, err := CheckTarget(nil, "credentials", u.Foreign(googleOption("media", g.Account)), ""); err != nil || !strings.Contains(warning, "gcp was unreachable") {
+	if warning, err := CheckTarget(component.Output{}, "credentials", u.Foreign(googleOption("media", g.Account)), ""); err != nil || !strings.Contains(warning, "gcp was unreachable") {
 		t.Errorf("during an outage: %q %v", warning, err)
 	}
 

@@ -44,7 +44,7 @@ type Google struct {
 // config reads the key of the account. It ignores the URLs there. Its errors repeat nothing of the text.
 func (g Google) config() (*jwt.Config, error) {
 	if strings.HasPrefix(g.Account, component.SealedPrefix) {
-		return nil, errors.New("cannot be decrypted: set the former FJ_SECRET_KEY_BASE or FJ_CLUSTER_SECRET in its _OLD variable")
+		return nil, component.ErrSealed
 	}
 	if len(g.Account) > maxAccountSize {
 		return nil, fmt.Errorf("has more than %d bytes", maxAccountSize)

@@ -12,6 +12,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/tags"
 
+	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
 )
 
@@ -30,18 +31,10 @@ type Headers struct {
 	Origin             Origin `json:"origin,omitzero"`
 }
 
-// HeadersOf reads them from the option that TargetOf reads.
-func HeadersOf(v any) Headers {
-	target, _ := v.(map[string]any)
-	fields, _ := target[component.HeadersField].(map[string]any)
-	o := component.Options(fields)
-	return Headers{Metadata: o.Text("metadata"), Tagging: o.Text("tagging"), ContentDisposition: o.Text("contentDisposition")}
-}
-
 // Check refuses headers that would make the upload fail after the meeting.
 func (h Headers) Check() error {
 	if _, err := h.options(); err != nil {
-		return fmt.Errorf("%w: %w", component.ErrS3Settings, err)
+		return reason.Errorf(component.ErrS3Settings, "%w", err)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func TestOwnBucketNeedsNoKeys(t *testing.T) {
 		{"", "", "media", "id", false},
 	} {
 		u := New(t.Context(), Options{Environment: &Target{Endpoint: c.node, Bucket: "media"}})
-		if got := u.Foreign(map[string]any{"endpoint": c.endpoint, "bucket": c.bucket, "accessKeyId": c.key}); (got == nil) != c.own {
+		if got := u.Foreign(&Credentials{Endpoint: c.endpoint, Bucket: c.bucket, AccessKeyID: c.key}); (got == nil) != c.own {
 			t.Errorf("%+v: %+v", c, got)
 		}
 	}
@@ -68,7 +68,7 @@ func TestBucketsOfNewComponents(t *testing.T) {
 		{Options{}, below, "<nil>"},
 		{Options{}, Target{Endpoint: "http://127.0.0.1/", Bucket: "media"}, "<nil>"},
 	} {
-		option := map[string]any{"endpoint": c.target.Endpoint, "bucket": c.target.Bucket, "region": c.target.Region, "accessKeyId": c.target.AccessKeyID}
+		option := &Credentials{Endpoint: c.target.Endpoint, Bucket: c.target.Bucket, Region: c.target.Region, AccessKeyID: c.target.AccessKeyID}
 		if err := New(t.Context(), c.node).CheckNew("s3", option); !strings.HasSuffix(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -10,11 +11,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // A journal says where the files of its directory go. The first is upload.json. A persistent
@@ -45,7 +47,7 @@ type Entry struct {
 	Mirror    string    `json:"mirror,omitempty"`
 	Selection Selection `json:"selection,omitzero"`
 	Headers   Headers   `json:"headers,omitzero"`
-	// Alternative takes the place of Selection.To if one of those keys has an object that Headers.Origin spares; "": the files replace those objects.
+	// Alternative is to Name.Second what Selection.To is to Name.Key.
 	Alternative string `json:"alternative,omitempty"`
 	// Target is given by a request; nil: that of the node's environment.
 	Target  *Target `json:"target"`
@@ -77,10 +79,28 @@ func (e Entry) label() string {
 	return e.Target.AccessKeyID
 }
 
-// Pending reports whether a directory has a recording that is running or not yet uploaded.
-func Pending(folder string) bool {
+// journalsIn lists the paths of a directory's journals.
+func journalsIn(folder string) (journals []string) {
 	entries, _ := os.ReadDir(folder)
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return journalPattern.MatchString(e.Name()) })
+	for _, e := range entries {
+		if journalPattern.MatchString(e.Name()) {
+			journals = append(journals, filepath.Join(folder, e.Name()))
+		}
+	}
+	return journals
+}
+
+// Pending reports whether a directory has a recording that is running or not yet uploaded.
+func Pending(folder string) bool { return len(journalsIn(folder)) > 0 }
+
+// ProblemIn is what the journals of a directory say that its files lack.
+func ProblemIn(folder string) (problem string) {
+	for _, journal := range journalsIn(folder) {
+		text, _ := os.ReadFile(journal)           // its upload may just have ended
+		e, _ := parseEntry(bytes.NewReader(text)) // the upload reports an invalid one
+		problem = component.JoinProblems(problem, e.Failure, e.Problem)
+	}
+	return problem
 }
 
 // FindJournals lists the journals below some directories of root that no running node holds.
@@ -182,8 +202,8 @@ func (up *Upload) read() (stale bool, err error) {
 		}
 	case err == nil:
 	case e.Target == nil:
-		up.log().Warn("The webhook of a recording will not be called", "reason", err)
-	case own != nil && !e.inGoogle() && own.AccessKeyID == e.Target.AccessKeyID && own.Endpoint == e.Target.Endpoint:
+		up.Log().Warn("The webhook of a recording will not be called", "reason", err)
+	case own != nil && project.Of(e.Room) == "" && !e.inGoogle() && own.AccessKeyID == e.Target.AccessKeyID && own.Endpoint == e.Target.Endpoint:
 		s = secrets{SecretAccessKey: own.SecretAccessKey, SessionToken: own.SessionToken}
 	default:
 		return false, err
@@ -217,7 +237,7 @@ func (up *Upload) copyPlaylists() error {
 func (up *Upload) target() (Target, error) {
 	switch own := up.uploads.options.Environment; {
 	case up.entry.Target != nil:
-		return *up.entry.Target, nil
+		return *up.uploads.Guarded(up.entry.Room, up.entry.Target), nil
 	case own != nil:
 		return *own, nil
 	}

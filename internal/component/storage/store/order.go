@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // An egress that has ended in an outage stores its last files after a backoff. The next egress with the same
@@ -63,7 +65,7 @@ func (up *Upload) awaitEarlier(ctx context.Context, keys ...string) error {
 	}
 
 	for _, other := range pending() {
-		other.endBackoff()
+		run.Wake(other.wake) // ends its backoff
 	}
 	for deadline := time.Now().Add(earlierWait); len(pending()) > 0; {
 		switch late := time.Now().After(deadline); {
@@ -73,10 +75,8 @@ func (up *Upload) awaitEarlier(ctx context.Context, keys ...string) error {
 			return errEarlierUpload
 		}
 
-		select {
-		case <-ctx.Done():
+		if !run.Sleep(ctx, earlierPoll) {
 			return ctx.Err()
-		case <-time.After(earlierPoll):
 		}
 	}
 	return nil

@@ -53,6 +53,9 @@ func (o Origin) metadata() map[string]string {
 	return map[string]string{originField: fmt.Sprint(ended, " ", o.Writer)}
 }
 
+// Spares reports whether a file must leave the object of another recording, which has ended at a time.
+func (o Origin) Spares(ended int64) bool { return o.ReplacesUntil == 0 || ended > o.ReplacesUntil }
+
 // condition is that of a file with an alternative key. It is Absent if the file must spare the key's object.
 // errTaken says that the file must not try the key.
 func (o Origin) condition(ctx context.Context, b objectStore, key string) (Condition, error) {
@@ -66,7 +69,7 @@ func (o Origin) condition(ctx context.Context, b objectStore, key string) (Condi
 		return Condition{}, err
 	case response.StatusCode == http.StatusNotFound:
 		return Condition{Absent: true}, nil
-	case refused(err), response.StatusCode == http.StatusNotImplemented:
+	case Refused(err), response.StatusCode == http.StatusNotImplemented:
 		return o.blindCondition()
 	case err != nil:
 		return Condition{}, err
@@ -74,8 +77,7 @@ func (o Origin) condition(ctx context.Context, b objectStore, key string) (Condi
 
 	var found Origin
 	_, _ = fmt.Sscan(text, &found.Ended, &found.Writer) // other programs leave none
-	hasOverlapped := found.Writer != o.Writer && found.Ended > o.ReplacesUntil
-	if hasOverlapped || o.ReplacesUntil == 0 {
+	if o.ReplacesUntil == 0 || (found.Writer != o.Writer && o.Spares(found.Ended)) {
 		return Condition{Absent: true}, nil
 	}
 	return Condition{Version: version}, nil

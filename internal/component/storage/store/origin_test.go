@@ -44,14 +44,14 @@ func TestFileReplacesOnlyARecordingThatHadEnded(t *testing.T) {
 			preliminary := func(s *fakeStore) string {
 				second := filepath.Join(t.TempDir(), "file")
 				_ = os.WriteFile(second, []byte("second"), 0o644) // Put then fails
-				key, _ := Put(t.Context(), s.target, Headers{Origin: c.origin}, second, "talk.ogg", "talk_2.ogg")
+				key, _ := Put(t.Context(), s.target, Headers{}, second, Name{Key: "talk.ogg", Second: "talk_2.ogg", Origin: c.origin})
 				return key
 			}
 
 			for _, upload := range []func(*fakeStore) string{journalled, preliminary} {
 				s := newFakeStore(t)
 				s.writeOnly = c.writeOnly
-				if _, err := Put(t.Context(), s.target, first, name, "talk.ogg", "unused"); err != nil {
+				if _, err := Put(t.Context(), s.target, first, name, Name{Key: "talk.ogg", Second: "unused", Origin: first.Origin}); err != nil {
 					t.Fatal(err)
 				}
 
@@ -119,7 +119,7 @@ func TestOriginInGoogleStorage(t *testing.T) {
 		if err := os.WriteFile(name, []byte(c.origin.Writer), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		key, err := Put(t.Context(), *target, Headers{Origin: c.origin}, name, "talk", "second")
+		key, err := Put(t.Context(), *target, Headers{}, name, Name{Key: "talk", Second: "second", Origin: c.origin})
 		if key != c.want || err != nil || string(g.Object(key).Data) != c.origin.Writer {
 			t.Errorf("%s goes to %s: %v", c.origin.Writer, key, err)
 		}

@@ -1,5 +1,9 @@
 package store
 
+import (
+	"time"
+)
+
 // Outcome reports that a recording has reached its destination, or has failed to.
 type Outcome struct {
 	Room      string
@@ -14,6 +18,8 @@ type Outcome struct {
 	Key string
 	// Err is nil when the recording is complete at Location.
 	Err error
+	// Extent is that of what is at Location.
+	Extent
 	// Problem says what the files lack although the recording has not failed, such as a video that could not be decoded.
 	Problem string
 	// Retrying means that the files are intact and that the node keeps trying to upload them.
@@ -34,4 +40,28 @@ type Outcome struct {
 	Excepted, NothingElse bool
 	// Address is FJ_HOST of the node that wrote Location; "": this node.
 	Address string
+}
+
+// Extent is how much has been recorded. A field is 0 if it is unknown.
+type Extent struct {
+	Duration time.Duration `json:"duration,omitempty"`
+	Size     int64         `json:"size,omitempty"` // bytes
+}
+
+// extent reads the files, which an upload deletes later. A meeting file and segments are measured by their writers.
+func (up *Upload) extent() (x Extent) {
+	e, duration := up.entry, up.uploads.options.Duration
+	if e.Kind == KindSegments || e.Selection.Only != "" || up.invalid != nil {
+		return x
+	}
+
+	if e.Local { // its location is the whole directory, also if streams share that
+		up = &Upload{journal: up.journal, entry: Entry{Selection: e.Selection}}
+	}
+	paths, size := up.measure()
+	x.Size = size
+	if duration != nil {
+		x.Duration = duration(e.Kind, paths)
+	}
+	return x
 }

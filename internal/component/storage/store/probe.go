@@ -14,7 +14,11 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/fjord-media/fjord/internal/base/addressrule"
+	"github.com/fjord-media/fjord/internal/base/reason"
+	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 const (
@@ -28,7 +32,7 @@ const probeKey = "fjord-probe"
 
 // CheckTarget refuses the bucket that an option of a component names if it cannot work. A store that does not
 // respond may be back when the recording ends, so it only causes a warning.
-func CheckTarget(o component.Options, option string, t *Target, prefix string) (warning string, err error) {
+func CheckTarget(o component.Output, option string, t *Target, prefix string) (warning string, err error) {
 	if t == nil {
 		return "", nil
 	}
@@ -47,35 +51,38 @@ func CheckTarget(o component.Options, option string, t *Target, prefix string) (
 	case wrong == nil:
 		return "", nil
 	case wrong.field == "":
-		return "", fmt.Errorf("%w: %s %w", component.ErrS3Settings, option, wrong.cause)
+		return "", reason.Errorf(component.ErrS3Settings, "%s %w", option, wrong.cause)
 	}
-	return "", fmt.Errorf("%w: %s.%w", component.ErrS3Settings, option, wrong)
+	return "", reason.Errorf(component.ErrS3Settings, "%s.%w", option, wrong)
 }
 
 // CheckBucket is CheckTarget for a component that uses the node's own bucket unless the option names another.
 // A fault of that bucket only causes a warning, because the files wait until the operator has corrected it.
-func (u *Uploads) CheckBucket(o component.Options, option, prefix string) (warning string, err error) {
-	if fault := u.FaultOf(o[option]); fault != nil {
+func (u *Uploads) CheckBucket(room string, o component.Output, option string, c *Credentials, prefix string) (warning string, err error) {
+	if err := c.Headers().Check(); err != nil {
+		return "", err
+	}
+	if fault := u.FaultOf(c); fault != nil {
 		return fault.Error(), nil
 	}
-	return CheckTarget(o, option, u.Foreign(o[option]), prefix)
+	return CheckTarget(o, option, u.Guarded(room, u.Foreign(c)), prefix)
 }
 
 // FaultOf is EnvironmentFault for a backend whose component has these credentials; nil: it uses another bucket.
-func (u *Uploads) FaultOf(credentials any) error {
+func (u *Uploads) FaultOf(c *Credentials) error {
 	fault := u.EnvironmentFault()
-	if fault == nil || u.Foreign(credentials) != nil {
+	if fault == nil || u.Foreign(c) != nil {
 		return nil
 	}
 	return fmt.Errorf("the node cannot upload to its bucket, so the files wait on its disk: %w", fault)
 }
 
 // probeFor prefers the recording to the probe where media would be lost. The upload then reports any fault.
-func probeFor(o component.Options, t Target, prefix string) error {
-	if o.Is(component.RestoredOption) {
+func probeFor(o component.Output, t Target, prefix string) error {
+	if o.Restored {
 		return nil
 	}
-	if !o.Is(component.KeepExistingOption) || o.Text(component.SelectionOption) == "" {
+	if !o.KeepExisting || o.Selection == "" {
 		return probe(context.Background(), t, prefix)
 	}
 
@@ -108,11 +115,14 @@ func readMissingKey(ctx context.Context, t Target, prefix string) error {
 	if certificate := (*tls.CertificateVerificationError)(nil); errors.As(err, &certificate) {
 		return &settingError{"endpoint", fmt.Errorf("has a certificate that this node does not accept: %w", certificate.Err)}
 	}
+	if errors.Is(err, addressrule.ErrForbidden) {
+		return &settingError{"endpoint", errors.New(project.AddressNotAllowed + allowVariable)}
+	}
 	if errors.Is(err, http.ErrSchemeMismatch) {
 		return &settingError{"endpoint", errors.New("must begin with http://: the store does not use HTTPS")}
 	}
 	response := responseOf(err)
-	if response.Code == codeNoToken && refused(err) {
+	if response.Code == codeNoToken && Refused(err) {
 		return &settingError{"credentials", fmt.Errorf("was rejected (%s)", response.Message)}
 	}
 	field := rejectedField(response)
@@ -204,10 +214,8 @@ func (u *Uploads) CheckEnvironment(prefix string) {
 			if first {
 				u.options.Logger.Error("Recordings cannot be uploaded with the FJ_S3_ settings", "reason", err)
 			}
-			select {
-			case <-ctx.Done():
+			if !run.Sleep(ctx, maxBackoff) {
 				return nil
-			case <-time.After(maxBackoff):
 			}
 		}
 	})

@@ -22,7 +22,7 @@ func TestCheckTarget(t *testing.T) {
 	check := func(field string, value any) (string, error) {
 		fields := map[string]any{"endpoint": s.target.Endpoint, "region": "us-east-1", "bucket": "media", "accessKeyId": "id", "secretAccessKey": "secret"}
 		fields[field] = value
-		return CheckTarget(nil, "s3", TargetOf(fields), "")
+		return CheckTarget(component.Output{}, "s3", component.Decode(fields, &Credentials{}).Target(), "")
 	}
 	for field, values := range map[string][]string{
 		"endpoint":        {s.target.Endpoint + "/path", "ftp://127.0.0.1", "http://user:hunter2@127.0.0.1", "http://", "127.0.0.1:99999", "http://a b", s.target.Endpoint + "?a"},
@@ -145,7 +145,7 @@ func TestOnlyKnownResponsesPassTheProbe(t *testing.T) {
 	} {
 		s := newFakeStore(t)
 		s.failAll(c.status, c.code)
-		warning, err := CheckTarget(nil, "s3", &s.target, "")
+		warning, err := CheckTarget(component.Output{}, "s3", &s.target, "")
 		isRefusal := c.want != passes && c.want != outage
 		if errors.Is(err, component.ErrS3Settings) != isRefusal || (warning != "") != (c.want == outage) || !strings.Contains(fmt.Sprint(warning, err), c.want) {
 			t.Errorf("%+v: %q, %v", c, warning, err)
@@ -171,7 +171,7 @@ func TestGoogleMayDenyTheProbe(t *testing.T) {
 			}
 			return r.Method == http.MethodGet
 		})
-		if warning, err := CheckTarget(nil, "s3", target, ""); (err == nil) != passes || warning != "" {
+		if warning, err := CheckTarget(component.Output{}, "s3", target, ""); (err == nil) != passes || warning != "" {
 			t.Errorf("%d: %q, %v", status, warning, err)
 		}
 	}
@@ -195,13 +195,13 @@ func TestProbeCostsARunningCallNoMedia(t *testing.T) {
 				return nil, r.Context().Err()
 			})
 			began := time.Now()
-			warning, err := CheckTarget(c.options, "s3", &target, "")
+			warning, err := CheckTarget(component.Decode(c.options, component.Output{}), "s3", &target, "")
 			if err != nil || time.Since(began) != c.wait || (warning != "") != (c.wait == probeTimeout) {
 				t.Errorf("%s, with a store that hangs: after %s, %q, %v", name, time.Since(began), warning, err)
 			}
 
 			target.transport = network(func(r *http.Request) (*http.Response, error) { return refusal(r, 401, "Unauthorized"), nil })
-			if _, err := CheckTarget(c.options, "s3", &target, ""); (err != nil) != (c.wait > 0) {
+			if _, err := CheckTarget(component.Decode(c.options, component.Output{}), "s3", &target, ""); (err != nil) != (c.wait > 0) {
 				t.Errorf("%s, with a wrong key: %v", name, err)
 			}
 		})

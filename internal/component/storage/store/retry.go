@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 const (
@@ -46,7 +48,7 @@ func (up *Upload) run(ctx context.Context, second bool) {
 	concludes := up.invalid == nil && up.entry.Kind == KindSegments
 	for reported := false; ; {
 		if _, err := os.Lstat(up.journal); errors.Is(err, fs.ErrNotExist) {
-			up.log().Warn("Upload cancelled: the recording was deleted")
+			up.Log().Warn("Upload cancelled: the recording was deleted")
 			up.end(up.outcome(errors.New("the recording was deleted before it was uploaded")))
 			return
 		}
@@ -63,7 +65,7 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			if err := up.awaitEarlier(ctx, up.keys...); err != nil {
 				return err
 			}
-			return u.slots.run(ctx, x.target, x.attempt)
+			return u.slots.run(ctx, project.Of(up.entry.Room), x.target, x.attempt)
 		})
 		if err == nil && concludes {
 			up.concluded()
@@ -77,7 +79,7 @@ func (up *Upload) run(ctx context.Context, second bool) {
 			return
 		}
 		unprepared := x == nil && up.conclusion == nil
-		permanent := unprepared || up.entry.Local || refused(err) || errors.Is(err, errTaken)
+		permanent := unprepared || up.entry.Local || Refused(err) || errors.Is(err, errTaken)
 		if errors.Is(err, fs.ErrNotExist) { // a file was deleted, so the count of sent files is void
 			x, _ = nil, os.Remove(up.journal+progressSuffix)
 		}
@@ -88,12 +90,12 @@ func (up *Upload) run(ctx context.Context, second bool) {
 		if overdue && !reported {
 			reported = true
 			u.failed.Add(1)
-			up.log().Error("Upload failed. The files stay on disk, and the node keeps trying", "reason", err)
+			up.Log().Error("Upload failed. The files stay on disk, and the node keeps trying", "reason", err)
 			o := up.outcome(err)
 			o.Retrying = true
 			u.options.Report(o)
 		} else {
-			up.log().Warn("Upload attempt failed", "reason", err, "next_try_in", delay.Round(time.Millisecond))
+			up.Log().Warn("Upload attempt failed", "reason", err, "next_try_in", delay.Round(time.Millisecond))
 		}
 		u.mu.Lock()
 		up.failure, up.failedAt, up.refused = err, time.Now(), permanent
@@ -138,25 +140,25 @@ func (up *Upload) arrived(x *transfer) {
 	o := up.outcome(nil)
 	prefix := x.prefix()
 	if only := up.entry.Selection.Only; only != "" {
-		prefix, _ = x.key(only)
+		prefix = x.key(only)
 		o.Key = prefix
 	}
 	o.Location, o.Uploaded = "s3://"+x.target.Bucket+"/"+prefix, true
 	up.uploads.options.Ending(up.journal, o)
 	if err := up.forget(!up.entry.Keep); err != nil {
-		up.log().Warn("Cannot delete an uploaded recording", "reason", err)
+		up.Log().Warn("Cannot delete an uploaded recording", "reason", err)
 	}
 	switch {
 	case o.NothingElse && o.Err != nil:
-		up.log().Error("Part of a recording is incomplete. It stays on disk until the meeting file is joined", "reason", o.Err)
+		up.Log().Error("Part of a recording is incomplete. It stays on disk until the meeting file is joined", "reason", o.Err)
 	case o.NothingElse:
-		up.log().Info("Part of a recording finished. It stays on disk until the meeting file is joined")
+		up.Log().Info("Part of a recording finished. It stays on disk until the meeting file is joined")
 	case o.Err != nil:
-		up.log().Error("Uploaded an incomplete recording", "bucket", x.target.Bucket, "prefix", prefix, "reason", o.Err)
+		up.Log().Error("Uploaded an incomplete recording", "bucket", x.target.Bucket, "prefix", prefix, "reason", o.Err)
 	case o.Excepted:
-		up.log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.target.Bucket, "prefix", prefix)
+		up.Log().Info("Uploaded the files of a part, except the one that stays on disk for the meeting file", "bucket", x.target.Bucket, "prefix", prefix)
 	default:
-		up.log().Info("Uploaded", "bucket", x.target.Bucket, "prefix", prefix)
+		up.Log().Info("Uploaded", "bucket", x.target.Bucket, "prefix", prefix)
 	}
 	up.end(o)
 }

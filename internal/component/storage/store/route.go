@@ -72,7 +72,7 @@ func (c *connection) client(r route) (*minio.Core, error) {
 		options.BucketLookup = minio.BucketLookupDNS
 	}
 	if c.address.Path != "" {
-		options.Transport = basePathTransport{c.address.Path, creds}
+		options.Transport = basePathTransport{c.address.Path, creds, options.Transport}
 		options.BucketLookup = minio.BucketLookupPath
 	}
 
@@ -106,7 +106,7 @@ func (c *connection) routed(ctx context.Context, request func() error) error {
 		err := request()
 		c.reachable = responded(err)
 		c.proven = c.proven || ratingOf(err) == served
-		if c.proven || !refused(err) || changes == 2 { // the region and the host can each change
+		if c.proven || !Refused(err) || changes == 2 { // the region and the host can each change
 			return err
 		}
 
@@ -228,7 +228,7 @@ func (c *connection) otherHost(ctx context.Context, refusal error) route {
 		other.virtualHost = true
 		current := c.ask(ctx, c.route)
 		c.proven = ratingOf(current) == served
-		if !c.proven && refused(current) && ratingOf(c.ask(ctx, other)) > ratingOf(current) {
+		if !c.proven && Refused(current) && ratingOf(c.ask(ctx, other)) > ratingOf(current) {
 			return other
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/fjord-media/fjord/internal/component"
+
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
@@ -44,7 +46,7 @@ func refusal(r *http.Request, status int, code string) *http.Response {
 func (s *fakeStore) uploadsThrough(t *testing.T, n network) {
 	t.Helper()
 	s.target.transport = n
-	warning, err := CheckTarget(nil, "s3", &s.target, "")
+	warning, err := CheckTarget(component.Output{}, "s3", &s.target, "")
 	if warning != "" || err != nil {
 		t.Fatalf("the check: %q %v", warning, err)
 	}
@@ -160,7 +162,7 @@ func TestBucketInAnotherRegion(t *testing.T) {
 	s.target.Endpoint = ""
 	s.target.Region = "us-west-2"
 	s.target.transport = amazon(s, true)
-	_, err := CheckTarget(nil, "s3", &s.target, "")
+	_, err := CheckTarget(component.Output{}, "s3", &s.target, "")
 	if !strings.Contains(fmt.Sprint(err), "s3.region was rejected") {
 		t.Errorf("a region that the user has chosen: %v", err)
 	}
@@ -185,7 +187,7 @@ func TestStoreWithOnlyVirtualHosts(t *testing.T) {
 
 	s.failAll(403, "InvalidAccessKeyId")
 	s.target.transport = store(s, 403, "PathStyleDomainForbidden")
-	_, err := CheckTarget(nil, "s3", &s.target, "")
+	_, err := CheckTarget(component.Output{}, "s3", &s.target, "")
 	if !strings.Contains(fmt.Sprint(err), "s3.accessKeyId was rejected") {
 		t.Errorf("a wrong key: %v", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"sync"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/textfile"
@@ -24,7 +23,7 @@ type keyring struct {
 	key   []byte   // nil: the key in file
 	older [][]byte // only open
 	file  string
-	mu    sync.Mutex // for creating file
+	mu    durable.Mutex // for creating file
 }
 
 // current is the key that seals.

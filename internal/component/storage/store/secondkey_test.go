@@ -26,7 +26,7 @@ func TestRefusedReplacementGetsASecondKey(t *testing.T) {
 			s.objects["talk.ogg"], s.writeOnly, s.fault = "preliminary", writeOnly, s.refuseReplacements
 			n.record("one", s.meeting(), map[string]string{"meeting.ogg": text})
 			key := n.uploaded()
-			if !regexp.MustCompile(`^talk_\d{14}\.ogg$`).MatchString(key) || !maps.Equal(s.contents(), map[string]string{"talk.ogg": "preliminary", key: text}) {
+			if !regexp.MustCompile(`^talk_\d{20}\.ogg$`).MatchString(key) || !maps.Equal(s.contents(), map[string]string{"talk.ogg": "preliminary", key: text}) {
 				t.Errorf("the location is %s, and the bucket has %.20q", key, s.contents())
 			}
 		}

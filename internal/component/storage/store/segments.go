@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,7 +18,7 @@ import (
 
 const (
 	// KindSegments is the Entry.Kind of files that are stored while their component runs, under keys
-	// that a user has chosen. They replace the objects with those keys.
+	// that a user has chosen.
 	KindSegments = "segments"
 	// ExportFolder takes the place of a bucket for such files, below Options.Root.
 	ExportFolder = "meeting_files"
@@ -74,7 +73,11 @@ func (up *Upload) send(ctx context.Context, o Object, c Condition) (version stri
 		return "", err
 	}
 	if up.entry.Local {
-		return up.export(o, c)
+		version, err = up.export(o, c)
+		if err == nil {
+			up.noteExport(o.Key)
+		}
+		return version, err
 	}
 	if err := up.openSender(ctx); err != nil {
 		return "", err
@@ -119,13 +122,39 @@ func (up *Upload) Fetch(ctx context.Context, key string) (data []byte, version s
 	}
 
 	data, version, err = up.sender.get(ctx, key)
+	return data, version, readError(err)
+}
+
+// Version is Fetch without the content.
+func (up *Upload) Version(ctx context.Context, key string) (version string, err error) {
+	if up.entry.Local {
+		_, version, err = up.Fetch(ctx, key)
+		return version, err
+	}
+	if err := up.openSender(ctx); err != nil {
+		return "", err
+	}
+
+	_, version, err = up.sender.origin(ctx, key)
+	return version, readError(err)
+}
+
+func readError(err error) error {
 	switch status := responseOf(err).StatusCode; {
 	case status == http.StatusNotFound:
-		return nil, "", fs.ErrNotExist
-	case refused(err), status == http.StatusNotImplemented:
-		return nil, "", ErrUnreadable
+		return fs.ErrNotExist
+	case Refused(err), status == http.StatusNotImplemented:
+		return ErrUnreadable
 	}
-	return data, version, err
+	return err
+}
+
+// KeyID is Uploads.KeyID for a key of the upload's destination.
+func (up *Upload) KeyID(key string) string {
+	if up.entry.Local {
+		return keyID("", key)
+	}
+	return keyID(up.bucketID(), key)
 }
 
 func localVersion(data []byte) string { return fmt.Sprint(len(data), crc32.ChecksumIEEE(data)) }
@@ -134,7 +163,7 @@ func localVersion(data []byte) string { return fmt.Sprint(len(data), crc32.Check
 func (up *Upload) export(o Object, c Condition) (version string, _ error) {
 	name := up.exportPath(o.Key)
 	if c != (Condition{}) {
-		if present, err := os.ReadFile(name); err == nil && localVersion(present) != c.Version {
+		if present, err := os.ReadFile(name); err == nil && (c.Absent || localVersion(present) != c.Version) {
 			return "", ErrChanged
 		}
 	}
@@ -157,6 +186,3 @@ func (up *Upload) export(o Object, c Condition) (version string, _ error) {
 		return os.WriteFile(draft, data, 0o644)
 	})
 }
-
-// Log names the upload's room and directory.
-func (up *Upload) Log() *slog.Logger { return up.log() }

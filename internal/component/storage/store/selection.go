@@ -5,9 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 )
@@ -24,13 +22,6 @@ type Selection struct {
 
 func (s Selection) has(name string) bool { return name != s.Except && (s.Only == "" || name == s.Only) }
 
-func (s Selection) key(prefix, name string) (key string, replace bool) {
-	if rest, ok := strings.CutPrefix(name, s.Rename); ok && s.Rename != "" {
-		return s.To + rest, true
-	}
-	return path.Join(prefix, name), false
-}
-
 // hasExcepted reports whether the file that the upload leaves on disk exists.
 func (up *Upload) hasExcepted() bool {
 	except := up.entry.Selection.Except
@@ -45,11 +36,7 @@ func (up *Upload) forgetSelection() (failure error) {
 		return err
 	}
 	up.removeCompanions()
-	dirs := []string{up.Folder()}
-	if up.entry.Mirror != "" {
-		dirs = append(dirs, filepath.Join(up.uploads.options.Root, up.entry.Mirror))
-	}
-	for _, dir := range dirs {
+	for _, dir := range up.folders() {
 		for _, f := range files {
 			_ = os.Remove(filepath.Join(dir, f.name)) // the mirror may lack it
 		}

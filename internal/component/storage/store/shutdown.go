@@ -4,6 +4,8 @@ import (
 	"context"
 	"path/filepath"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 const (
@@ -25,7 +27,8 @@ func (u *Uploads) Deadline(remaining time.Duration) {
 	running := u.matching(func(up *Upload) bool { return up.writing && !up.splitting && !up.entry.Local })
 	var bytes int64
 	for _, up := range running {
-		bytes += up.size()
+		_, size := up.measure()
+		bytes += size
 	}
 	needed := time.Duration(bytes/(assumedRate/1000)) * time.Millisecond
 	if needed <= FlushIdle || remaining > needed+splitMargin {
@@ -55,10 +58,8 @@ func (u *Uploads) Flush(ctx context.Context) {
 			u.Retry()
 			retried = time.Now()
 		}
-		select {
-		case <-ctx.Done():
+		if !run.Sleep(ctx, 10*time.Millisecond) {
 			return
-		case <-time.After(10 * time.Millisecond):
 		}
 	}
 }
@@ -66,6 +67,7 @@ func (u *Uploads) Flush(ctx context.Context) {
 // Close ends the uploads, and logs those that are left for the next start.
 func (u *Uploads) Close(ctx context.Context) error {
 	err := u.group.StopAndWait(ctx)
+	u.guard.direct.CloseIdleConnections()
 	for _, up := range u.matching(func(up *Upload) bool { return !up.writing }) {
 		up.release()
 	}

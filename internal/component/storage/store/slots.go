@@ -3,14 +3,17 @@ package store
 import (
 	"context"
 	"sync"
+
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // The numbers of uploads that send data at the same time. An attempt that gets no response holds its slots
-// for stallTimeout, so neither a bucket nor a store may have all of the next level.
+// for stallTimeout, so no bucket, project or store may have all of the next level.
 const (
-	slotsOfBucket = 4
-	slotsOfStore  = 16
-	slotsOfNode   = 64
+	slotsOfBucket  = 4
+	slotsOfProject = 8
+	slotsOfStore   = 16
+	slotsOfNode    = 64
 )
 
 // slots are semaphores by name, which exist while they are used.
@@ -25,7 +28,20 @@ type pool struct {
 }
 
 // run calls an attempt once it has its slots. An upload holds none during its backoff.
-func (s *slots) run(ctx context.Context, t Target, attempt func(context.Context) error) error {
+//
+// A project's uploads queue among themselves first, so that they never wait ahead of others in large numbers.
+func (s *slots) run(ctx context.Context, owner project.ID, t Target, attempt func(context.Context) error) error {
+	if owner == "" {
+		return s.runShared(ctx, t, attempt)
+	}
+
+	name := "\x00" + string(owner) // no store's id begins so
+	return s.hold(ctx, name+t.bucketID(), slotsOfBucket, func() error {
+		return s.hold(ctx, name, slotsOfProject, func() error { return s.runShared(ctx, t, attempt) })
+	})
+}
+
+func (s *slots) runShared(ctx context.Context, t Target, attempt func(context.Context) error) error {
 	return s.hold(ctx, t.bucketID(), slotsOfBucket, func() error {
 		return s.hold(ctx, t.storeID(), slotsOfStore, func() error {
 			return s.hold(ctx, "", slotsOfNode, func() error { return attempt(ctx) })

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
@@ -22,7 +23,7 @@ func TestSlotsOfBucketsStoresAndTheNode(t *testing.T) {
 			for i := range 100 {
 				target := Target{Endpoint: fmt.Sprint("http://localhost:", 1+i%c.stores), Bucket: fmt.Sprint("bucket", i%c.buckets)}
 				all.Go(func() {
-					_ = s.run(ctx, target, func(ctx context.Context) error { sending.Add(1); <-ctx.Done(); return nil })
+					_ = s.run(ctx, "", target, func(ctx context.Context) error { sending.Add(1); <-ctx.Done(); return nil })
 				})
 			}
 
@@ -32,6 +33,30 @@ func TestSlotsOfBucketsStoresAndTheNode(t *testing.T) {
 			all.Wait()
 			if got != c.want || len(s.pools) > 0 {
 				t.Errorf("%+v: %d have sent, and %d pools are left", c, got, len(s.pools))
+			}
+		})
+	}
+}
+
+func TestSilentBucketsOfAProjectDelayNoOtherProject(t *testing.T) {
+	const other = "other_paaaaaaaaaa"
+	for _, stores := range []int{1, 50} {
+		synctest.Test(t, func(t *testing.T) {
+			s := slots{pools: map[string]*pool{}}
+			var all sync.WaitGroup
+			t.Cleanup(all.Wait)
+			for i := range 200 {
+				target := Target{Endpoint: fmt.Sprint("http://localhost:", 1+i%stores), Bucket: fmt.Sprint("bucket", i%50)}
+				all.Go(func() {
+					_ = s.run(t.Context(), clinic, target, func(ctx context.Context) error { <-ctx.Done(); return nil })
+				})
+			}
+			synctest.Wait()
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			if err := s.run(ctx, other, Target{Endpoint: "http://localhost:1", Bucket: "own"}, func(context.Context) error { return nil }); err != nil {
+				t.Errorf("beside %d silent stores: %v", stores, err)
 			}
 		})
 	}

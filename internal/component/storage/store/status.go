@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/base/run"
 )
 
 // Status describes a recording that has not reached its destination.
@@ -64,13 +66,6 @@ func (u *Uploads) Failed() int64 { return u.failed.Load() }
 // Retry ends the backoff of all uploads.
 func (u *Uploads) Retry() {
 	for _, up := range u.matching(func(up *Upload) bool { return up.failure != nil }) {
-		up.endBackoff()
-	}
-}
-
-func (up *Upload) endBackoff() {
-	select {
-	case up.wake <- struct{}{}:
-	default:
+		run.Wake(up.wake)
 	}
 }

@@ -16,9 +16,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/fjord-media/fjord/internal/base/addressrule"
 	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/component"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // Options configure Uploads.
@@ -33,12 +35,18 @@ type Options struct {
 	// Ending gets the last outcome before the journal is deleted, and Report gets it afterwards.
 	Ending func(journal string, o Outcome)
 	Logger *slog.Logger
+	// Duration measures a recording of an Entry.Kind. It gets the paths of the files by their names, and may be nil.
+	Duration func(kind string, files map[string]string) time.Duration
 	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
 	Paused func(*Upload, Entry)
 	// Conclusion reads the directory of an upload of KindSegments whose run has ended, see Upload.Conclude.
 	Conclusion func(*Upload, Entry) (Conclusion, error)
 	// Contested reports whether another recording may write under a KeyID of a component; nil: none does.
 	Contested func(component, keyID string) bool
+	// Allow is where the buckets of projects may be. Its zero value allows public addresses.
+	Allow addressrule.Rule
+	// IsProject reports whether a project exists or has existed; nil: none has. An ordinary folder can look like an id.
+	IsProject func(project.ID) bool
 }
 
 // Uploads are the recordings of a node that have not reached their destination yet.
@@ -47,6 +55,7 @@ type Uploads struct {
 	keys    keyring
 	group   *run.Group
 	slots   slots
+	guard   guard
 	failed  atomic.Int64
 
 	mu               sync.Mutex
@@ -94,8 +103,11 @@ func New(ctx context.Context, o Options) *Uploads {
 	if o.Contested == nil {
 		o.Contested = func(string, string) bool { return false }
 	}
+	if o.IsProject == nil {
+		o.IsProject = func(project.ID) bool { return false }
+	}
 	return &Uploads{
-		options: o, keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
+		options: o, guard: newGuard(o.Allow.OrPublic()), keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
 		group: run.NewGroup(ctx, "uploads", o.Logger), slots: slots{pools: map[string]*pool{}}, open: map[string]*Upload{},
 	}
 }
@@ -107,7 +119,8 @@ func (u *Uploads) newUpload(journal string) *Upload {
 // Folder is the directory of the recording's files.
 func (up *Upload) Folder() string { return filepath.Dir(up.journal) }
 
-func (up *Upload) log() *slog.Logger {
+// Log names the upload's room and directory.
+func (up *Upload) Log() *slog.Logger {
 	return up.uploads.options.Logger.With("room_id", up.entry.Room, "folder", up.Folder())
 }
 
@@ -121,7 +134,9 @@ func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
 	if err == nil {
 		up.release = Hold(folder)
 		up.removeCompanions()
-		err = up.syncPaths()
+		for _, dir := range up.folders() { // so that they are reachable after a power loss
+			err = cmp.Or(err, durable.SyncParents(dir, u.options.Root))
+		}
 	}
 	if err == nil {
 		err = up.write()
@@ -134,36 +149,34 @@ func (u *Uploads) Begin(folder string, e Entry) (*Upload, error) {
 	return up, nil
 }
 
-// syncPaths makes the directory and its mirror reachable after a power loss.
-func (up *Upload) syncPaths() error {
-	root := up.uploads.options.Root
-	err := durable.SyncParents(up.Folder(), root)
-	if up.entry.Mirror != "" {
-		err = cmp.Or(err, durable.SyncParents(filepath.Join(root, up.entry.Mirror), root))
+// folders are the directory, and its mirror if it has one.
+func (up *Upload) folders() []string {
+	if up.entry.Mirror == "" {
+		return []string{up.Folder()}
 	}
-	return err
-}
-
-// syncNames makes the names of the files durable. Their writer has synced their data.
-func (up *Upload) syncNames() error {
-	err := durable.SyncFolder(up.Folder())
-	if up.entry.Mirror != "" {
-		err = cmp.Or(err, durable.SyncFolder(filepath.Join(up.uploads.options.Root, up.entry.Mirror)))
-	}
-	return err
+	return []string{up.Folder(), filepath.Join(up.uploads.options.Root, up.entry.Mirror)}
 }
 
 // register lists an upload as open, under a journal name that is not in use.
 func (u *Uploads) register(up *Upload, folder string) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
 	for n := 2; ; n++ {
-		if _, err := os.Lstat(up.journal); err != nil && u.open[up.journal] == nil {
-			break
+		if _, err := os.Lstat(up.journal); err != nil && u.claim(up) {
+			return
 		}
 		up.journal = filepath.Join(folder, fmt.Sprintf("%s-%d.json", journalStem, n))
 	}
+}
+
+// claim reports false if another open upload has the journal's name.
+func (u *Uploads) claim(up *Upload) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.open[up.journal] != nil {
+		return false
+	}
+
 	u.open[up.journal] = up
+	return true
 }
 
 // ErrNoMedia is the failure of a recording that has no files.
@@ -194,7 +207,9 @@ func (up *Upload) Finish(failure error) {
 		o.Ended = time.Now().UnixMilli()
 	}
 
-	failure = cmp.Or(failure, up.syncNames())
+	for _, dir := range up.folders() { // for the names of the files. Their writer has synced their data.
+		failure = cmp.Or(failure, durable.SyncFolder(dir))
+	}
 	if failure != nil {
 		up.entry.Failure = failure.Error()
 	}
@@ -218,15 +233,15 @@ func (up *Upload) queue() {
 			}
 			u.options.Ending(up.journal, o)
 			if err := up.forget(empty && !e.Keep); err != nil {
-				up.log().Warn("Cannot delete the journal of a recording", "reason", err)
+				up.Log().Warn("Cannot delete the journal of a recording", "reason", err)
 			}
 			switch {
 			case e.Failure == "" && ((e.Continued && e.Closed) || (empty && (e.Continued || up.follows))):
-				up.log().Info("Part of a recording finished")
+				up.Log().Info("Part of a recording finished")
 			case o.Err != nil:
-				up.log().Warn("Recording failed", "reason", o.Err)
+				up.Log().Warn("Recording failed", "reason", o.Err)
 			default:
-				up.log().Info("Recording finished")
+				up.Log().Info("Recording finished")
 			}
 			up.end(o)
 			return
@@ -257,6 +272,9 @@ func (up *Upload) outcome(err error) Outcome {
 	}
 	if e.Selection.Only != "" {
 		o.Location, o.File = filepath.Join(o.Location, e.Selection.Only), e.Selection.Only
+	}
+	if err == nil {
+		o.Extent = up.extent()
 	}
 	if o.Excepted = up.hasExcepted(); o.Excepted {
 		o.NothingElse = !up.hadFiles
@@ -296,11 +314,11 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 	for _, up := range found {
 		_ = run.Item("upload", up.journal, func() {
 			up.release = Hold(up.Folder())
-			up.log().Info("Continuing with a recording of an earlier run")
+			up.Log().Info("Continuing with a recording of an earlier run")
 			if up.invalid == nil && !up.entry.Closed {
 				up.Continue()
 				if err := repair(up.Folder(), up.entry); err != nil {
-					up.log().Warn("Cannot repair an interrupted recording", "reason", err)
+					up.Log().Warn("Cannot repair an interrupted recording", "reason", err)
 				}
 				isStream := up.entry.Kind == kindHLS || up.entry.Kind == KindSegments
 				if isStream && up.entry.Component != "" && u.options.Paused != nil {
@@ -309,9 +327,7 @@ func (u *Uploads) Resume(repair func(folder string, e Entry) error, folders ...s
 				}
 				up.entry.Problem = component.JoinProblems(up.entry.Problem, interrupted)
 			}
-			u.mu.Lock()
-			u.open[up.journal] = up
-			u.mu.Unlock()
+			u.claim(up) // no component has begun, so the name is free
 			up.queue()
 		})
 	}
@@ -326,7 +342,7 @@ func (u *Uploads) load(journal string) *Upload {
 	}
 	if up.invalid = err; err == nil && stale {
 		if err := up.write(); err != nil {
-			up.log().Warn("Cannot seal a journal with the current key", "reason", err)
+			up.Log().Warn("Cannot seal a journal with the current key", "reason", err)
 		}
 	}
 	return up

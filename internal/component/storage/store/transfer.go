@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 )
@@ -16,11 +17,11 @@ import (
 // same: a stream that may not read its bucket would take its own objects for another's, and move to a second prefix.
 // A lost response can still send such a first stream to the second prefix.
 type progress struct {
-	// Apart says that an earlier stream has the entry's prefix, or that the file goes to Entry.Alternative.
+	// Apart says that an earlier stream has the entry's prefix, or that the files go to Name.Second.
 	Apart bool      `json:"apart,omitempty"`
 	Sent  int       `json:"sent"` // number of files, in the order of Upload.files
 	Parts multipart `json:"parts,omitzero"`
-	// Second says that the file goes to transfer.secondKey.
+	// Second says that the file goes to Name.last.
 	Second bool `json:"second,omitempty"`
 }
 
@@ -78,47 +79,55 @@ func (x *transfer) prefix() string {
 // shared reports whether another recording may have written below the prefix.
 func (x *transfer) shared() bool { return x.upload.entry.Kind == kindHLS && !x.Apart }
 
-// spares reports whether the file may have to spare an object, because it has an alternative key.
-func (x *transfer) spares() bool { return x.upload.entry.Alternative != "" && !x.Apart && !x.Second }
-
-// origin is asked for before each request, because a rival may begin while the store is down.
-func (x *transfer) origin() Origin {
+// nameOf reports false for a file that goes below the prefix. It is called before each attempt, because a rival
+// may begin while the store is down.
+func (x *transfer) nameOf(file string) (n Name, isChosen bool) {
 	e := x.upload.entry
-	o := e.Headers.Origin
-	if x.upload.uploads.options.Contested(e.Component, keyID(x.target.bucketID(), e.Selection.To)) {
-		o.IfUnreadable = Avoid
+	rest, isChosen := strings.CutPrefix(file, e.Selection.Rename)
+	if !isChosen || e.Selection.Rename == "" {
+		return n, false
 	}
-	return o
+
+	n = Name{Key: e.Selection.To + rest, Origin: e.Headers.Origin}
+	if e.Alternative != "" {
+		n.Second = e.Alternative + rest
+	}
+	if e.Selection.Only != "" {
+		n.last = SecondKey(n.Key, e.Began)
+	}
+	if x.upload.uploads.options.Contested(e.Component, keyID(x.target.bucketID(), e.Selection.To)) {
+		n.Origin.IfUnreadable = Avoid
+	}
+	return n, true
 }
 
-func (x *transfer) key(name string) (key string, replace bool) {
-	e := x.upload.entry
-	if x.Second {
-		return x.secondKey(), false
+// key is the present one of a file.
+func (x *transfer) key(file string) string {
+	if n, isChosen := x.nameOf(file); isChosen {
+		return n.keyAt(x.progress)
 	}
-	if e.Alternative != "" && x.Apart {
-		e.Selection.To = e.Alternative
-	}
-	key, replace = e.Selection.key(x.prefix(), name)
-	return key, replace && !x.spares()
+	return path.Join(x.prefix(), file)
 }
 
 // attempt sends what is left, up to the first request that fails.
 func (x *transfer) attempt(ctx context.Context) error {
 	x.writeOnly = false
 	for x.Sent < len(x.files) {
-		key, replace := x.key(x.files[x.Sent].name)
-		err := x.send(ctx, key, replace, x.files[x.Sent])
-		if refused(err) && x.mayUseSecondKey() {
-			err = x.sendToSecondKey(ctx, key, err)
-		}
+		f := x.files[x.Sent]
+		err := withContent(f, func(data *io.SectionReader) error {
+			if n, isChosen := x.nameOf(f.name); isChosen {
+				return n.put(ctx, x.bucket, data, &x.progress, x.noteParts)
+			}
+			return x.create(ctx, f, data)
+		})
+
 		switch {
-		case errors.Is(err, errTaken) && (x.shared() || x.spares()):
-			x.bucket.abort(ctx, key, &x.Parts)
+		case errors.Is(err, errTaken) && x.shared():
+			x.bucket.abort(ctx, x.key(f.name), &x.Parts)
 			x.progress = progress{Apart: true}
 		case err != nil:
 			x.repeated = true
-			return fmt.Errorf("upload %s: %w", key, err)
+			return fmt.Errorf("upload %s: %w", x.key(f.name), err)
 		default:
 			x.Sent++
 			x.upload.progressed()
@@ -128,6 +137,14 @@ func (x *transfer) attempt(ctx context.Context) error {
 		x.save()
 	}
 	return nil
+}
+
+func (x *transfer) noteParts() {
+	if len(x.Parts.ETags) > x.mostParts { // repeating a part is not progress
+		x.mostParts = len(x.Parts.ETags)
+		x.upload.progressed()
+	}
+	x.save()
 }
 
 func withContent(f file, use func(*io.SectionReader) error) error {
@@ -143,22 +160,12 @@ func withContent(f file, use func(*io.SectionReader) error) error {
 	return use(io.NewSectionReader(source, 0, info.Size()))
 }
 
-func (x *transfer) send(ctx context.Context, key string, replace bool, f file) error {
-	c := Condition{Absent: !replace}
-	if x.spares() {
-		var err error
-		if c, err = x.origin().condition(ctx, x.bucket, key); err != nil {
-			return err
-		}
-	}
-	return withContent(f, func(data *io.SectionReader) error { return x.sendContent(ctx, key, c, f, data) })
-}
-
-func (x *transfer) sendContent(ctx context.Context, key string, c Condition, f file, data *io.SectionReader) error {
-	claim := x.shared() && x.Sent == 0
+// create stores a file below the prefix, where it replaces no object.
+func (x *transfer) create(ctx context.Context, f file, data *io.SectionReader) error {
+	key, claim := x.key(f.name), x.shared() && x.Sent == 0
 
 	// Reading first protects earlier objects in a store that ignores If-None-Match.
-	if !x.writeOnly && c.Absent {
+	if !x.writeOnly {
 		found, err := x.bucket.compare(ctx, key, data)
 		if err == nil && found == absent && claim { // other servers name the media playlist differently
 			found, err = x.bucket.compare(ctx, path.Join(x.prefix(), indexName), nil)
@@ -174,21 +181,14 @@ func (x *transfer) sendContent(ctx context.Context, key string, c Condition, f f
 		}
 	}
 
-	partSent := func() {
-		if len(x.Parts.ETags) > x.mostParts { // repeating a part is not progress
-			x.mostParts = len(x.Parts.ETags)
-			x.upload.progressed()
-		}
-		x.save()
-	}
-	if _, err := x.bucket.put(ctx, key, data, c, &x.Parts, partSent); !exists(err) {
+	if _, err := x.bucket.put(ctx, key, data, Condition{Absent: true}, &x.Parts, x.noteParts); !exists(err) {
 		return err
 	}
 	found, err := x.bucket.compare(ctx, key, data)
 	switch {
 	case err != nil:
 		return err
-	case found == different, found != identical && (claim || x.spares()):
+	case found == different, found != identical && claim:
 		// An unreadable claim may be this stream's own. Assuming so could lose the stream.
 		return errTaken
 	case found == identical, !x.shared(), x.repeated:
@@ -197,7 +197,7 @@ func (x *transfer) sendContent(ctx context.Context, key string, c Condition, f f
 	case x.upload.entry.Migrated && f.name != indexName:
 		// Version 1 sent media before playlists. The claim has shown that no playlist refers
 		// to this object, and the uploader of version 1 kept its files in that case.
-		_, err := x.bucket.put(ctx, key, data, Condition{}, &x.Parts, partSent)
+		_, err := x.bucket.put(ctx, key, data, Condition{}, &x.Parts, x.noteParts)
 		return err
 	}
 	return errTaken

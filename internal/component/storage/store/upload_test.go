@@ -16,8 +16,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/testkit/wait"
 	"github.com/minio/minio-go/v7"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 func TestStreamsOfOneRoomStayApart(t *testing.T) {
@@ -181,7 +182,7 @@ func TestRefused(t *testing.T) {
 		{StatusCode: 403, Code: "AccessDenied"}: true, {StatusCode: 404, Code: "NoSuchBucket"}: true, {StatusCode: 400, Code: "ExpiredToken"}: true,
 		{StatusCode: 400, Code: "RequestTimeout"}: false, {StatusCode: 409, Code: "ConditionalRequestConflict"}: false, {StatusCode: 503}: false,
 	} {
-		if refused(fmt.Errorf("upload: %w", response)) != want {
+		if Refused(fmt.Errorf("upload: %w", response)) != want {
 			t.Errorf("%d %s: want %v", response.StatusCode, response.Code, want)
 		}
 	}

@@ -16,6 +16,15 @@ func RemoveFolder(dir string) error {
 	return err
 }
 
+// RemoveIfPresent deletes a file, without waiting for the disk.
+func RemoveIfPresent(name string) error {
+	err := os.Remove(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
 // MakeFolder creates the directory of a recording. It retries if RemoveFolder deletes the
 // room's directory in between. It does not wait for the disk: Uploads.Begin makes the directory durable.
 func MakeFolder(dir string) (err error) {

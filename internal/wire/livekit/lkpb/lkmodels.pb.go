@@ -7,12 +7,11 @@
 package lkpb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -330,6 +329,52 @@ func (DisconnectReason) EnumDescriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{4}
 }
 
+type DataStreamCompressionType int32
+
+const (
+	DataStreamCompressionType_NONE        DataStreamCompressionType = 0
+	DataStreamCompressionType_DEFLATE_RAW DataStreamCompressionType = 1
+)
+
+// Enum value maps for DataStreamCompressionType.
+var (
+	DataStreamCompressionType_name = map[int32]string{
+		0: "NONE",
+		1: "DEFLATE_RAW",
+	}
+	DataStreamCompressionType_value = map[string]int32{
+		"NONE":        0,
+		"DEFLATE_RAW": 1,
+	}
+)
+
+func (x DataStreamCompressionType) Enum() *DataStreamCompressionType {
+	p := new(DataStreamCompressionType)
+	*p = x
+	return p
+}
+
+func (x DataStreamCompressionType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DataStreamCompressionType) Descriptor() protoreflect.EnumDescriptor {
+	return file_lkmodels_proto_enumTypes[5].Descriptor()
+}
+
+func (DataStreamCompressionType) Type() protoreflect.EnumType {
+	return &file_lkmodels_proto_enumTypes[5]
+}
+
+func (x DataStreamCompressionType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DataStreamCompressionType.Descriptor instead.
+func (DataStreamCompressionType) EnumDescriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{5}
+}
+
 type JobRestartPolicy int32
 
 const (
@@ -360,11 +405,11 @@ func (x JobRestartPolicy) String() string {
 }
 
 func (JobRestartPolicy) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[5].Descriptor()
+	return file_lkmodels_proto_enumTypes[6].Descriptor()
 }
 
 func (JobRestartPolicy) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[5]
+	return &file_lkmodels_proto_enumTypes[6]
 }
 
 func (x JobRestartPolicy) Number() protoreflect.EnumNumber {
@@ -373,7 +418,7 @@ func (x JobRestartPolicy) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use JobRestartPolicy.Descriptor instead.
 func (JobRestartPolicy) EnumDescriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{5}
+	return file_lkmodels_proto_rawDescGZIP(), []int{6}
 }
 
 type ParticipantInfo_State int32
@@ -412,11 +457,11 @@ func (x ParticipantInfo_State) String() string {
 }
 
 func (ParticipantInfo_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[6].Descriptor()
+	return file_lkmodels_proto_enumTypes[7].Descriptor()
 }
 
 func (ParticipantInfo_State) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[6]
+	return &file_lkmodels_proto_enumTypes[7]
 }
 
 func (x ParticipantInfo_State) Number() protoreflect.EnumNumber {
@@ -473,11 +518,11 @@ func (x ParticipantInfo_Kind) String() string {
 }
 
 func (ParticipantInfo_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[7].Descriptor()
+	return file_lkmodels_proto_enumTypes[8].Descriptor()
 }
 
 func (ParticipantInfo_Kind) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[7]
+	return &file_lkmodels_proto_enumTypes[8]
 }
 
 func (x ParticipantInfo_Kind) Number() protoreflect.EnumNumber {
@@ -531,11 +576,11 @@ func (x ParticipantInfo_KindDetail) String() string {
 }
 
 func (ParticipantInfo_KindDetail) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[8].Descriptor()
+	return file_lkmodels_proto_enumTypes[9].Descriptor()
 }
 
 func (ParticipantInfo_KindDetail) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[8]
+	return &file_lkmodels_proto_enumTypes[9]
 }
 
 func (x ParticipantInfo_KindDetail) Number() protoreflect.EnumNumber {
@@ -583,11 +628,11 @@ func (x VideoLayer_Mode) String() string {
 }
 
 func (VideoLayer_Mode) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[9].Descriptor()
+	return file_lkmodels_proto_enumTypes[10].Descriptor()
 }
 
 func (VideoLayer_Mode) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[9]
+	return &file_lkmodels_proto_enumTypes[10]
 }
 
 func (x VideoLayer_Mode) Number() protoreflect.EnumNumber {
@@ -632,11 +677,11 @@ func (x Encryption_Type) String() string {
 }
 
 func (Encryption_Type) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[10].Descriptor()
+	return file_lkmodels_proto_enumTypes[11].Descriptor()
 }
 
 func (Encryption_Type) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[10]
+	return &file_lkmodels_proto_enumTypes[11]
 }
 
 func (x Encryption_Type) Number() protoreflect.EnumNumber {
@@ -681,11 +726,11 @@ func (x ClientInfo_Capability) String() string {
 }
 
 func (ClientInfo_Capability) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[11].Descriptor()
+	return file_lkmodels_proto_enumTypes[12].Descriptor()
 }
 
 func (ClientInfo_Capability) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[11]
+	return &file_lkmodels_proto_enumTypes[12]
 }
 
 func (x ClientInfo_Capability) Number() protoreflect.EnumNumber {
@@ -769,11 +814,11 @@ func (x ClientInfo_SDK) String() string {
 }
 
 func (ClientInfo_SDK) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[12].Descriptor()
+	return file_lkmodels_proto_enumTypes[13].Descriptor()
 }
 
 func (ClientInfo_SDK) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[12]
+	return &file_lkmodels_proto_enumTypes[13]
 }
 
 func (x ClientInfo_SDK) Number() protoreflect.EnumNumber {
@@ -815,11 +860,11 @@ func (x DataPacket_Kind) String() string {
 }
 
 func (DataPacket_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_lkmodels_proto_enumTypes[13].Descriptor()
+	return file_lkmodels_proto_enumTypes[14].Descriptor()
 }
 
 func (DataPacket_Kind) Type() protoreflect.EnumType {
-	return &file_lkmodels_proto_enumTypes[13]
+	return &file_lkmodels_proto_enumTypes[14]
 }
 
 func (x DataPacket_Kind) Number() protoreflect.EnumNumber {
@@ -2294,9 +2339,12 @@ func (*ActiveSpeakerUpdate) Descriptor() ([]byte, []int) {
 }
 
 type Transcription struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                          protoimpl.MessageState  `protogen:"open.v1"`
+	TranscribedParticipantIdentity string                  `protobuf:"bytes,2,opt,name=transcribed_participant_identity,json=transcribedParticipantIdentity,proto3" json:"transcribed_participant_identity,omitempty"`
+	TrackId                        string                  `protobuf:"bytes,3,opt,name=track_id,json=trackId,proto3" json:"track_id,omitempty"`
+	Segments                       []*TranscriptionSegment `protobuf:"bytes,4,rep,name=segments,proto3" json:"segments,omitempty"`
+	unknownFields                  protoimpl.UnknownFields
+	sizeCache                      protoimpl.SizeCache
 }
 
 func (x *Transcription) Reset() {
@@ -2329,6 +2377,87 @@ func (*Transcription) Descriptor() ([]byte, []int) {
 	return file_lkmodels_proto_rawDescGZIP(), []int{14}
 }
 
+func (x *Transcription) GetTranscribedParticipantIdentity() string {
+	if x != nil {
+		return x.TranscribedParticipantIdentity
+	}
+	return ""
+}
+
+func (x *Transcription) GetTrackId() string {
+	if x != nil {
+		return x.TrackId
+	}
+	return ""
+}
+
+func (x *Transcription) GetSegments() []*TranscriptionSegment {
+	if x != nil {
+		return x.Segments
+	}
+	return nil
+}
+
+type TranscriptionSegment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Final         bool                   `protobuf:"varint,5,opt,name=final,proto3" json:"final,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TranscriptionSegment) Reset() {
+	*x = TranscriptionSegment{}
+	mi := &file_lkmodels_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TranscriptionSegment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TranscriptionSegment) ProtoMessage() {}
+
+func (x *TranscriptionSegment) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TranscriptionSegment.ProtoReflect.Descriptor instead.
+func (*TranscriptionSegment) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *TranscriptionSegment) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TranscriptionSegment) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *TranscriptionSegment) GetFinal() bool {
+	if x != nil {
+		return x.Final
+	}
+	return false
+}
+
 type MetricsBatch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2337,7 +2466,7 @@ type MetricsBatch struct {
 
 func (x *MetricsBatch) Reset() {
 	*x = MetricsBatch{}
-	mi := &file_lkmodels_proto_msgTypes[15]
+	mi := &file_lkmodels_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2478,7 @@ func (x *MetricsBatch) String() string {
 func (*MetricsBatch) ProtoMessage() {}
 
 func (x *MetricsBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[15]
+	mi := &file_lkmodels_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2491,7 @@ func (x *MetricsBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsBatch.ProtoReflect.Descriptor instead.
 func (*MetricsBatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{15}
+	return file_lkmodels_proto_rawDescGZIP(), []int{16}
 }
 
 type ChatMessage struct {
@@ -2374,7 +2503,7 @@ type ChatMessage struct {
 
 func (x *ChatMessage) Reset() {
 	*x = ChatMessage{}
-	mi := &file_lkmodels_proto_msgTypes[16]
+	mi := &file_lkmodels_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2386,7 +2515,7 @@ func (x *ChatMessage) String() string {
 func (*ChatMessage) ProtoMessage() {}
 
 func (x *ChatMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[16]
+	mi := &file_lkmodels_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2399,7 +2528,7 @@ func (x *ChatMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChatMessage.ProtoReflect.Descriptor instead.
 func (*ChatMessage) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{16}
+	return file_lkmodels_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ChatMessage) GetGenerated() bool {
@@ -2410,14 +2539,27 @@ func (x *ChatMessage) GetGenerated() bool {
 }
 
 type DataStreamHeader struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	StreamId       string                 `protobuf:"bytes,1,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	Timestamp      int64                  `protobuf:"varint,2,opt,name=timestamp,proto3" json:"timestamp,omitempty"`
+	Topic          string                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
+	MimeType       string                 `protobuf:"bytes,4,opt,name=mime_type,json=mimeType,proto3" json:"mime_type,omitempty"`
+	TotalLength    *uint64                `protobuf:"varint,5,opt,name=total_length,json=totalLength,proto3,oneof" json:"total_length,omitempty"`
+	EncryptionType Encryption_Type        `protobuf:"varint,7,opt,name=encryption_type,json=encryptionType,proto3,enum=fjord.livekit.Encryption_Type" json:"encryption_type,omitempty"`
+	Attributes     map[string]string      `protobuf:"bytes,8,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Types that are valid to be assigned to ContentHeader:
+	//
+	//	*DataStreamHeader_TextHeader
+	ContentHeader isDataStreamHeader_ContentHeader `protobuf_oneof:"content_header"`
+	InlineContent []byte                           `protobuf:"bytes,11,opt,name=inline_content,json=inlineContent,proto3,oneof" json:"inline_content,omitempty"`
+	Compression   DataStreamCompressionType        `protobuf:"varint,12,opt,name=compression,proto3,enum=fjord.livekit.DataStreamCompressionType" json:"compression,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DataStreamHeader) Reset() {
 	*x = DataStreamHeader{}
-	mi := &file_lkmodels_proto_msgTypes[17]
+	mi := &file_lkmodels_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2429,7 +2571,7 @@ func (x *DataStreamHeader) String() string {
 func (*DataStreamHeader) ProtoMessage() {}
 
 func (x *DataStreamHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[17]
+	mi := &file_lkmodels_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2442,18 +2584,145 @@ func (x *DataStreamHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamHeader.ProtoReflect.Descriptor instead.
 func (*DataStreamHeader) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{17}
+	return file_lkmodels_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *DataStreamHeader) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
+}
+
+func (x *DataStreamHeader) GetTimestamp() int64 {
+	if x != nil {
+		return x.Timestamp
+	}
+	return 0
+}
+
+func (x *DataStreamHeader) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *DataStreamHeader) GetMimeType() string {
+	if x != nil {
+		return x.MimeType
+	}
+	return ""
+}
+
+func (x *DataStreamHeader) GetTotalLength() uint64 {
+	if x != nil && x.TotalLength != nil {
+		return *x.TotalLength
+	}
+	return 0
+}
+
+func (x *DataStreamHeader) GetEncryptionType() Encryption_Type {
+	if x != nil {
+		return x.EncryptionType
+	}
+	return Encryption_NONE
+}
+
+func (x *DataStreamHeader) GetAttributes() map[string]string {
+	if x != nil {
+		return x.Attributes
+	}
+	return nil
+}
+
+func (x *DataStreamHeader) GetContentHeader() isDataStreamHeader_ContentHeader {
+	if x != nil {
+		return x.ContentHeader
+	}
+	return nil
+}
+
+func (x *DataStreamHeader) GetTextHeader() *DataStreamTextHeader {
+	if x != nil {
+		if x, ok := x.ContentHeader.(*DataStreamHeader_TextHeader); ok {
+			return x.TextHeader
+		}
+	}
+	return nil
+}
+
+func (x *DataStreamHeader) GetInlineContent() []byte {
+	if x != nil {
+		return x.InlineContent
+	}
+	return nil
+}
+
+func (x *DataStreamHeader) GetCompression() DataStreamCompressionType {
+	if x != nil {
+		return x.Compression
+	}
+	return DataStreamCompressionType_NONE
+}
+
+type isDataStreamHeader_ContentHeader interface {
+	isDataStreamHeader_ContentHeader()
+}
+
+type DataStreamHeader_TextHeader struct {
+	TextHeader *DataStreamTextHeader `protobuf:"bytes,9,opt,name=text_header,json=textHeader,proto3,oneof"`
+}
+
+func (*DataStreamHeader_TextHeader) isDataStreamHeader_ContentHeader() {}
+
+type DataStreamTextHeader struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataStreamTextHeader) Reset() {
+	*x = DataStreamTextHeader{}
+	mi := &file_lkmodels_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataStreamTextHeader) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataStreamTextHeader) ProtoMessage() {}
+
+func (x *DataStreamTextHeader) ProtoReflect() protoreflect.Message {
+	mi := &file_lkmodels_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataStreamTextHeader.ProtoReflect.Descriptor instead.
+func (*DataStreamTextHeader) Descriptor() ([]byte, []int) {
+	return file_lkmodels_proto_rawDescGZIP(), []int{19}
 }
 
 type DataStreamChunk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	StreamId      string                 `protobuf:"bytes,1,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	Content       []byte                 `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DataStreamChunk) Reset() {
 	*x = DataStreamChunk{}
-	mi := &file_lkmodels_proto_msgTypes[18]
+	mi := &file_lkmodels_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2734,7 @@ func (x *DataStreamChunk) String() string {
 func (*DataStreamChunk) ProtoMessage() {}
 
 func (x *DataStreamChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[18]
+	mi := &file_lkmodels_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,18 +2747,35 @@ func (x *DataStreamChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamChunk.ProtoReflect.Descriptor instead.
 func (*DataStreamChunk) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{18}
+	return file_lkmodels_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *DataStreamChunk) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
+}
+
+func (x *DataStreamChunk) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
 }
 
 type DataStreamTrailer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	StreamId      string                 `protobuf:"bytes,1,opt,name=stream_id,json=streamId,proto3" json:"stream_id,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Attributes    map[string]string      `protobuf:"bytes,3,rep,name=attributes,proto3" json:"attributes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DataStreamTrailer) Reset() {
 	*x = DataStreamTrailer{}
-	mi := &file_lkmodels_proto_msgTypes[19]
+	mi := &file_lkmodels_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2787,7 @@ func (x *DataStreamTrailer) String() string {
 func (*DataStreamTrailer) ProtoMessage() {}
 
 func (x *DataStreamTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[19]
+	mi := &file_lkmodels_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2800,28 @@ func (x *DataStreamTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataStreamTrailer.ProtoReflect.Descriptor instead.
 func (*DataStreamTrailer) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{19}
+	return file_lkmodels_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DataStreamTrailer) GetStreamId() string {
+	if x != nil {
+		return x.StreamId
+	}
+	return ""
+}
+
+func (x *DataStreamTrailer) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DataStreamTrailer) GetAttributes() map[string]string {
+	if x != nil {
+		return x.Attributes
+	}
+	return nil
 }
 
 type RoomConfiguration struct {
@@ -2531,7 +2838,7 @@ type RoomConfiguration struct {
 
 func (x *RoomConfiguration) Reset() {
 	*x = RoomConfiguration{}
-	mi := &file_lkmodels_proto_msgTypes[20]
+	mi := &file_lkmodels_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2850,7 @@ func (x *RoomConfiguration) String() string {
 func (*RoomConfiguration) ProtoMessage() {}
 
 func (x *RoomConfiguration) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[20]
+	mi := &file_lkmodels_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2863,7 @@ func (x *RoomConfiguration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomConfiguration.ProtoReflect.Descriptor instead.
 func (*RoomConfiguration) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{20}
+	return file_lkmodels_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RoomConfiguration) GetEmptyTimeout() uint32 {
@@ -2615,7 +2922,7 @@ type RoomEgress struct {
 
 func (x *RoomEgress) Reset() {
 	*x = RoomEgress{}
-	mi := &file_lkmodels_proto_msgTypes[21]
+	mi := &file_lkmodels_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2934,7 @@ func (x *RoomEgress) String() string {
 func (*RoomEgress) ProtoMessage() {}
 
 func (x *RoomEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[21]
+	mi := &file_lkmodels_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +2947,7 @@ func (x *RoomEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEgress.ProtoReflect.Descriptor instead.
 func (*RoomEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{21}
+	return file_lkmodels_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RoomEgress) GetRoom() *RoomCompositeEgressRequest {
@@ -2693,7 +3000,7 @@ type ParticipantEgressConfig struct {
 
 func (x *ParticipantEgressConfig) Reset() {
 	*x = ParticipantEgressConfig{}
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +3012,7 @@ func (x *ParticipantEgressConfig) String() string {
 func (*ParticipantEgressConfig) ProtoMessage() {}
 
 func (x *ParticipantEgressConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[22]
+	mi := &file_lkmodels_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +3025,7 @@ func (x *ParticipantEgressConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParticipantEgressConfig.ProtoReflect.Descriptor instead.
 func (*ParticipantEgressConfig) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{22}
+	return file_lkmodels_proto_rawDescGZIP(), []int{24}
 }
 
 type TrackEgressConfig struct {
@@ -2729,7 +3036,7 @@ type TrackEgressConfig struct {
 
 func (x *TrackEgressConfig) Reset() {
 	*x = TrackEgressConfig{}
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +3048,7 @@ func (x *TrackEgressConfig) String() string {
 func (*TrackEgressConfig) ProtoMessage() {}
 
 func (x *TrackEgressConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[23]
+	mi := &file_lkmodels_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +3061,7 @@ func (x *TrackEgressConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrackEgressConfig.ProtoReflect.Descriptor instead.
 func (*TrackEgressConfig) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{23}
+	return file_lkmodels_proto_rawDescGZIP(), []int{25}
 }
 
 type AutoTrackEgress struct {
@@ -2774,7 +3081,7 @@ type AutoTrackEgress struct {
 
 func (x *AutoTrackEgress) Reset() {
 	*x = AutoTrackEgress{}
-	mi := &file_lkmodels_proto_msgTypes[24]
+	mi := &file_lkmodels_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +3093,7 @@ func (x *AutoTrackEgress) String() string {
 func (*AutoTrackEgress) ProtoMessage() {}
 
 func (x *AutoTrackEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[24]
+	mi := &file_lkmodels_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +3106,7 @@ func (x *AutoTrackEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoTrackEgress.ProtoReflect.Descriptor instead.
 func (*AutoTrackEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{24}
+	return file_lkmodels_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AutoTrackEgress) GetFilepath() string {
@@ -2902,7 +3209,7 @@ type AutoParticipantEgress struct {
 
 func (x *AutoParticipantEgress) Reset() {
 	*x = AutoParticipantEgress{}
-	mi := &file_lkmodels_proto_msgTypes[25]
+	mi := &file_lkmodels_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +3221,7 @@ func (x *AutoParticipantEgress) String() string {
 func (*AutoParticipantEgress) ProtoMessage() {}
 
 func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[25]
+	mi := &file_lkmodels_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3234,7 @@ func (x *AutoParticipantEgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoParticipantEgress.ProtoReflect.Descriptor instead.
 func (*AutoParticipantEgress) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{25}
+	return file_lkmodels_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AutoParticipantEgress) GetOptions() isAutoParticipantEgress_Options {
@@ -2998,7 +3305,7 @@ type RoomAgentDispatch struct {
 
 func (x *RoomAgentDispatch) Reset() {
 	*x = RoomAgentDispatch{}
-	mi := &file_lkmodels_proto_msgTypes[26]
+	mi := &file_lkmodels_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3010,7 +3317,7 @@ func (x *RoomAgentDispatch) String() string {
 func (*RoomAgentDispatch) ProtoMessage() {}
 
 func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[26]
+	mi := &file_lkmodels_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3023,7 +3330,7 @@ func (x *RoomAgentDispatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomAgentDispatch.ProtoReflect.Descriptor instead.
 func (*RoomAgentDispatch) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{26}
+	return file_lkmodels_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RoomAgentDispatch) GetAgentName() string {
@@ -3071,7 +3378,7 @@ type ParticipantTracks struct {
 
 func (x *ParticipantTracks) Reset() {
 	*x = ParticipantTracks{}
-	mi := &file_lkmodels_proto_msgTypes[27]
+	mi := &file_lkmodels_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3083,7 +3390,7 @@ func (x *ParticipantTracks) String() string {
 func (*ParticipantTracks) ProtoMessage() {}
 
 func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
-	mi := &file_lkmodels_proto_msgTypes[27]
+	mi := &file_lkmodels_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3096,7 +3403,7 @@ func (x *ParticipantTracks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParticipantTracks.ProtoReflect.Descriptor instead.
 func (*ParticipantTracks) Descriptor() ([]byte, []int) {
-	return file_lkmodels_proto_rawDescGZIP(), []int{27}
+	return file_lkmodels_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ParticipantTracks) GetParticipantSid() string {
@@ -3335,14 +3642,51 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x14participant_identity\x18\x05 \x01(\tR\x13participantIdentity\x125\n" +
 	"\x16destination_identities\x18\x06 \x03(\tR\x15destinationIdentitiesB\b\n" +
 	"\x06_topic\"\x15\n" +
-	"\x13ActiveSpeakerUpdate\"\x0f\n" +
-	"\rTranscription\"\x0e\n" +
+	"\x13ActiveSpeakerUpdate\"\xb5\x01\n" +
+	"\rTranscription\x12H\n" +
+	" transcribed_participant_identity\x18\x02 \x01(\tR\x1etranscribedParticipantIdentity\x12\x19\n" +
+	"\btrack_id\x18\x03 \x01(\tR\atrackId\x12?\n" +
+	"\bsegments\x18\x04 \x03(\v2#.fjord.livekit.TranscriptionSegmentR\bsegments\"P\n" +
+	"\x14TranscriptionSegment\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
+	"\x05final\x18\x05 \x01(\bR\x05final\"\x0e\n" +
 	"\fMetricsBatch\"+\n" +
 	"\vChatMessage\x12\x1c\n" +
-	"\tgenerated\x18\x06 \x01(\bR\tgenerated\"\x12\n" +
-	"\x10DataStreamHeader\"\x11\n" +
-	"\x0fDataStreamChunk\"\x13\n" +
-	"\x11DataStreamTrailer\"\x99\x02\n" +
+	"\tgenerated\x18\x06 \x01(\bR\tgenerated\"\xf7\x04\n" +
+	"\x10DataStreamHeader\x12\x1b\n" +
+	"\tstream_id\x18\x01 \x01(\tR\bstreamId\x12\x1c\n" +
+	"\ttimestamp\x18\x02 \x01(\x03R\ttimestamp\x12\x14\n" +
+	"\x05topic\x18\x03 \x01(\tR\x05topic\x12\x1b\n" +
+	"\tmime_type\x18\x04 \x01(\tR\bmimeType\x12&\n" +
+	"\ftotal_length\x18\x05 \x01(\x04H\x01R\vtotalLength\x88\x01\x01\x12G\n" +
+	"\x0fencryption_type\x18\a \x01(\x0e2\x1e.fjord.livekit.Encryption.TypeR\x0eencryptionType\x12O\n" +
+	"\n" +
+	"attributes\x18\b \x03(\v2/.fjord.livekit.DataStreamHeader.AttributesEntryR\n" +
+	"attributes\x12F\n" +
+	"\vtext_header\x18\t \x01(\v2#.fjord.livekit.DataStreamTextHeaderH\x00R\n" +
+	"textHeader\x12*\n" +
+	"\x0einline_content\x18\v \x01(\fH\x02R\rinlineContent\x88\x01\x01\x12J\n" +
+	"\vcompression\x18\f \x01(\x0e2(.fjord.livekit.DataStreamCompressionTypeR\vcompression\x1a=\n" +
+	"\x0fAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x10\n" +
+	"\x0econtent_headerB\x0f\n" +
+	"\r_total_lengthB\x11\n" +
+	"\x0f_inline_content\"\x16\n" +
+	"\x14DataStreamTextHeader\"H\n" +
+	"\x0fDataStreamChunk\x12\x1b\n" +
+	"\tstream_id\x18\x01 \x01(\tR\bstreamId\x12\x18\n" +
+	"\acontent\x18\x03 \x01(\fR\acontent\"\xd9\x01\n" +
+	"\x11DataStreamTrailer\x12\x1b\n" +
+	"\tstream_id\x18\x01 \x01(\tR\bstreamId\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12P\n" +
+	"\n" +
+	"attributes\x18\x03 \x03(\v20.fjord.livekit.DataStreamTrailer.AttributesEntryR\n" +
+	"attributes\x1a=\n" +
+	"\x0fAttributesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x02\n" +
 	"\x11RoomConfiguration\x12#\n" +
 	"\rempty_timeout\x18\x02 \x01(\rR\femptyTimeout\x12+\n" +
 	"\x11departure_timeout\x18\x03 \x01(\rR\x10departureTimeout\x12)\n" +
@@ -3438,7 +3782,10 @@ const file_lkmodels_proto_rawDesc = "" +
 	"\x11SIP_TRUNK_FAILURE\x10\r\x12\x16\n" +
 	"\x12CONNECTION_TIMEOUT\x10\x0e\x12\x11\n" +
 	"\rMEDIA_FAILURE\x10\x0f\x12\x0f\n" +
-	"\vAGENT_ERROR\x10\x10*5\n" +
+	"\vAGENT_ERROR\x10\x10*6\n" +
+	"\x19DataStreamCompressionType\x12\b\n" +
+	"\x04NONE\x10\x00\x12\x0f\n" +
+	"\vDEFLATE_RAW\x10\x01*5\n" +
 	"\x10JobRestartPolicy\x12\x12\n" +
 	"\x0eJRP_ON_FAILURE\x10\x00\x12\r\n" +
 	"\tJRP_NEVER\x10\x01B9Z7github.com/fjord-media/fjord/internal/wire/livekit/lkpbb\x06proto3"
@@ -3455,121 +3802,132 @@ func file_lkmodels_proto_rawDescGZIP() []byte {
 	return file_lkmodels_proto_rawDescData
 }
 
-var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_lkmodels_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
+var file_lkmodels_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_lkmodels_proto_goTypes = []any{
 	(TrackType)(0),                     // 0: fjord.livekit.TrackType
 	(TrackSource)(0),                   // 1: fjord.livekit.TrackSource
 	(VideoQuality)(0),                  // 2: fjord.livekit.VideoQuality
 	(AudioTrackFeature)(0),             // 3: fjord.livekit.AudioTrackFeature
 	(DisconnectReason)(0),              // 4: fjord.livekit.DisconnectReason
-	(JobRestartPolicy)(0),              // 5: fjord.livekit.JobRestartPolicy
-	(ParticipantInfo_State)(0),         // 6: fjord.livekit.ParticipantInfo.State
-	(ParticipantInfo_Kind)(0),          // 7: fjord.livekit.ParticipantInfo.Kind
-	(ParticipantInfo_KindDetail)(0),    // 8: fjord.livekit.ParticipantInfo.KindDetail
-	(VideoLayer_Mode)(0),               // 9: fjord.livekit.VideoLayer.Mode
-	(Encryption_Type)(0),               // 10: fjord.livekit.Encryption.Type
-	(ClientInfo_Capability)(0),         // 11: fjord.livekit.ClientInfo.Capability
-	(ClientInfo_SDK)(0),                // 12: fjord.livekit.ClientInfo.SDK
-	(DataPacket_Kind)(0),               // 13: fjord.livekit.DataPacket.Kind
-	(*Room)(nil),                       // 14: fjord.livekit.Room
-	(*Codec)(nil),                      // 15: fjord.livekit.Codec
-	(*ParticipantInfo)(nil),            // 16: fjord.livekit.ParticipantInfo
-	(*TrackInfo)(nil),                  // 17: fjord.livekit.TrackInfo
-	(*VideoLayer)(nil),                 // 18: fjord.livekit.VideoLayer
-	(*SimulcastCodecInfo)(nil),         // 19: fjord.livekit.SimulcastCodecInfo
-	(*Encryption)(nil),                 // 20: fjord.livekit.Encryption
-	(*ParticipantPermission)(nil),      // 21: fjord.livekit.ParticipantPermission
-	(*ClientInfo)(nil),                 // 22: fjord.livekit.ClientInfo
-	(*ServerInfo)(nil),                 // 23: fjord.livekit.ServerInfo
-	(*DataPacket)(nil),                 // 24: fjord.livekit.DataPacket
-	(*SipDTMF)(nil),                    // 25: fjord.livekit.SipDTMF
-	(*UserPacket)(nil),                 // 26: fjord.livekit.UserPacket
-	(*ActiveSpeakerUpdate)(nil),        // 27: fjord.livekit.ActiveSpeakerUpdate
-	(*Transcription)(nil),              // 28: fjord.livekit.Transcription
-	(*MetricsBatch)(nil),               // 29: fjord.livekit.MetricsBatch
-	(*ChatMessage)(nil),                // 30: fjord.livekit.ChatMessage
-	(*DataStreamHeader)(nil),           // 31: fjord.livekit.DataStreamHeader
-	(*DataStreamChunk)(nil),            // 32: fjord.livekit.DataStreamChunk
-	(*DataStreamTrailer)(nil),          // 33: fjord.livekit.DataStreamTrailer
-	(*RoomConfiguration)(nil),          // 34: fjord.livekit.RoomConfiguration
-	(*RoomEgress)(nil),                 // 35: fjord.livekit.RoomEgress
-	(*ParticipantEgressConfig)(nil),    // 36: fjord.livekit.ParticipantEgressConfig
-	(*TrackEgressConfig)(nil),          // 37: fjord.livekit.TrackEgressConfig
-	(*AutoTrackEgress)(nil),            // 38: fjord.livekit.AutoTrackEgress
-	(*AutoParticipantEgress)(nil),      // 39: fjord.livekit.AutoParticipantEgress
-	(*RoomAgentDispatch)(nil),          // 40: fjord.livekit.RoomAgentDispatch
-	(*ParticipantTracks)(nil),          // 41: fjord.livekit.ParticipantTracks
-	nil,                                // 42: fjord.livekit.ParticipantInfo.AttributesEntry
-	nil,                                // 43: fjord.livekit.DataPacket.MetadataEntry
-	nil,                                // 44: fjord.livekit.RoomAgentDispatch.AttributesEntry
-	(*RoomCompositeEgressRequest)(nil), // 45: fjord.livekit.RoomCompositeEgressRequest
-	(*StartEgressRequest)(nil),         // 46: fjord.livekit.StartEgressRequest
-	(*S3Upload)(nil),                   // 47: fjord.livekit.S3Upload
-	(*GCPUpload)(nil),                  // 48: fjord.livekit.GCPUpload
-	(*AzureBlobUpload)(nil),            // 49: fjord.livekit.AzureBlobUpload
-	(*AliOSSUpload)(nil),               // 50: fjord.livekit.AliOSSUpload
-	(EncodingOptionsPreset)(0),         // 51: fjord.livekit.EncodingOptionsPreset
-	(*EncodingOptions)(nil),            // 52: fjord.livekit.EncodingOptions
-	(*EncodedFileOutput)(nil),          // 53: fjord.livekit.EncodedFileOutput
-	(*SegmentedFileOutput)(nil),        // 54: fjord.livekit.SegmentedFileOutput
+	(DataStreamCompressionType)(0),     // 5: fjord.livekit.DataStreamCompressionType
+	(JobRestartPolicy)(0),              // 6: fjord.livekit.JobRestartPolicy
+	(ParticipantInfo_State)(0),         // 7: fjord.livekit.ParticipantInfo.State
+	(ParticipantInfo_Kind)(0),          // 8: fjord.livekit.ParticipantInfo.Kind
+	(ParticipantInfo_KindDetail)(0),    // 9: fjord.livekit.ParticipantInfo.KindDetail
+	(VideoLayer_Mode)(0),               // 10: fjord.livekit.VideoLayer.Mode
+	(Encryption_Type)(0),               // 11: fjord.livekit.Encryption.Type
+	(ClientInfo_Capability)(0),         // 12: fjord.livekit.ClientInfo.Capability
+	(ClientInfo_SDK)(0),                // 13: fjord.livekit.ClientInfo.SDK
+	(DataPacket_Kind)(0),               // 14: fjord.livekit.DataPacket.Kind
+	(*Room)(nil),                       // 15: fjord.livekit.Room
+	(*Codec)(nil),                      // 16: fjord.livekit.Codec
+	(*ParticipantInfo)(nil),            // 17: fjord.livekit.ParticipantInfo
+	(*TrackInfo)(nil),                  // 18: fjord.livekit.TrackInfo
+	(*VideoLayer)(nil),                 // 19: fjord.livekit.VideoLayer
+	(*SimulcastCodecInfo)(nil),         // 20: fjord.livekit.SimulcastCodecInfo
+	(*Encryption)(nil),                 // 21: fjord.livekit.Encryption
+	(*ParticipantPermission)(nil),      // 22: fjord.livekit.ParticipantPermission
+	(*ClientInfo)(nil),                 // 23: fjord.livekit.ClientInfo
+	(*ServerInfo)(nil),                 // 24: fjord.livekit.ServerInfo
+	(*DataPacket)(nil),                 // 25: fjord.livekit.DataPacket
+	(*SipDTMF)(nil),                    // 26: fjord.livekit.SipDTMF
+	(*UserPacket)(nil),                 // 27: fjord.livekit.UserPacket
+	(*ActiveSpeakerUpdate)(nil),        // 28: fjord.livekit.ActiveSpeakerUpdate
+	(*Transcription)(nil),              // 29: fjord.livekit.Transcription
+	(*TranscriptionSegment)(nil),       // 30: fjord.livekit.TranscriptionSegment
+	(*MetricsBatch)(nil),               // 31: fjord.livekit.MetricsBatch
+	(*ChatMessage)(nil),                // 32: fjord.livekit.ChatMessage
+	(*DataStreamHeader)(nil),           // 33: fjord.livekit.DataStreamHeader
+	(*DataStreamTextHeader)(nil),       // 34: fjord.livekit.DataStreamTextHeader
+	(*DataStreamChunk)(nil),            // 35: fjord.livekit.DataStreamChunk
+	(*DataStreamTrailer)(nil),          // 36: fjord.livekit.DataStreamTrailer
+	(*RoomConfiguration)(nil),          // 37: fjord.livekit.RoomConfiguration
+	(*RoomEgress)(nil),                 // 38: fjord.livekit.RoomEgress
+	(*ParticipantEgressConfig)(nil),    // 39: fjord.livekit.ParticipantEgressConfig
+	(*TrackEgressConfig)(nil),          // 40: fjord.livekit.TrackEgressConfig
+	(*AutoTrackEgress)(nil),            // 41: fjord.livekit.AutoTrackEgress
+	(*AutoParticipantEgress)(nil),      // 42: fjord.livekit.AutoParticipantEgress
+	(*RoomAgentDispatch)(nil),          // 43: fjord.livekit.RoomAgentDispatch
+	(*ParticipantTracks)(nil),          // 44: fjord.livekit.ParticipantTracks
+	nil,                                // 45: fjord.livekit.ParticipantInfo.AttributesEntry
+	nil,                                // 46: fjord.livekit.DataPacket.MetadataEntry
+	nil,                                // 47: fjord.livekit.DataStreamHeader.AttributesEntry
+	nil,                                // 48: fjord.livekit.DataStreamTrailer.AttributesEntry
+	nil,                                // 49: fjord.livekit.RoomAgentDispatch.AttributesEntry
+	(*RoomCompositeEgressRequest)(nil), // 50: fjord.livekit.RoomCompositeEgressRequest
+	(*StartEgressRequest)(nil),         // 51: fjord.livekit.StartEgressRequest
+	(*S3Upload)(nil),                   // 52: fjord.livekit.S3Upload
+	(*GCPUpload)(nil),                  // 53: fjord.livekit.GCPUpload
+	(*AzureBlobUpload)(nil),            // 54: fjord.livekit.AzureBlobUpload
+	(*AliOSSUpload)(nil),               // 55: fjord.livekit.AliOSSUpload
+	(EncodingOptionsPreset)(0),         // 56: fjord.livekit.EncodingOptionsPreset
+	(*EncodingOptions)(nil),            // 57: fjord.livekit.EncodingOptions
+	(*EncodedFileOutput)(nil),          // 58: fjord.livekit.EncodedFileOutput
+	(*SegmentedFileOutput)(nil),        // 59: fjord.livekit.SegmentedFileOutput
 }
 var file_lkmodels_proto_depIdxs = []int32{
-	15, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
-	6,  // 1: fjord.livekit.ParticipantInfo.state:type_name -> fjord.livekit.ParticipantInfo.State
-	17, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
-	21, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
-	7,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
-	42, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
+	16, // 0: fjord.livekit.Room.enabled_codecs:type_name -> fjord.livekit.Codec
+	7,  // 1: fjord.livekit.ParticipantInfo.state:type_name -> fjord.livekit.ParticipantInfo.State
+	18, // 2: fjord.livekit.ParticipantInfo.tracks:type_name -> fjord.livekit.TrackInfo
+	22, // 3: fjord.livekit.ParticipantInfo.permission:type_name -> fjord.livekit.ParticipantPermission
+	8,  // 4: fjord.livekit.ParticipantInfo.kind:type_name -> fjord.livekit.ParticipantInfo.Kind
+	45, // 5: fjord.livekit.ParticipantInfo.attributes:type_name -> fjord.livekit.ParticipantInfo.AttributesEntry
 	4,  // 6: fjord.livekit.ParticipantInfo.disconnect_reason:type_name -> fjord.livekit.DisconnectReason
-	8,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
-	11, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
+	9,  // 7: fjord.livekit.ParticipantInfo.kind_details:type_name -> fjord.livekit.ParticipantInfo.KindDetail
+	12, // 8: fjord.livekit.ParticipantInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
 	0,  // 9: fjord.livekit.TrackInfo.type:type_name -> fjord.livekit.TrackType
 	1,  // 10: fjord.livekit.TrackInfo.source:type_name -> fjord.livekit.TrackSource
-	18, // 11: fjord.livekit.TrackInfo.layers:type_name -> fjord.livekit.VideoLayer
-	19, // 12: fjord.livekit.TrackInfo.codecs:type_name -> fjord.livekit.SimulcastCodecInfo
-	10, // 13: fjord.livekit.TrackInfo.encryption:type_name -> fjord.livekit.Encryption.Type
+	19, // 11: fjord.livekit.TrackInfo.layers:type_name -> fjord.livekit.VideoLayer
+	20, // 12: fjord.livekit.TrackInfo.codecs:type_name -> fjord.livekit.SimulcastCodecInfo
+	11, // 13: fjord.livekit.TrackInfo.encryption:type_name -> fjord.livekit.Encryption.Type
 	3,  // 14: fjord.livekit.TrackInfo.audio_features:type_name -> fjord.livekit.AudioTrackFeature
 	2,  // 15: fjord.livekit.VideoLayer.quality:type_name -> fjord.livekit.VideoQuality
-	18, // 16: fjord.livekit.SimulcastCodecInfo.layers:type_name -> fjord.livekit.VideoLayer
-	9,  // 17: fjord.livekit.SimulcastCodecInfo.video_layer_mode:type_name -> fjord.livekit.VideoLayer.Mode
+	19, // 16: fjord.livekit.SimulcastCodecInfo.layers:type_name -> fjord.livekit.VideoLayer
+	10, // 17: fjord.livekit.SimulcastCodecInfo.video_layer_mode:type_name -> fjord.livekit.VideoLayer.Mode
 	1,  // 18: fjord.livekit.ParticipantPermission.can_publish_sources:type_name -> fjord.livekit.TrackSource
-	12, // 19: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
-	11, // 20: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
-	13, // 21: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
-	43, // 22: fjord.livekit.DataPacket.metadata:type_name -> fjord.livekit.DataPacket.MetadataEntry
-	26, // 23: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
-	27, // 24: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
-	25, // 25: fjord.livekit.DataPacket.sip_dtmf:type_name -> fjord.livekit.SipDTMF
-	28, // 26: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
-	29, // 27: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
-	30, // 28: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
-	31, // 29: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
-	32, // 30: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
-	33, // 31: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
-	35, // 32: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
-	40, // 33: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
-	45, // 34: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
-	38, // 35: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
-	39, // 36: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
-	46, // 37: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
-	36, // 38: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
-	37, // 39: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
-	47, // 40: fjord.livekit.AutoTrackEgress.s3:type_name -> fjord.livekit.S3Upload
-	48, // 41: fjord.livekit.AutoTrackEgress.gcp:type_name -> fjord.livekit.GCPUpload
-	49, // 42: fjord.livekit.AutoTrackEgress.azure:type_name -> fjord.livekit.AzureBlobUpload
-	50, // 43: fjord.livekit.AutoTrackEgress.aliOSS:type_name -> fjord.livekit.AliOSSUpload
-	51, // 44: fjord.livekit.AutoParticipantEgress.preset:type_name -> fjord.livekit.EncodingOptionsPreset
-	52, // 45: fjord.livekit.AutoParticipantEgress.advanced:type_name -> fjord.livekit.EncodingOptions
-	53, // 46: fjord.livekit.AutoParticipantEgress.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
-	54, // 47: fjord.livekit.AutoParticipantEgress.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
-	5,  // 48: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
-	44, // 49: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	13, // 19: fjord.livekit.ClientInfo.sdk:type_name -> fjord.livekit.ClientInfo.SDK
+	12, // 20: fjord.livekit.ClientInfo.capabilities:type_name -> fjord.livekit.ClientInfo.Capability
+	14, // 21: fjord.livekit.DataPacket.kind:type_name -> fjord.livekit.DataPacket.Kind
+	46, // 22: fjord.livekit.DataPacket.metadata:type_name -> fjord.livekit.DataPacket.MetadataEntry
+	27, // 23: fjord.livekit.DataPacket.user:type_name -> fjord.livekit.UserPacket
+	28, // 24: fjord.livekit.DataPacket.speaker:type_name -> fjord.livekit.ActiveSpeakerUpdate
+	26, // 25: fjord.livekit.DataPacket.sip_dtmf:type_name -> fjord.livekit.SipDTMF
+	29, // 26: fjord.livekit.DataPacket.transcription:type_name -> fjord.livekit.Transcription
+	31, // 27: fjord.livekit.DataPacket.metrics:type_name -> fjord.livekit.MetricsBatch
+	32, // 28: fjord.livekit.DataPacket.chat_message:type_name -> fjord.livekit.ChatMessage
+	33, // 29: fjord.livekit.DataPacket.stream_header:type_name -> fjord.livekit.DataStreamHeader
+	35, // 30: fjord.livekit.DataPacket.stream_chunk:type_name -> fjord.livekit.DataStreamChunk
+	36, // 31: fjord.livekit.DataPacket.stream_trailer:type_name -> fjord.livekit.DataStreamTrailer
+	30, // 32: fjord.livekit.Transcription.segments:type_name -> fjord.livekit.TranscriptionSegment
+	11, // 33: fjord.livekit.DataStreamHeader.encryption_type:type_name -> fjord.livekit.Encryption.Type
+	47, // 34: fjord.livekit.DataStreamHeader.attributes:type_name -> fjord.livekit.DataStreamHeader.AttributesEntry
+	34, // 35: fjord.livekit.DataStreamHeader.text_header:type_name -> fjord.livekit.DataStreamTextHeader
+	5,  // 36: fjord.livekit.DataStreamHeader.compression:type_name -> fjord.livekit.DataStreamCompressionType
+	48, // 37: fjord.livekit.DataStreamTrailer.attributes:type_name -> fjord.livekit.DataStreamTrailer.AttributesEntry
+	38, // 38: fjord.livekit.RoomConfiguration.egress:type_name -> fjord.livekit.RoomEgress
+	43, // 39: fjord.livekit.RoomConfiguration.agents:type_name -> fjord.livekit.RoomAgentDispatch
+	50, // 40: fjord.livekit.RoomEgress.room:type_name -> fjord.livekit.RoomCompositeEgressRequest
+	41, // 41: fjord.livekit.RoomEgress.tracks:type_name -> fjord.livekit.AutoTrackEgress
+	42, // 42: fjord.livekit.RoomEgress.participant:type_name -> fjord.livekit.AutoParticipantEgress
+	51, // 43: fjord.livekit.RoomEgress.room_egress:type_name -> fjord.livekit.StartEgressRequest
+	39, // 44: fjord.livekit.RoomEgress.participant_egress:type_name -> fjord.livekit.ParticipantEgressConfig
+	40, // 45: fjord.livekit.RoomEgress.track_egress:type_name -> fjord.livekit.TrackEgressConfig
+	52, // 46: fjord.livekit.AutoTrackEgress.s3:type_name -> fjord.livekit.S3Upload
+	53, // 47: fjord.livekit.AutoTrackEgress.gcp:type_name -> fjord.livekit.GCPUpload
+	54, // 48: fjord.livekit.AutoTrackEgress.azure:type_name -> fjord.livekit.AzureBlobUpload
+	55, // 49: fjord.livekit.AutoTrackEgress.aliOSS:type_name -> fjord.livekit.AliOSSUpload
+	56, // 50: fjord.livekit.AutoParticipantEgress.preset:type_name -> fjord.livekit.EncodingOptionsPreset
+	57, // 51: fjord.livekit.AutoParticipantEgress.advanced:type_name -> fjord.livekit.EncodingOptions
+	58, // 52: fjord.livekit.AutoParticipantEgress.file_outputs:type_name -> fjord.livekit.EncodedFileOutput
+	59, // 53: fjord.livekit.AutoParticipantEgress.segment_outputs:type_name -> fjord.livekit.SegmentedFileOutput
+	6,  // 54: fjord.livekit.RoomAgentDispatch.restart_policy:type_name -> fjord.livekit.JobRestartPolicy
+	49, // 55: fjord.livekit.RoomAgentDispatch.attributes:type_name -> fjord.livekit.RoomAgentDispatch.AttributesEntry
+	56, // [56:56] is the sub-list for method output_type
+	56, // [56:56] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_lkmodels_proto_init() }
@@ -3590,13 +3948,16 @@ func file_lkmodels_proto_init() {
 		(*DataPacket_StreamTrailer)(nil),
 	}
 	file_lkmodels_proto_msgTypes[12].OneofWrappers = []any{}
-	file_lkmodels_proto_msgTypes[24].OneofWrappers = []any{
+	file_lkmodels_proto_msgTypes[18].OneofWrappers = []any{
+		(*DataStreamHeader_TextHeader)(nil),
+	}
+	file_lkmodels_proto_msgTypes[26].OneofWrappers = []any{
 		(*AutoTrackEgress_S3)(nil),
 		(*AutoTrackEgress_Gcp)(nil),
 		(*AutoTrackEgress_Azure)(nil),
 		(*AutoTrackEgress_AliOSS)(nil),
 	}
-	file_lkmodels_proto_msgTypes[25].OneofWrappers = []any{
+	file_lkmodels_proto_msgTypes[27].OneofWrappers = []any{
 		(*AutoParticipantEgress_Preset)(nil),
 		(*AutoParticipantEgress_Advanced)(nil),
 	}
@@ -3605,8 +3966,8 @@ func file_lkmodels_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lkmodels_proto_rawDesc), len(file_lkmodels_proto_rawDesc)),
-			NumEnums:      14,
-			NumMessages:   31,
+			NumEnums:      15,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

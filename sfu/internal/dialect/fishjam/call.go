@@ -50,7 +50,7 @@ func (c *call) handle(e signal.Event) {
 	case signal.NegotiationFailed:
 		c.socket.peer.CountFailure(e.Cause, cmp.Or(e.Detail, "none"))
 	case signal.UpdateEndpointMetadata:
-		if err := c.session.SetMetadata(e.Metadata); err != nil {
+		if err := c.session.SetMetadata(c.socket.ownMetadata(e.Metadata)); err != nil {
 			c.tell(signal.MetadataRefused{Message: err.Error()})
 		}
 	case signal.UpdateTrackMetadata:
@@ -62,7 +62,7 @@ func (c *call) handle(e signal.Event) {
 	case signal.MuteTrack:
 		publisher.Mute(e.TrackID, e.Muted)
 	case signal.SendMessage:
-		c.session.Send(e.To, e.Message, func(r dialect.Refusal) { c.tell(signal.MessageResult{Ref: e.Ref, Error: string(r)}) })
+		c.session.Send(e.To, e.Message, func(sent dialect.Sent) { c.tellResult(e.Ref, sent) })
 	default:
 		c.handleReception(e)
 	}

@@ -83,7 +83,7 @@ func (c *call) encodeEntry(e *dialect.Entry) *encodedEntry {
 
 func encodeEntry(e *dialect.Entry, metadata func(any) any) (encoded *encodedEntry, err error) {
 	info := e.Endpoint
-	encoded = &encodedEntry{described: signal.RosterEntry{ID: info.ID, Type: string(info.Type), Metadata: metadata(info.Metadata), Identity: info.Identity}}
+	encoded = &encodedEntry{described: signal.RosterEntry{ID: info.ID, Type: string(info.Type), Metadata: metadata(info.Metadata), Identity: identityOf(info, nil)}}
 	if len(e.Tracks) > 0 {
 		encoded.bare, _ = encoded.described.Encode() // an error recurs below
 		encoded.described.Tracks = map[string]signal.RosterTrack{}

@@ -35,16 +35,18 @@ type call struct {
 	publications publications
 	reception    reception
 	negotiation  negotiation
+	transports   transports
 	speakers     speakers
 	quality      quality
 	data         data
+	captions     captions
 	move         move
 }
 
 func newCall(s *socket, f features) *call {
 	c := &call{socket: s, features: f}
 	c.self.call, c.roster.call, c.publications.call, c.reception.call, c.negotiation.call = c, c, c, c, c
-	c.speakers.call, c.quality.call, c.data.call, c.move.call = c, c, c, c
+	c.speakers.call, c.quality.call, c.data.call, c.move.call, c.transports.call, c.captions.call = c, c, c, c, c, c
 	c.roster.Others, c.roster.Version, c.roster.Recording.call = map[string]*participant{}, 1, c
 	return c
 }
@@ -101,6 +103,8 @@ func (c *call) Room(u dialect.Update) {
 		c.roster.tellRoom()
 	case dialect.Message:
 		c.data.deliverMessage(u)
+	case dialect.Captioned:
+		c.captions.deliver(u)
 	case dialect.Packet:
 		c.packet(u)
 	case dialect.PacketsLost:
@@ -132,8 +136,10 @@ func (c *call) Connection(e connection.Event) {
 	case connection.Ready:
 		c.self.activate()
 		c.negotiation.startStreams()
+		c.transports.update()
 	case connection.Confirmed:
 		c.negotiation.pathFound()
+		c.transports.update()
 	case connection.MuteChanged:
 		c.publications.followServerMute(e.Track)
 	case connection.DataFailed:
@@ -190,6 +196,7 @@ func (c *call) welcome(u dialect.Joined) {
 	c.self.refreshToken()
 	c.reception.tellStates(false)
 	c.quality.start()
+	c.transports.await()
 	c.negotiation.begin()
 	c.takeAttached(c.first)
 	c.first = nil
@@ -206,6 +213,7 @@ func (c *call) resume(request *lkpb.JoinRequest) {
 	c.reception.resume()
 	c.speakers.resume()
 	c.quality.resume()
+	c.transports.await()
 	c.negotiation.resume()
 	c.takeAttached(request)
 }

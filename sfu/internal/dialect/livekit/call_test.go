@@ -282,7 +282,8 @@ func TestMoveForgetsNoField(t *testing.T) {
 	saved.Check[call, state](t, saved.As{
 		"features": "Features", "self": "Report.Self", "roster": "Report.Roster", "publications": "Report.Publications", "reception": "Report.Reception",
 		"negotiation": "Report.Negotiation", "speakers": "Report.Speakers", "data": "Report.Sequence", "socket": "Report.Handled Report.Continues",
-	}, saved.Transient{"they belong to this node": "session move quality", "only a client that has joined moves": "first joined"})
+		"captions": "Report.Transcripts",
+	}, saved.Transient{"they belong to this node": "session move quality transports", "only a client that has joined moves": "first joined"})
 }
 
 func FuzzClient(f *testing.F) {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
+	lk "github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 	"github.com/fjord-media/fjord/sfu/internal/connection"
 	"github.com/fjord-media/fjord/sfu/internal/datachannel"
@@ -81,6 +82,9 @@ func (d *data) receive(label string, message []byte) {
 	if err := sign(packet, sender, reliable); err != nil {
 		d.complain("data packet refused", err)
 		return
+	}
+	if lk.IsAgent(sender) {
+		d.call.captions.read(packet)
 	}
 	if reliable {
 		defer d.forwarded(time.Now())
@@ -154,7 +158,7 @@ func (d *data) awaitReplay() {
 
 // sign replaces what a packet says about its sender.
 func sign(p *lkpb.DataPacket, sender *lkpb.ParticipantInfo, reliable bool) error {
-	agent := sender.GetKind() == lkpb.ParticipantInfo_AGENT || sender.GetPermission().GetAgent()
+	agent := lk.IsAgent(sender)
 	switch {
 	case !sender.GetPermission().GetCanPublishData():
 		return errors.New("the participant lacks the grant canPublishData")
@@ -209,9 +213,9 @@ func (d *data) forward(packet *lkpb.DataPacket, reliable bool) {
 
 // sendMessage reaches the clients of all dialects.
 func (d *data) sendMessage(to []string, message json.RawMessage) {
-	result := func(refusal dialect.Refusal) {
-		if refusal != "" {
-			d.complain("message with the topic "+messageTopic+" refused", string(refusal))
+	result := func(sent dialect.Sent) {
+		if sent.Refusal != "" {
+			d.complain("message with the topic "+messageTopic+" refused", string(sent.Refusal))
 		}
 	}
 	if len(to) == 0 {

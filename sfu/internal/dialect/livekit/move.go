@@ -180,6 +180,8 @@ type report struct {
 	Handled      uint64
 	Continues    bool // the client has got all responses
 	Sequence     sequenceState
+	// Transcripts are only in the result of Stop, because no checkpoint may keep what was said.
+	Transcripts []*transcript `json:",omitzero"`
 }
 
 func (m *move) Snapshot() any {
@@ -198,7 +200,9 @@ func (m *move) report() wrapped[report] {
 
 func (m *move) Stop() any {
 	defer m.call.socket.Attach(nil)
-	return m.report()
+	state := m.report()
+	state.LiveKit.Transcripts = m.call.captions.transcripts.swap(nil)
+	return state
 }
 
 func (s *socket) Restore(text json.RawMessage) (dialect.Join, error) {
@@ -217,6 +221,7 @@ func (m *move) Continue(text json.RawMessage, _ bool) error {
 	c.roster.restore()
 	c.socket.handled, c.socket.continues = state.LiveKit.Handled, state.LiveKit.Continues
 	c.data.sequence.restore(state.LiveKit.Sequence)
+	c.captions.transcripts.swap(state.LiveKit.Transcripts)
 	if !c.socket.continues {
 		c.data.websocketLost()
 	}

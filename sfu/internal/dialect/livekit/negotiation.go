@@ -146,6 +146,7 @@ func (n *negotiation) answered(d *lkpb.SessionDescription) {
 	n.Outstanding = false
 	n.call.session.Subscriptions().Apply(subscription.Confirmed{})
 	n.startStreams()
+	n.call.transports.negotiated()
 	n.call.move.advance()
 	n.proceed()
 }
@@ -212,6 +213,7 @@ func (n *negotiation) offered(d *lkpb.SessionDescription) {
 		return
 	}
 	c.publications.published(len(c.publications.Tracks) != before)
+	c.transports.negotiated()
 	c.move.advance()
 }
 

@@ -129,6 +129,6 @@ func (q *quality) update() {
 	if q.absent = absent; len(changes) > 0 {
 		c.tell(&lkpb.SignalResponse{Message: &lkpb.SignalResponse_ConnectionQuality{ConnectionQuality: &lkpb.ConnectionQualityUpdate{Updates: changes}}})
 	}
-	c.roster.tellRoom() // its counts change with each join, which would double the updates
+	c.roster.tellCounts() // they change with each join, which would double the updates
 	c.session.AfterAtMost(qualityPeriod, q.update)
 }

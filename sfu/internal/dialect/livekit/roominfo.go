@@ -55,6 +55,19 @@ func (r *roster) describeRoom() *lkpb.Room {
 	return room
 }
 
+// countsBytes is what updates of the counts may send in one qualityPeriod. Each repeats the room's metadata,
+// which at their limit would take 840 kbit/s from the client's media.
+const countsBytes = 80 << 10
+
+// tellCounts is tellRoom for each qualityPeriod. With large metadata, it skips some.
+func (r *roster) tellCounts() {
+	r.countsPeriods++
+	if r.countsPeriods*countsBytes >= len(r.room.GetMetadata()) {
+		r.countsPeriods = 0
+		r.tellRoom()
+	}
+}
+
 // tellRoom sends the room if it has changed.
 func (r *roster) tellRoom() {
 	if room := r.describeRoom(); r.call.joined && !proto.Equal(room, r.room) {

@@ -20,11 +20,12 @@ const departedLife = 90 * time.Second
 
 // roster is the other participants, as the client knows them.
 type roster struct {
-	call       *call
-	attributes map[string]string
-	room       *lkpb.Room                  // the last one that was sent
-	early      map[string][]*forward.Track // of endpoints that are about to be added
-	counts     counts
+	call          *call
+	attributes    map[string]string
+	room          *lkpb.Room                  // the last one that was sent
+	early         map[string][]*forward.Track // of endpoints that are about to be added
+	counts        counts
+	countsPeriods int // since tellCounts has last compared the room
 
 	// mu guards changes of Others, and of their descriptions, against namesOf.
 	mu        sync.Mutex

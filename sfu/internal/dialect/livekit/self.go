@@ -76,7 +76,7 @@ func (s *self) end(reason lkpb.DisconnectReason) {
 // leave takes the client's own, or the handler's for a move to another room. The handler then disconnects the peer.
 func (s *self) leave(r *lkpb.LeaveRequest) {
 	if lk.PassesOn(r) || r.GetReason() == lkpb.DisconnectReason_MIGRATION {
-		s.call.socket.peer.SetLeaveReason(r.Reason.String())
+		s.call.socket.peer.SetLeaveReason(lk.LeaveReason(r.Reason))
 		s.end(r.Reason)
 	}
 }
@@ -146,7 +146,7 @@ func (s *self) request(r *lkpb.UpdateParticipantMetadata) {
 		response.Reason, response.Message = lkpb.RequestResponse_NOT_ALLOWED, "the token lacks the grant canUpdateOwnMetadata"
 		return
 	}
-	profile, err := s.Profile.With(r.Name, r.Metadata, r.Attributes)
+	profile, err := s.Profile.WithOwn(r.Name, r.Metadata, r.Attributes)
 	if err != nil {
 		response.Reason, response.Message = lkpb.RequestResponse_LIMIT_EXCEEDED, err.Error()
 		return

@@ -1,4 +1,0 @@
-package component
-
-// CheckSPS is for the fuzz targets.
-var CheckSPS = checkSPS

@@ -1,0 +1,4 @@
+package accessunit
+
+// CheckSPS is for the fuzz targets.
+var CheckSPS = checkSPS

@@ -1,0 +1,23 @@
+package overview
+
+import "slices"
+
+// stopped are the nodes that have shut down gracefully, and will return with their disks.
+func (c cluster) stopped() []string {
+	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool {
+		willReturn := slices.ContainsFunc(c.seen[name], func(s sight) bool { return s.Stopped })
+		return !willReturn || c.state(name) != NodeLeft || c.told[name] != nil
+	})
+}
+
+// stopProblems are only warnings, because each rolling restart has them.
+func (c cluster) stopProblems() (all []Problem) {
+	for _, name := range c.stopped() {
+		all = append(all, Problem{
+			Severity: SeverityWarning, Kind: KindMissingNode, Node: c.reports[0].Node.Node, About: name, Since: c.node(name).Since,
+			Text: name + " has stopped. Until it starts, its recordings and stored streams are unavailable, and so are any rooms that only it has.",
+			Fix:  "Start it again. If it will not return, run: fjord forget " + name,
+		})
+	}
+	return all
+}
