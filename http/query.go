@@ -18,22 +18,25 @@ import (
 // cacheBuster is the parameter with which HTTP libraries avoid caches.
 const cacheBuster = "_"
 
-// ignoresQuerySafely reports whether a request reads one object or a status, so that no parameter can be a misspelled
-// restriction. One that names another room or item than the path has may be a mistake that returns the wrong one.
-func ignoresQuerySafely(c *gin.Context) bool {
-	if c.Request.Method != http.MethodGet || isList(c.FullPath()) {
-		return false
-	}
+// readsOneItem reports whether a request reads one object or a status, so that no parameter can be a misspelled restriction.
+func readsOneItem(c *gin.Context) bool {
+	return c.Request.Method == http.MethodGet && !isList(c.FullPath())
+}
 
-	for name, values := range c.Request.URL.Query() {
-		for _, inPath := range c.Params {
-			contradicts := slices.ContainsFunc(values, func(v string) bool { return v != inPath.Value })
-			if contradicts && namesParameter(name, inPath.Key) {
-				return false
-			}
+// contradictions describes the parameters that name another room or item than the path has. Without them, a request
+// may return the wrong one.
+func contradictions(c *gin.Context) (faults []string) {
+	query := c.Request.URL.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		contradicts := func(inPath gin.Param) bool {
+			differs := slices.ContainsFunc(query[name], func(v string) bool { return v != inPath.Value })
+			return differs && namesParameter(name, inPath.Key)
+		}
+		if slices.ContainsFunc(c.Params, contradicts) {
+			faults = append(faults, "'"+name+"' in the query contradicts the path; leave it out")
 		}
 	}
-	return true
+	return faults
 }
 
 // namesParameter takes roomId, room and id for the parameter room_id of a path.

@@ -57,11 +57,11 @@ func (a *api) readFields(c *gin.Context) {
 	request.Convert(p.query)
 
 	faults := queryFaults(c.Request.URL, request.Known)
-	if ignoresQuerySafely(c) {
+	if readsOneItem(c) {
 		for _, text := range faults {
 			a.errors.warn(c, text)
 		}
-		faults = nil
+		faults = contradictions(c)
 	}
 
 	faults = append(faults, a.bodyFaults(c, request.Known)...)

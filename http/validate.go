@@ -61,9 +61,9 @@ func roomFieldAdvice(p params, err error) string {
 			return "'roomId' must be a string; put a number in quotes"
 		}
 	case "maxPeers":
-		return "'maxPeers' must be an integer without quotes, 0 or more; leave it out for no limit"
+		return "'maxPeers' must be an integer without quotes in a JSON body, 0 or more; leave it out for no limit"
 	case "peerlessPurgeTimeout", "peerDisconnectedTimeout":
-		return "'" + field + "' must be whole seconds without quotes, 1 or more; leave it out for no timeout"
+		return "'" + field + "' must be whole seconds without quotes in a JSON body, 1 or more; leave it out for no timeout"
 	case "videoCodec":
 		return "'videoCodec' must be h264 or vp8 in lower case; leave it out to allow all codecs"
 	case "webhookUrl":
