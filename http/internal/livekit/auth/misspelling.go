@@ -15,7 +15,8 @@ import (
 // restriction is a claim whose absence may permit more than its value.
 type restriction struct {
 	name    string
-	neutral any // the value that restricts nothing
+	neutral any  // the value that restricts nothing
+	generic bool // an application may have a claim of this name beside the grant
 }
 
 func (r restriction) isIn(value any) bool { return !isEmpty(value) && value != r.neutral }
@@ -23,9 +24,10 @@ func (r restriction) isIn(value any) bool { return !isEmpty(value) && value != r
 // A misspelling of any other claim only withholds a right, or is an application's own, such as kid beside kind.
 var (
 	restrictingGrants = []restriction{
-		{"canPublish", true}, {"canSubscribe", true}, {"canPublishData", true}, {"canPublishSources", nil}, {"hidden", false},
+		{name: "canPublish", neutral: true}, {name: "canSubscribe", neutral: true}, {name: "canPublishData", neutral: true},
+		{name: "canPublishSources"}, {name: "hidden", neutral: false, generic: true},
 	}
-	restrictingClaims = []restriction{{"roomConfig", nil}}
+	restrictingClaims = []restriction{{name: "roomConfig"}}
 )
 
 // misspellings are the restrictions that the decoder of a token has lost.
@@ -45,10 +47,10 @@ func findMisspellings(payload string) (found misspellings) {
 	return misspellings{grant: grant, config: misspeltIn(claims, "", restrictingClaims)}
 }
 
-// misplacedIn finds a restriction beside the grant that lacks it. An application may have a claim hidden of its own.
+// misplacedIn finds a restriction beside the grant that lacks it.
 func misplacedIn(claims, video map[string]any) error {
 	for _, r := range restrictingGrants {
-		if r.name != "hidden" && claimIn(video, r.name) == nil && r.isIn(claimIn(claims, r.name)) {
+		if !r.generic && claimIn(video, r.name) == nil && r.isIn(claimIn(claims, r.name)) {
 			return fmt.Errorf("the token has the claim %[1]s outside of video (did you mean video.%[1]s?)", r.name)
 		}
 	}
