@@ -73,7 +73,7 @@ bucket() {
   local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools
   [ -x "$target/versitygw-1.12.0" ] && return
   echo "installing a store that speaks S3 into $target"
-  GOBIN=$target GOWORK=off GOFLAGS= CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.12.0
+  GOBIN=$target GOWORK=off GOFLAGS=-trimpath CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.12.0
   mv "$target/versitygw" "$target/versitygw-1.12.0"
 }
 
@@ -82,6 +82,7 @@ unpack() {
   local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools/$1 new
   [ -d "$target" ] || [ "$debian" = no ] && return
   echo "unpacking $2 into $target"
+  mkdir -p "$(dirname "$target")"
   new=$(mktemp -d "$target.XXXX")
   (
     cd "$new"
@@ -177,23 +178,39 @@ livekit_programs() {
 }
 
 # Tests build the last release inside a network namespace, where Go cannot download its modules.
-# For make soak it is compiled here, so that no compiler delays the real-time tests.
-release_modules() {
-  local commit source compile=false
-  [ "$scope" != soak ] || compile=true
+# It is compiled here, so that no compiler delays the real-time tests.
+last_release() {
+  local commit source
   commit=$(sed -n 's/^[[:space:]]*Release *= "\([^"]*\)".*/\1/p' internal/testkit/release.go)
   git cat-file -e "$commit" 2>/dev/null || return 0 # a shallow clone or a source archive
+  [ ! -x "${FJORD_CACHE:-$HOME/.cache/fjord}/releases/fjord-$commit" ] || return 0
 
   source=$(mktemp -d)
   git archive "$commit" | tar -x -C "$source"
-  GOWORK= CGO_ENABLED=0 go -C "$source" list -deps -export="$compile" -trimpath -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
+  GOWORK= CGO_ENABLED=0 go -C "$source" list -deps -export -trimpath -buildvcs=false -tags nomsgpack ./cmd/fjord >/dev/null
   rm -rf "$source"
+}
+
+# go_programs installs all that comes from Go modules. Fewer collections save a fifth of the compiler's CPU time.
+go_programs() {
+  export GOGC=400 GOMEMLIMIT=768MiB
+  go mod download
+  [ "$scope" != test ] || return 0
+  bucket
+  livekit_programs
+  generator
+  last_release
 }
 
 # OTP's test suite of EPMD runs inside a network namespace too, so it cannot download its own source.
 epmd_suite() {
   [ "$debian" = yes ] && has ct_run || return 0
   test/epmdsuite/run.sh --fetch || echo "TestEPMDSuite will fail until make deps has downloaded its source." >&2
+}
+
+apt_install() {
+  local install=(env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@")
+  "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
 }
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
@@ -226,8 +243,10 @@ esac
 debian=yes
 has dpkg-query && has apt-get || debian=no
 missing=()
+debian_packages=()
 list=$(mktemp)
-trap 'rm -f "$list"' EXIT
+# After a failure, the Go programs are still finished, so that no job outlives this script.
+trap 'wait; rm -f "$list"' EXIT
 select_missing >"$list"
 
 if [ ${#missing[@]} = 0 ]; then
@@ -241,14 +260,22 @@ elif [ "$(id -u)" != 0 ]; then
 else
   echo "installing Debian packages:"
   cat "$list"
-  export DEBIAN_FRONTEND=noninteractive
-  install=(apt-get install -y -q --no-install-recommends "${missing[@]}")
-  "${install[@]}" >"$list" 2>&1 || { apt-get update -q && "${install[@]}"; } >"$list" 2>&1 || { cat "$list" >&2; exit 1; }
+  debian_packages=("${missing[@]}")
+  installed ca-certificates || apt_install ca-certificates # Go needs them for its modules
 fi
-[[ $scope != lint-* && $scope != site && $scope != client ]] || exit 0
+
+# Go compiles while the package managers mostly wait for the network and the disk.
+go_job=
+if [[ $scope = all || $scope = test || $scope = soak ]]; then
+  go_programs &
+  go_job=$!
+fi
+[ ${#debian_packages[@]} = 0 ] || apt_install "${debian_packages[@]}"
+[ -n "$go_job" ] || exit 0
+
 npm_packages browser
 npm_packages serversdk
-[ "$scope" = test ] || { bucket; npm_packages backends; npm_packages livekit; livekit_programs; generator; }
+[ "$scope" = test ] || { npm_packages backends; npm_packages livekit; }
 [ "$scope" = test ] || { unpack kamailio "a SIP server"; unpack kamailio-tls-modules "its TLS module"; unpack prometheus promtool; unpack nginx "a reverse proxy"; unpack caddy "another one"; encoder; player; }
 [ "$scope" = test ] || newest_otp
 [ "$scope" = test ] || conda helm "The chart's tests" helm 'kubernetes-helm=4.2'
@@ -257,5 +284,5 @@ npm_packages serversdk
 [ "$scope" != soak ] || conda kubernetes "The chart's tests on an API server" "kube-apiserver kube-controller-manager kubectl etcd" \
   'kubernetes-server=1.34' 'kubernetes-client=1.34' 'etcd>=3.4'
 [ "$scope" != soak ] || [ "$debian" = no ] || [ "$(id -u)" != 0 ] || internal/testkit/otp/trees.sh >/dev/null
-go mod download
-[ "$scope" = test ] || { release_modules; epmd_suite; }
+[ "$scope" = test ] || epmd_suite
+wait "$go_job"
