@@ -193,7 +193,7 @@ last_release() {
 
 # go_programs installs all that comes from Go modules. Fewer collections save a fifth of the compiler's CPU time.
 go_programs() {
-  export GOGC=400 GOMEMLIMIT=768MiB
+  export GOGC=off GOMEMLIMIT=768MiB
   go mod download
   [ "$scope" != test ] || return 0
   bucket
