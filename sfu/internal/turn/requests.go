@@ -115,7 +115,8 @@ func (s *Server) permit(f Flow, _ *user, m *stun.Message, now int64) []stun.Sett
 	return nil
 }
 
-// bind answers ChannelBind (RFC 8656 §12.2).
+// bind answers ChannelBind (RFC 8656 §12.2). Unlike the RFC, it accepts a second channel to one peer: Pion binds
+// two when two tracks send their first packets at once, and gives up its allocation if one is refused.
 func (s *Server) bind(f Flow, _ *user, m *stun.Message, now int64) []stun.Setter {
 	a := s.allocations[f]
 	if a == nil {
@@ -132,11 +133,6 @@ func (s *Server) bind(f Flow, _ *user, m *stun.Message, now int64) []stun.Setter
 	}
 	if old, taken := a.channels[channel]; taken && old.peer != peer {
 		return []stun.Setter{stun.CodeBadRequest}
-	}
-	for other, b := range a.channels {
-		if b.peer == peer && other != channel {
-			return []stun.Setter{stun.CodeBadRequest}
-		}
 	}
 	if _, again := a.channels[channel]; !again && len(a.channels) >= perAllocation {
 		return []stun.Setter{stun.CodeInsufficientCapacity}

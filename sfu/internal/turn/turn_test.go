@@ -134,6 +134,28 @@ func TestAllocation(t *testing.T) {
 	}
 }
 
+// Pion binds two channels when two tracks send their first packets at once.
+func TestTwoChannelsToOnePeer(t *testing.T) {
+	s := NewServer(peerAddr)
+	c := newClient(t, s, "peer")
+	c.ask(now, stun.MethodAllocate, udp())
+
+	numbers := []uint16{0x4000, 0x4001}
+	for _, n := range numbers {
+		if m := c.ask(now, stun.MethodChannelBind, peer(peerAddr), channel(n)); codeOf(m) != 0 {
+			t.Fatalf("channel %x: %d", n, codeOf(m))
+		}
+	}
+
+	for _, n := range numbers {
+		data := []byte{0, 0, 0, 0, 'h', 'i', 0, 0}
+		PutChannel(data, n, 2)
+		if d, ok := s.Channel(flow, data); !ok || string(d.Data) != "hi" {
+			t.Errorf("channel %x delivers %q, %v", n, d.Data, ok)
+		}
+	}
+}
+
 func sendData(t *testing.T, s *Server, allowed bool) {
 	t.Helper()
 	m := stun.MustBuild(stun.TransactionID, stun.NewType(stun.MethodSend, stun.ClassIndication), peer(peerAddr), rawAttribute{stun.AttrData, []byte("x")})
