@@ -23,8 +23,8 @@ func readsOneItem(c *gin.Context) bool {
 	return c.Request.Method == http.MethodGet && !isList(c.FullPath())
 }
 
-// contradictions describes the parameters that name another room or item than the path has. Without them, a request
-// may return the wrong one.
+// contradictions describes the parameters that name another room or item than the path has. If they were ignored,
+// a request could return the wrong one.
 func contradictions(c *gin.Context) (faults []string) {
 	query := c.Request.URL.Query()
 	for _, name := range slices.Sorted(maps.Keys(query)) {

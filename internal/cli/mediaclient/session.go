@@ -188,7 +188,8 @@ func (s *Session) keepConnected(ctx context.Context) error {
 				s.access.Redirected(host)
 			}
 		case !wasReady:
-			if failures++; failures == len(s.addresses) {
+			failures++
+			if failures == len(s.addresses) {
 				s.noteFailure(err)
 			}
 			s.addresses = append(s.addresses[1:], s.addresses[0])

@@ -19,7 +19,8 @@ func TestStepOfTheClockIsDoubted(t *testing.T) {
 		{time.Hour, 2 * time.Hour, 2 * time.Hour},
 		{2 * time.Hour, 0, 0},
 	} {
-		if c.advance(step.elapsed, step.step); c.lag != step.lag {
+		c.advance(step.elapsed, step.step)
+		if c.lag != step.lag {
 			t.Errorf("row %d: the lag is %v, want %v", i, c.lag, step.lag)
 		}
 	}

@@ -189,7 +189,8 @@ func TestEgressWithoutMediaEndsSoonAfterItsNodeHasReturned(t *testing.T) {
 			c.pass(lostStreamWait) // its room may still return
 			c.expect(t, "ENDING", sent)
 
-			if c.pass(sweepPeriod); after == "FAILED" {
+			c.pass(sweepPeriod)
+			if after == "FAILED" {
 				sent += " a:FAILED"
 			}
 			c.expect(t, after, sent)

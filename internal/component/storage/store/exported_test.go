@@ -39,11 +39,13 @@ func TestExportsAreOnlyTheOwnFilesOfAnEgress(t *testing.T) {
 		t.Errorf("%d files are left, want those of the later egress: %v", exportedNames(root), err)
 	}
 
-	if found[1].Prune(); len(FindExports(root)) != 1 {
+	found[1].Prune()
+	if len(FindExports(root)) != 1 {
 		t.Error("the list of the later egress should be the only one")
 	}
 	_ = os.RemoveAll(filepath.Join(root, ExportFolder))
-	if found[1].Prune(); len(FindExports(root)) != 0 {
+	found[1].Prune()
+	if len(FindExports(root)) != 0 {
 		t.Error("a list stays without its files")
 	}
 }
