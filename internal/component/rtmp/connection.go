@@ -123,8 +123,12 @@ func (c *connection) begin(a address) error {
 	if _, _, err := handshake.DoClient(c.counted, false, false); err != nil {
 		return fmt.Errorf("the RTMP handshake has failed: %w", err)
 	}
-	c.writer = message.NewWriter(c.counted, c.counted.Writer, false)
-	c.reader = message.NewReader(c.counted, c.counted.Reader, func(count uint32) error { return c.Write(&message.Acknowledge{Value: count}) })
+	acknowledge := func(count uint32) error { return c.Write(&message.Acknowledge{Value: count}) }
+	c.writer = &message.Writer{BW: c.counted, BCW: c.counted.Writer}
+	c.reader = &message.Reader{BR: c.counted, BCR: c.counted.Reader, OnAckNeeded: acknowledge}
+	c.writer.Initialize()
+	c.reader.Initialize()
+
 	publish := command(5, "publish", nil, a.name, "live")
 	publish.ChunkStreamID, publish.MessageStreamID = 4, firstStream
 	for _, step := range [][]*message.CommandAMF0{

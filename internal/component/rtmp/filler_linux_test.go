@@ -50,7 +50,7 @@ func TestFillerIsOmittedDuringABacklog(t *testing.T) {
 			m, err := server.Read()
 			must(t, err)
 			video, ok := m.(*message.Video)
-			if ok && video.Type == message.VideoTypeAU && video.DTS > 0 {
+			if ok && video.PacketType == message.VideoPacketTypeAU && video.DTS > 0 {
 				frames, count = frames-1, count+bytes.Count(video.AU, filler)
 			}
 		}

@@ -80,8 +80,9 @@ func chunked(m rawMessage) (data []byte) {
 		if data == nil {
 			c = &chunk.Chunk0{ChunkStreamID: id, Type: uint8(m.kind), BodyLen: uint32(len(m.body)), Body: part}
 		}
-		encoded, _ := c.Marshal(false) // it never fails
-		data = append(data, encoded...)
+		var header [12]byte // the longest without an extended timestamp
+		size := c.MarshalHeaderTo(header[:], false)
+		data = append(append(data, header[:size]...), part...)
 	}
 	return data
 }

@@ -82,12 +82,12 @@ func (t *tracks) writeVideo(ctx context.Context, tag []byte) (err error) {
 		}
 	}
 	var unit [][]byte
-	switch data := tag[header:]; message.VideoType(tag[1]) {
-	case message.VideoTypeConfig:
+	switch data := tag[header:]; message.VideoPacketType(tag[1]) {
+	case message.VideoPacketTypeConfig:
 		if unit = accessunit.AVCRecordSets(data); unit != nil {
 			t.lengthSize = 1 + int(data[4]&3)
 		}
-	case message.VideoTypeAU:
+	case message.VideoPacketTypeAU:
 		if unit, err = splitNALs(data, t.lengthSize); err != nil {
 			t.video.Drop(err)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/component/media/accessunit"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
-	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
+	"github.com/bluenviron/mediacommon/v2/pkg/seekablebuffer"
 
 	"github.com/fjord-media/fjord/internal/component/media/sound"
 	"github.com/fjord-media/fjord/internal/testkit"
