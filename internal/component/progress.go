@@ -2,7 +2,6 @@ package component
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -28,12 +27,6 @@ const HeadersField = "egressHeaders"
 // GoogleAccountField is the field of the credentials in which an egress passes a service account's JSON. The
 // bucket is then in Google Cloud Storage.
 const GoogleAccountField = "egressGoogleAccount"
-
-// SealedPrefix begins a secret option in the state file, and one that no key of the node has opened.
-const SealedPrefix = "sealed:"
-
-// ErrSealed is the fault of such an option. It follows the option's name.
-var ErrSealed = errors.New("cannot be decrypted: set the former FJ_SECRET_KEY_BASE or FJ_CLUSTER_SECRET in its _OLD variable")
 
 // Stage is how far an output is.
 type Stage int

@@ -114,6 +114,9 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	if err := room.AddEndpoint(s); err != nil {
 		return err
 	}
+	if problem := o.SecretProblem(); problem != nil { // its files are whole, and are uploaded when the key is back
+		NewProblems(s).Report("secret", DelayError{problem})
+	}
 	if c := s.Selector; c != nil && (c.Participant != "" || c.EndsWithTracks) {
 		s.Go("source", func(ctx context.Context) error { return c.endWithSource(ctx, s) })
 	}

@@ -142,6 +142,14 @@ func (c Config) IsSet(variable string) bool {
 	return ok
 }
 
+// SealingKey encrypts the secrets on the node's disk. It is nil if the operator has set none.
+func (c Config) SealingKey() []byte {
+	if !c.IsSet("FJ_SECRET_KEY_BASE") {
+		return nil
+	}
+	return []byte(c.SecretKeyBase)
+}
+
 // IsChosen is IsSet, but false for the default of an image, a unit or a chart.
 func (c Config) IsChosen(variable string) bool {
 	return c.IsSet(variable) && !strings.HasPrefix(c.sources[variable], imagePrefix)

@@ -133,6 +133,9 @@ func ReadComponentOptions(kind string, v any) (map[string]any, error) {
 			}
 		}
 	}
+	if name, fault := component.Options(options).SealedOption(); fault != nil { // a restart would decrypt it for the caller
+		return nil, Invalid("options."+name, "a secret in clear text", "a sealed one")
+	}
 	if text, ok := given[component.EgressOption].(string); ok {
 		options[component.EgressOption] = text
 		if given[component.KeepExistingOption] == true {

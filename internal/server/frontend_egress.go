@@ -12,7 +12,7 @@ import (
 // openEgress comes before the first component and the first upload, which report to it.
 func (f *frontend) openEgress() (err error) {
 	f.egress, err = httpapi.OpenLiveKitEgress(httpapi.LiveKitEgressOptions{
-		Records: f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
+		Records: f.keys.RecordOptions(f.log.Slog("http")),
 		URL:     f.delivery.Hooks.TranslatedURL, Allow: addressrule.Rule(f.cfg.WebhookAllow), Append: f.delivery.Hooks.Append,
 		Uploads: f.recordings.Uploads,
 	})

@@ -37,7 +37,7 @@ type encoders struct {
 
 func (f *frontend) openIngress() (err error) {
 	f.encoders.ingress, err = httpapi.OpenLiveKitIngress(httpapi.LiveKitIngressOptions{
-		Records:      f.keys.RecordOptions(f.recordings.Uploads, f.log.Slog("http")),
+		Records:      f.keys.RecordOptions(f.log.Slog("http")),
 		Participants: &f.participants, AutoCreate: !f.cfg.LiveKit.NoAutoCreate, RoomDefaults: liveKitRoomDefaults(f.cfg.LiveKit),
 		RTMPURL: diagnostics.RTMPURL(f.cfg), WHIPURL: diagnostics.PublicURL(f.cfg, cmp.Or(f.cfg.PeerHost, f.cfg.Host)) + "/whip",
 		Keys: f.liveKitKeys, WebhookURL: f.delivery.Hooks.TranslatedURL, Append: f.delivery.Hooks.Append,

@@ -27,7 +27,7 @@ func (f *frontend) openTelephony() (err error) {
 	}
 	f.telephony, err = telephony.Open(telephony.Options{
 		Agent: f.phones, Participants: &f.participants, Rooms: f.admission.PhoneRooms(), Group: f.group, Logger: log,
-		Records:  f.keys.RecordOptions(f.recordings.Uploads, log),
+		Records:  f.keys.RecordOptions(log),
 		Draining: f.draining, AwaitsAgent: f.awaitsAgent, DialIn: f.cfg.SIP.DialIn,
 		Running: func(id room.ID) bool { return f.cluster().Owns(id) },
 	})

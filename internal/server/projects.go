@@ -13,7 +13,7 @@ import (
 // openProjects comes before everything that authenticates a backend.
 func (s *server) openProjects() (err error) {
 	s.audit = httpapi.NewAuditLog(s.log.Slog("audit"))
-	s.projects, err = projects.Open(s.keys.RecordOptions(s.recordings.Uploads, s.log.Slog("http")))
+	s.projects, err = projects.Open(s.keys.RecordOptions(s.log.Slog("http")))
 	return err
 }
 
@@ -21,7 +21,7 @@ func (s *server) openProjects() (err error) {
 func (s *server) openUsage() (err error) {
 	s.roomQuota = s.projects.RoomQuota(projects.CountRooms(s.hostedRooms))
 	s.peerQuota = s.projects.PeerQuota(func(p project.ID, further ...string) int { return s.rooms.ConnectedPeers(p, further...) })
-	s.usage, err = usage.Open(s.keys.RecordOptions(s.recordings.Uploads, s.log.Slog("http")), func() []room.Presence { return s.rooms.Presences() })
+	s.usage, err = usage.Open(s.keys.RecordOptions(s.log.Slog("http")), func() []room.Presence { return s.rooms.Presences() })
 	return err
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/base/diskspace"
 	"github.com/fjord-media/fjord/internal/base/machine"
 	"github.com/fjord-media/fjord/internal/base/sandbox"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/roomactor"
 	"github.com/fjord-media/fjord/internal/rooms/roomstore"
@@ -31,7 +30,7 @@ func (s *server) openState(ctx context.Context, nodeName string) error {
 	var err error
 	s.state, err = statestore.Open(statestore.Options{
 		Base: s.cfg.ResourcesBasePath, Node: nodeName, Port: s.cfg.Port, Logger: s.main,
-		Stop: ctx.Done(), Machine: s.disk.Machine,
+		Stop: ctx.Done(), Machine: s.disk.Machine, SealingKey: s.cfg.SealingKey(),
 	})
 	if err == nil {
 		if err := noteFolder(s.cfg, s.state.Created()); err != nil {
@@ -119,6 +118,6 @@ func (s *server) resealRooms() {
 		s.main.Warn("Cannot encrypt the secrets of stored components", "error", err)
 	}
 	if len(unreadable) > 0 {
-		s.main.Warn("The secret of a stored component "+component.ErrSealed.Error(), "rooms", len(unreadable), "room_id", unreadable[0])
+		s.main.Warn("A stored component lacks a secret. Its property 'problem' says how to mend it", "rooms", len(unreadable), "room_id", unreadable[0])
 	}
 }

@@ -53,7 +53,7 @@ func (k Kind) Check(given component.Options) (map[string]any, error) {
 	o := component.Decode(given, options{})
 	list, err := addresses(o.URLs)
 	switch {
-	case err != nil:
+	case err != nil && !given.LacksSecret():
 		return nil, reason.Errorf(component.ErrStreamURL, "%w", err)
 	case k.FFmpeg == "":
 		return nil, component.ErrNoFFmpeg
@@ -62,7 +62,7 @@ func (k Kind) Check(given component.Options) (map[string]any, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), checkTime)
 	defer cancel()
-	var shown []any
+	shown := []any{}
 	owner := project.Of(given.Room())
 	for _, a := range list {
 		if shown = append(shown, a.shown); owner.Addresses(k.Allow).Refuses(ctx, a.url.Hostname()) {
@@ -119,6 +119,14 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Option
 	st := k.newStream(s, o.Egress)
 	k.Progress.Report(o.Egress, component.Progress{Component: s.ID(), Stage: component.Starting})
 	defer func() { st.end(ctx, err) }()
+	if problem := given.SecretProblem(); problem != nil {
+		if o.Egress != "" { // it must end, or it would count as streaming
+			return problem
+		}
+		<-ctx.Done()
+		return nil
+	}
+
 	list, err := addresses(o.URLs)
 	if err != nil {
 		return err

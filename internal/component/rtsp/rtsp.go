@@ -41,7 +41,9 @@ func optionsOf(given component.Options) options {
 func (Kind) Check(given component.Options) (map[string]any, error) {
 	o := optionsOf(given)
 	source, err := parse(o.SourceURI)
-	if err != nil {
+	if given.LacksSecret() {
+		source.shown = "********"
+	} else if err != nil {
 		return nil, err
 	}
 	properties := map[string]any{
@@ -65,6 +67,11 @@ type camera struct {
 
 // Run implements component.Kind.
 func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
+	if given.LacksSecret() {
+		<-ctx.Done()
+		return nil
+	}
+
 	o := optionsOf(given)
 	source, err := parse(o.SourceURI)
 	if err != nil {

@@ -49,6 +49,10 @@ func (k Kind) Reserve() (io.Closer, error) { return k.Agent.openLine() }
 // Run implements component.Kind: it ends with the call.
 func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
 	s.ReportLostCall()
+	if given.LacksSecret() { // a registrar may ban the address that tries a wrong password
+		return awaitEnd(ctx, s, given.SecretProblem())
+	}
+
 	o := component.Decode(given, options{})
 	account, err := read(o)
 	if err != nil {
@@ -112,4 +116,17 @@ func runCall(ctx context.Context, s *component.Seat, p *provider, dialed compone
 			return nil
 		}
 	}
+}
+
+// awaitEnd is Run for a phone that cannot call. A request for a call ends it, with the cause.
+func awaitEnd(ctx context.Context, s *component.Seat, cause error) error {
+	select {
+	case dialed := <-s.Calls():
+		_ = dialed.Reserved.Close()
+		s.SetCall(component.CallStatus{State: component.CallEnded, Reason: component.CallFailed, Detail: cause.Error()})
+		return cause
+	case <-s.HungUp():
+	case <-ctx.Done():
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"maps"
 	"regexp"
+	"strings"
 
 	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
@@ -14,15 +15,12 @@ import (
 // The secrets in the options of components are sealed on the way to the disk, and opened on the way
 // back. So nodes with different keys can continue each other's components.
 
-const (
-	// secretNames has the URLs of cameras and streams, because they contain passwords and stream keys.
-	secretNames = component.GoogleAccountField + `|secretAccessKey|sessionToken|password|sourceUri|urls`
-	jsonString  = `"(?:[^"\\]|\\.)*"`
-)
+const jsonString = `"(?:[^"\\]|\\.)*"`
 
 var (
 	// secretField has a string or a list of strings. It cannot match within a JSON string, whose quotes are escaped.
-	secretField = regexp.MustCompile(`[{,]"(?:` + secretNames + `)":(?:` + jsonString + `|\[(?:` + jsonString + `,?)+)`)
+	// Components read the names of their options in any case.
+	secretField = regexp.MustCompile(`[{,]"(?i:` + strings.Join(component.SecretOptions(), "|") + `)":(?:` + jsonString + `|\[(?:` + jsonString + `,?)+)`)
 	secretValue = regexp.MustCompile(jsonString)
 )
 
@@ -48,36 +46,29 @@ func changeSecrets(records map[string][]byte, change func(text []byte) []byte) m
 	return records
 }
 
-// sealed stores no secret that it cannot seal. Its component then has component.SealedPrefix after a restart.
+// sealed keeps a secret that no key has opened as it is.
 func (r Rooms) sealed(records map[string][]byte) map[string][]byte {
 	return changeSecrets(records, func(text []byte) []byte {
-		if bytes.HasPrefix(text, []byte(component.SealedPrefix)) {
+		if component.IsSealed(string(text)) {
 			return text
 		}
-
-		var secret []byte
-		if sealer := r.Store.Sealer(); sealer != nil {
-			secret, _ = sealer.Seal(string(text))
-		}
-		return base64.StdEncoding.AppendEncode([]byte(component.SealedPrefix), secret)
+		return base64.StdEncoding.AppendEncode([]byte(component.SealedPrefix), r.Store.Seal(text))
 	})
 }
 
 // opened leaves a secret sealed that no key opens, so that its room still starts.
 func (r Rooms) opened(records map[string][]byte) map[string][]byte {
 	return changeSecrets(records, func(text []byte) []byte {
-		encoded, isSealed := bytes.CutPrefix(text, []byte(component.SealedPrefix))
-		secret, err := base64.StdEncoding.AppendDecode(nil, encoded)
-		sealer := r.Store.Sealer()
-		if !isSealed || err != nil || sealer == nil {
+		sealed, isSealed := component.Ciphertext(string(text))
+		if !isSealed {
 			return text
 		}
 
-		plain, err := sealer.Unseal(secret)
-		if err != nil {
+		plain, ok := r.Store.Unseal(sealed)
+		if !ok {
 			return text
 		}
-		return []byte(plain)
+		return plain
 	})
 }
 
@@ -88,7 +79,7 @@ func (r Rooms) Reseal() (unreadable []room.ID, err error) {
 	err = r.Each(func(id room.ID, records map[string][]byte) error {
 		hasSecret, isSealed := false, false
 		changeSecrets(records, func(text []byte) []byte {
-			hasSecret, isSealed = true, isSealed || bytes.HasPrefix(text, []byte(component.SealedPrefix))
+			hasSecret, isSealed = true, isSealed || component.IsSealed(string(text))
 			return text
 		})
 
@@ -100,11 +91,6 @@ func (r Rooms) Reseal() (unreadable []room.ID, err error) {
 		}
 		return nil
 	})
-	if err != nil || len(found) == 0 {
-		return unreadable, err
-	}
-
-	_, err = r.Store.Sealer().Seal("") // without a key, the writes would erase the secrets
 	if err != nil {
 		return unreadable, err
 	}

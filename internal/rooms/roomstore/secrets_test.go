@@ -1,35 +1,26 @@
 package roomstore
 
 import (
-	"encoding/hex"
-	"errors"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rooms/roomrecord"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
-// keySealer opens only what it has sealed. With "", it seals nothing.
-type keySealer string
-
-func (k keySealer) Seal(secret string) ([]byte, error) {
-	if k == "" {
-		return nil, errors.New("no key")
-	}
-	return []byte(string(k) + hex.EncodeToString([]byte(secret))), nil
-}
-
-func (k keySealer) Unseal(sealed []byte) (string, error) {
-	encoded, isOwn := strings.CutPrefix(string(sealed), string(k))
-	if !isOwn {
-		return "", errors.New("another key")
-	}
-	secret, err := hex.DecodeString(encoded)
-	return string(secret), err
+// restarted is the same file after a start with a key.
+func restarted(t *testing.T, r Rooms, key string) Rooms {
+	t.Helper()
+	must(t, r.Store.Close(t.Context()))
+	base := filepath.Dir(filepath.Dir(r.Store.Path()))
+	store, err := statestore.Open(statestore.Options{Base: base, SealingKey: []byte(key), Logger: slog.New(slog.DiscardHandler)})
+	must(t, err)
+	t.Cleanup(func() { _ = store.Close(t.Context()) })
+	return Rooms{Store: store}
 }
 
 func TestSecretsAreSealedOnDisk(t *testing.T) {
@@ -61,7 +52,7 @@ func TestSecretsAreSealedOnDisk(t *testing.T) {
 		return string(records[roomrecord.ComponentsRecord])
 	}
 
-	r.Store.UseSealer(keySealer("first"))
+	r = restarted(t, r, "first")
 	for _, put := range []func(room.ID, map[string][]byte){r.Update, r.Replace} {
 		write(put, plain)
 		if got := read(); got != plain {
@@ -69,16 +60,13 @@ func TestSecretsAreSealedOnDisk(t *testing.T) {
 		}
 	}
 
-	r.Store.UseSealer(keySealer("other"))
+	r = restarted(t, r, "other")
 	closed := read()
 	write(r.Update, closed)
-	r.Store.UseSealer(keySealer("first"))
+	r = restarted(t, r, "first")
 	if got := read(); got != plain || strings.Count(closed, `"sealed:`) != 2 {
 		t.Errorf("a run with another key has read %s, and left %s", closed, got)
 	}
-
-	r.Store.UseSealer(keySealer(""))
-	write(r.Update, plain)
 }
 
 func TestResealCoversWhatAnEarlierReleaseHasStored(t *testing.T) {
@@ -86,15 +74,10 @@ func TestResealCoversWhatAnEarlierReleaseHasStored(t *testing.T) {
 		`{"sourceUri":"rtsp://a:hunter2@b"},{"registrarCredentials":{"address":"a","password":"hunter2"}},{"a\"password":"kept"}]`
 	r := open(t, "")
 	r.Store.Update(statestore.Records, "talk", map[string][]byte{roomrecord.ComponentsRecord: []byte(plain)})
-	reseal := func(key keySealer) (stored string, unreadable []room.ID, err error) {
-		table(t, r, statestore.Records)
-		r.Store.UseSealer(key)
+	reseal := func(key string) (stored string, unreadable []room.ID, err error) {
+		r = restarted(t, r, key)
 		unreadable, err = r.Reseal()
 		return string(table(t, r, statestore.Records)["talk"][roomrecord.ComponentsRecord]), unreadable, err
-	}
-
-	if stored, _, err := reseal(""); err == nil || stored != plain {
-		t.Errorf("without a key, the disk has %s: %v", stored, err)
 	}
 
 	stored, unreadable, err := reseal("first")
@@ -105,7 +88,7 @@ func TestResealCoversWhatAnEarlierReleaseHasStored(t *testing.T) {
 		t.Errorf("with another key, the disk has %s: %v", again, unreadable)
 	}
 
-	r.Store.UseSealer(keySealer("first"))
+	r = restarted(t, r, "first")
 	if records, err := r.Records("talk"); err != nil || string(records[roomrecord.ComponentsRecord]) != plain {
 		t.Errorf("read %s: %v", records[roomrecord.ComponentsRecord], err)
 	}
@@ -115,11 +98,22 @@ func TestResealCoversWhatAnEarlierReleaseHasStored(t *testing.T) {
 func TestSampleOfSealedOptionsOpens(t *testing.T) {
 	text, err := os.ReadFile("../../../testdata/formats/secrets-1/options.json")
 	must(t, err)
-	r := open(t, "")
-	r.Store.UseSealer(store.New(t.Context(), store.Options{Root: t.TempDir(), Key: []byte("a key that no server has")}))
+	r := restarted(t, open(t, ""), "a key that no server has")
 
 	got := string(r.opened(map[string][]byte{roomrecord.ComponentsRecord: text})[roomrecord.ComponentsRecord])
 	if strings.Count(got, "secret") != 4 || !strings.Contains(got, `"urls":["rtmp://a.example/live/key"]`) {
 		t.Errorf("read %s", got)
+	}
+}
+
+func TestEverySpellingOfASecretIsSealed(t *testing.T) {
+	const plain = `[{"password":"sealed:hunter2"},{"password":"sealed:abcd"},{"s3":{"SessionToken":"hunter2"}}]`
+	r := open(t, "")
+	r.Update("talk", map[string][]byte{roomrecord.ComponentsRecord: []byte(plain)})
+
+	stored := string(table(t, r, statestore.Records)["talk"][roomrecord.ComponentsRecord])
+	records, err := restarted(t, r, "").Records("talk")
+	if strings.Contains(stored, "hunter2") || strings.Contains(stored, `"sealed:abcd"`) || string(records[roomrecord.ComponentsRecord]) != plain {
+		t.Errorf("stored %s, and read %s: %v", stored, records[roomrecord.ComponentsRecord], err)
 	}
 }

@@ -5,33 +5,17 @@ import (
 	"log/slog"
 
 	"github.com/fjord-media/fjord/cluster"
-	"github.com/fjord-media/fjord/internal/component/storage/store"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
-	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
-// Sealer seals the secrets in the state file with the key of the uploads.
-func (s *Service) Sealer(uploads *store.Uploads) statestore.Sealer {
-	return &recordSealer{Uploads: uploads, state: s.opts.Store}
-}
-
 // RecordOptions are those of a set of shared records.
-func (s *Service) RecordOptions(uploads *store.Uploads, log *slog.Logger) sharedrecord.Options {
-	return sharedrecord.Options{Store: s.opts.Store, NoStore: s.opts.NoStore, Sealer: s.Sealer(uploads), Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
+func (s *Service) RecordOptions(log *slog.Logger) sharedrecord.Options {
+	return sharedrecord.Options{Store: s.opts.Store, NoStore: s.opts.NoStore, Nodes: s.opts.Nodes, Registry: &s.records, Logger: log}
 }
 
 // RunRecords keeps the shared records equal to those of the other nodes, until ctx is done.
 func (s *Service) RunRecords(ctx context.Context) error { return s.records.Run(ctx) }
-
-// sealingKeys are the copies of recordSealer.
-func (s *Service) sealingKeys() (keys [][]byte) {
-	_ = s.opts.Store.Group(statestore.Keys, sealingKeysGroup, func(r statestore.Record) error { // openKeyring has read this table
-		keys = append(keys, append([]byte(nil), r.Value...))
-		return nil
-	})
-	return keys
-}
 
 // unsharedRecords offers the records to the other nodes, and lists those that no node which stays has taken.
 func (s *Service) unsharedRecords(ctx context.Context, staying []string) (list []overview.Unshared) {
@@ -48,7 +32,7 @@ func (s *Service) OldUploadKeys() [][]byte {
 	derived, _ := cluster.ChooseSecret(cluster.SecretInput{
 		Clustered: true, Development: true, APIToken: string(cfg.ServerAPIToken), Cookie: string(cfg.Dist.Cookie),
 	})
-	keys := append(s.sealingKeys(), []byte(derived))
+	keys := append(s.opts.Store.GeneratedKeys(), []byte(derived))
 	if key := clusterKey(cfg.Dist.Secret); key != "" { // release 0.4.0 sealed with it, and did not store it
 		keys = append(keys, []byte(key))
 	}

@@ -30,9 +30,8 @@ func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep}
 	o.Paused = func(up *store.Upload, e store.Entry) { s.Streams.Leftovers.Adopt(up, e, segments.EgressOf(e)) }
 	o.Conclusion, o.Duration = s.Runs.Conclusion, durationOf
-	if cfg.IsSet("FJ_SECRET_KEY_BASE") {
-		o.Key = []byte(cfg.SecretKeyBase)
-	}
+	o.Key = cfg.SealingKey()
+	o.SpareKey = func() ([]byte, error) { return s.opts.State.DurableKey(context.WithoutCancel(ctx)) }
 	o.OldKeys, o.Allow, o.IsProject = s.opts.OldKeys, addressrule.Rule(cfg.S3Allow), s.opts.IsProject
 	o.Google = store.GoogleURLs{Token: cfg.GCP.TokenURL, Storage: cfg.GCP.StorageURL}
 	if s3 := cfg.S3; s3.Used() {

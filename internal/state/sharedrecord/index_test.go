@@ -142,11 +142,6 @@ func TestGroupIsReadWithoutTheOthers(t *testing.T) {
 	}
 }
 
-type unsealed struct{}
-
-func (unsealed) Seal(secret string) ([]byte, error)   { return []byte(secret), nil }
-func (unsealed) Unseal(sealed []byte) (string, error) { return string(sealed), nil }
-
 // The process may end before commit has settled the update.
 func TestUpdateIsNotWrittenOverADeletion(t *testing.T) {
 	store, err := statestore.Open(statestore.Options{Base: t.TempDir()})
@@ -160,14 +155,13 @@ func TestUpdateIsNotWrittenOverADeletion(t *testing.T) {
 		}
 	}
 	defer func() { must(store.Close(t.Context())) }()
-	options := Options{Store: store, Sealer: unsealed{}, Nodes: apartFromAll()}
+	options := Options{Store: store, Nodes: apartFromAll()}
 	table, err := OpenTable[string]("test", options)
 	must(err)
 	must(table.Write(t.Context(), "a", "first"))
 	must(table.Delete(t.Context(), "a"))
 	update := Row[string]{Key: "a", At: time.Now().UnixNano(), Value: "second"}
-	sealed, err := table.seal(update)
-	must(err)
+	sealed := table.seal(update)
 	table.queue(update, sealed)
 	must(store.Sync(t.Context()))
 	restarted, err := OpenTable[string]("test", options)

@@ -74,35 +74,29 @@ func TestRegistryNamesTheKindsThatNoKeeperHas(t *testing.T) {
 	}
 }
 
-var errNoKey = errors.New("no key")
-
-type withoutKey struct{}
-
-func (withoutKey) Seal(string) ([]byte, error)   { return nil, errNoKey }
-func (withoutKey) Unseal([]byte) (string, error) { return "", errNoKey }
-
-func TestTableWithoutAKey(t *testing.T) {
-	store, err := statestore.Open(statestore.Options{Base: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = store.Close(t.Context()) }()
-	open := func(sealer statestore.Sealer) (Table[string], *Registry) {
+func TestTableWithoutItsKey(t *testing.T) {
+	base := t.TempDir()
+	open := func(key string) (Table[string], *Registry, *statestore.Store) {
 		t.Helper()
-		registry := &Registry{CatchUp: &nodes.CatchUp{}}
-		table, err := OpenTable[string]("test", Options{Store: store, Sealer: sealer, Nodes: apartFromAll(), Registry: registry, Logger: slog.New(slog.DiscardHandler)})
+		store, err := statestore.Open(statestore.Options{Base: base, SealingKey: []byte(key)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return table, registry
+		registry := &Registry{CatchUp: &nodes.CatchUp{}}
+		table, err := OpenTable[string]("test", Options{Store: store, Nodes: apartFromAll(), Registry: registry, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return table, registry, store
 	}
-	table, _ := open(unsealed{})
-	if err := errors.Join(table.Write(t.Context(), "a", "value"), table.Write(t.Context(), "b", "value")); err != nil {
+	table, _, store := open("first")
+	if err := errors.Join(table.Write(t.Context(), "a", "value"), table.Write(t.Context(), "b", "value"), store.Close(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	table, registry := open(withoutKey{})
-	if err := table.Write(t.Context(), "c", "value"); !errors.Is(err, statestore.ErrNotStored) || table.size() > 0 {
-		t.Errorf("%d rows after a write that cannot be sealed: %v", table.size(), err)
+	table, registry, store := open("second")
+	defer func() { _ = store.Close(t.Context()) }()
+	if table.size() > 0 {
+		t.Errorf("another key opens %d rows", table.size())
 	}
 	table.receive([]Row[string]{{Key: "a", At: 1}})
 	if got := registry.Unreadable(); !maps.Equal(got, map[string]int{"test": 1}) {

@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
@@ -34,7 +33,6 @@ type Record[T any] interface {
 type Options struct {
 	Store    *statestore.Store
 	NoStore  error // the statestore.Refusal of every change that this node is asked for; nil: none
-	Sealer   statestore.Sealer
 	Nodes    nodes.Cluster
 	Registry *Registry // may be nil
 	Logger   *slog.Logger
@@ -93,7 +91,7 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
 		_ = run.Item(kind, r.Name, func() {
 			var value T
-			if text, err := o.Sealer.Unseal(r.Value); err != nil || json.Unmarshal([]byte(text), &value) != nil {
+			if text, ok := o.Store.Unseal(r.Value); !ok || json.Unmarshal(text, &value) != nil {
 				o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
 				s.unreadable[r.Name] = true
 			} else {
@@ -162,12 +160,12 @@ func checksum(value any) uint32 {
 }
 
 // seal returns nil for a node without a disk.
-func (s *Set[T]) seal(value T) ([]byte, error) {
+func (s *Set[T]) seal(value T) []byte {
 	if s.options.Store == nil {
-		return nil, nil
+		return nil
 	}
 	text, _ := json.Marshal(value) // records are plain data
-	return s.options.Sealer.Seal(string(text))
+	return s.options.Store.Seal(text)
 }
 
 // store queues the write that makes the disk agree with the memory about a record. s.mu is held.
@@ -177,12 +175,7 @@ func (s *Set[T]) store(id string) {
 		s.options.Store.Delete(statestore.Shared, s.kind, id)
 		return
 	}
-	sealed, err := s.seal(e.value)
-	if err != nil {
-		s.options.Logger.Error("Cannot store a record; a restart loses it unless another node has it", "kind", s.kind, "id", id, "reason", err)
-		return
-	}
-	s.options.Store.Put(statestore.Shared, s.kind, id, sealed)
+	s.options.Store.Put(statestore.Shared, s.kind, id, s.seal(e.value))
 }
 
 // commit merges a change only after it is on disk, and its caller sends it after that, so that no node
@@ -192,12 +185,9 @@ func (s *Set[T]) commit(ctx context.Context, change T) error {
 		return s.options.NoStore
 	}
 
-	sealed, err := s.seal(change)
-	if err != nil {
-		return reason.Errorf(statestore.ErrNotStored, "%w", err)
-	}
+	sealed := s.seal(change)
 	s.queue(change, sealed)
-	err = s.options.Store.Await(ctx, statestore.Shared, s.kind)
+	err := s.options.Store.Await(ctx, statestore.Shared, s.kind)
 	s.settle(change, sealed, err == nil)
 	return err
 }

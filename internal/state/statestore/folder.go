@@ -42,6 +42,8 @@ type Options struct {
 	// Stop ends the wait for a file that another process holds. It may be nil.
 	Stop    <-chan struct{}
 	Machine machine.Machine // nil: the real one
+	// SealingKey encrypts secrets, see Store.Seal; empty: the file has its own.
+	SealingKey []byte
 }
 
 // Open opens this node's file, or creates it if the node has none. It waits as long as another
@@ -111,6 +113,7 @@ func tryOpen(o Options, overdue bool) (*Store, error) {
 		return nil, unusable(folder, errors.Join(err, db.Close()))
 	}
 	s := newStore(db, path, o.Logger, cmp.Or[machine.Machine](o.Machine, machine.System{}))
+	s.chooseSealingKey(o.SealingKey)
 	removeOldCopies(folder, s.ExpiryTime(), o.Logger)
 	s.created = taken.path == ""
 	s.warnOfIgnored()

@@ -76,8 +76,8 @@ type Store struct {
 	volume  diskspace.Disk
 	problem atomic.Pointer[error] // the last that watch has found, until the disk has recovered
 
-	clock  clock
-	sealer atomic.Pointer[Sealer]
+	clock   clock
+	sealing sealing
 
 	backups sync.Mutex // one copy at a time bounds their memory
 

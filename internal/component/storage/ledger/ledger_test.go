@@ -24,6 +24,7 @@ type world struct {
 }
 
 type node struct {
+	keyFault error
 	*Ledger
 	world      *world
 	root, name string
@@ -35,7 +36,7 @@ type node struct {
 }
 
 func (n *node) Status() []store.Status        { return []store.Status{{Component: "c"}}[:min(n.open, 1)] }
-func (*node) Seal(s string) ([]byte, error)   { return []byte(s), nil }
+func (n *node) Seal(s string) ([]byte, error) { return []byte(s), n.keyFault }
 func (*node) Unseal(b []byte) (string, error) { return string(b), nil }
 
 func newWorld(t *testing.T) *world {

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"encoding/json"
 	"os"
 	"slices"
@@ -200,7 +199,10 @@ func (l *Ledger) store(e *entry) (err error) {
 	if e.Meeting != nil && err == nil {
 		e.Meeting.Order, err = l.options.Uploads.Seal(e.Meeting.order)
 	}
+	if err != nil { // the earlier file has the secrets that this one would lack
+		return err
+	}
 
 	text, _ := json.Marshal(e) // strings, booleans and a time of the clock
-	return cmp.Or(err, durable.WriteFileOfMany(l.file(e.Component), text, 0o600))
+	return durable.WriteFileOfMany(l.file(e.Component), text, 0o600)
 }

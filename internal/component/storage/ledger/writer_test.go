@@ -85,3 +85,15 @@ func TestNotificationPrecedesItsEntryAndTheRelease(t *testing.T) {
 		}
 	})
 }
+
+func TestFileKeepsItsSecretsWhileNoKeySeals(t *testing.T) {
+	n := newWorld(t).nodes[0]
+	n.Expect("r", "c", []Part{n.NewPart("part_0")}, "order")
+	before, _ := os.ReadFile(n.file("c"))
+
+	n.keyFault = os.ErrPermission
+	n.Expect("r", "c", []Part{n.NewPart("part_1")}, "order")
+	if after, _ := os.ReadFile(n.file("c")); len(before) == 0 || string(after) != string(before) {
+		t.Errorf("the file had %s, and has %s", before, after)
+	}
+}

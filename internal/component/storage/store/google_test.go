@@ -52,7 +52,6 @@ func TestGoogleSettings(t *testing.T) {
 		"no address":    {"media", strings.Replace(g.Account, "client_email", "email", 1), "gcp.credentials has no client_email"},
 		"no key":        {"media", strings.Replace(g.Account, "BEGIN", "", 1), "gcp.credentials has no private_key"},
 		"damaged key":   {"media", strings.Replace(g.Account, "MII", "AAA", 1), "gcp.credentials has a damaged private_key"},
-		"sealed":        {"media", component.SealedPrefix + "AAAA", "gcp.credentials cannot be decrypted"},
 		"too large":     {"media", g.Account + strings.Repeat("x", maxAccountSize), "gcp.credentials has more than"},
 	} {
 		warning, err := CheckTarget(component.Output{}, "credentials", u.Foreign(googleOption(c.bucket, c.account)), "")

@@ -43,7 +43,7 @@ type Google struct {
 
 // config reads the key of the account. It ignores the URLs there. Its errors repeat nothing of the text.
 func (g Google) config() (*jwt.Config, error) {
-	if strings.HasPrefix(g.Account, component.SealedPrefix) {
+	if component.IsSealed(g.Account) {
 		return nil, component.ErrSealed
 	}
 	if len(g.Account) > maxAccountSize {

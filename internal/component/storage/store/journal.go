@@ -237,7 +237,7 @@ func (up *Upload) copyPlaylists() error {
 func (up *Upload) target() (Target, error) {
 	switch own := up.uploads.options.Environment; {
 	case up.entry.Target != nil:
-		return *up.uploads.Guarded(up.entry.Room, up.entry.Target), nil
+		return up.uploads.opened(*up.uploads.Guarded(up.entry.Room, up.entry.Target)), nil
 	case own != nil:
 		return *own, nil
 	}

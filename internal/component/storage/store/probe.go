@@ -48,7 +48,7 @@ func CheckTarget(o component.Output, option string, t *Target, prefix string) (w
 		}
 	}
 	switch {
-	case wrong == nil:
+	case wrong == nil, errors.Is(wrong.cause, component.ErrSealed): // the files wait on the disk, see component.Options.SealedOption
 		return "", nil
 	case wrong.field == "":
 		return "", reason.Errorf(component.ErrS3Settings, "%s %w", option, wrong.cause)

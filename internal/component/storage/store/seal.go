@@ -1,27 +1,28 @@
 package store
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/rand"
-	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
+	"github.com/fjord-media/fjord/internal/base/secretbox"
 	"github.com/fjord-media/fjord/internal/base/textfile"
+	"github.com/fjord-media/fjord/internal/component"
 )
 
 // keyName is the file, below the root, with the key of a node that has none configured.
 const keyName = "upload.key"
 
-var errSealed = errors.New("no key of this node opens the upload's credentials: set the former FJ_SECRET_KEY_BASE as FJ_SECRET_KEY_BASE_OLD, or upload the files by hand")
+var errSealed = errors.New("no key of this node opens the upload's credentials: set the former FJ_SECRET_KEY_BASE as FJ_SECRET_KEY_BASE_OLD, restore upload.key if the node had none, or upload the files by hand")
 
 // keyring seals the secrets in journals.
 type keyring struct {
 	key   []byte   // nil: the key in file
 	older [][]byte // only open
+	spare func() ([]byte, error)
 	file  string
 	mu    durable.Mutex // for creating file
 }
@@ -39,15 +40,21 @@ func (k *keyring) current() ([]byte, error) {
 			key, err = textfile.Read(k.file)
 		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("key of uploads: %w", err)
+	if err == nil {
+		return key, nil
 	}
-	return key, nil
+
+	if k.spare != nil {
+		if key, spareErr := k.spare(); spareErr == nil {
+			return key, nil
+		}
+	}
+	return nil, fmt.Errorf("key of uploads: %w", err)
 }
 
 // create leaves the key of another node in place that shares the directory and was faster.
 func (k *keyring) create() error {
-	err := durable.Create(k.file, []byte(rand.Text()+rand.Text()), 0o600)
+	err := durable.Create(k.file, secretbox.NewKey(), 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
@@ -60,30 +67,26 @@ func (k *keyring) seal(text []byte, label string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sealer(key).Seal(nil, nil, text, []byte(label)), nil
+	return secretbox.Seal(key, text, label), nil
 }
 
-// open tries every key. stale reports that the key was not the current one.
-func (k *keyring) open(sealed []byte, label string) (text []byte, stale bool, err error) {
+// all begins with the current key.
+func (k *keyring) all() [][]byte {
 	stored, _ := textfile.Read(k.file)
 	keys := [][]byte{k.key, stored}
 	if len(k.key) == 0 {
 		keys = keys[1:]
 	}
-	for i, key := range append(keys, k.older...) {
-		if text, err := sealer(key).Open(nil, nil, sealed, []byte(label)); err == nil {
-			return text, i > 0, nil
-		}
-	}
-	return nil, false, errSealed
+	return append(keys, k.older...)
 }
 
-// sealer is AES-256-GCM with the nonce in front of the ciphertext.
-func sealer(secret []byte) cipher.AEAD {
-	key := sha256.Sum256(append([]byte("credentials of uploads\x00"), secret...))
-	block, _ := aes.NewCipher(key[:]) // fails only for other key sizes
-	gcm, _ := cipher.NewGCMWithRandomNonce(block)
-	return gcm
+// open tries every key. stale reports that the key was not the current one.
+func (k *keyring) open(sealed []byte, label string) (text []byte, stale bool, err error) {
+	text, index := secretbox.Open(k.all(), sealed, label)
+	if index < 0 {
+		return nil, false, errSealed
+	}
+	return text, index > 0, nil
 }
 
 // Seal encrypts a secret as those of journals are.
@@ -95,10 +98,28 @@ func (u *Uploads) Unseal(sealed []byte) (string, error) {
 	return string(text), err
 }
 
-// GeneratedKey returns the key of Seal, or nil if that key is configured.
-func (u *Uploads) GeneratedKey() ([]byte, error) {
-	if len(u.keys.key) > 0 {
-		return nil, nil
+// Keys are all that Unseal tries.
+func (u *Uploads) Keys() [][]byte { return u.keys.all() }
+
+// opened mends the target of a component that has run while no key opened its secrets, once the node has that key again.
+func (u *Uploads) opened(t Target) Target {
+	t.SecretAccessKey, t.SessionToken = u.openedOption(t.SecretAccessKey), u.openedOption(t.SessionToken)
+	if t.Google != nil {
+		t.Google = &Google{Account: u.openedOption(t.Google.Account), urls: t.Google.urls}
 	}
-	return u.keys.current()
+	return t
+}
+
+func (u *Uploads) openedOption(text string) string {
+	sealed, isSealed := component.Ciphertext(text)
+	if !isSealed {
+		return text
+	}
+
+	var secret string
+	escaped, err := u.Unseal(sealed)
+	if err != nil || json.Unmarshal([]byte(`"`+escaped+`"`), &secret) != nil {
+		return text
+	}
+	return strings.TrimSpace(secret)
 }

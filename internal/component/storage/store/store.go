@@ -31,7 +31,9 @@ type Options struct {
 	// Key seals the secrets in journals; nil: a key that is kept in a file below Root.
 	Key     []byte
 	OldKeys [][]byte // open the journals of earlier runs
-	Report  func(Outcome)
+	// SpareKey seals while that file can be neither read nor created. The next run must have it among OldKeys. It may be nil.
+	SpareKey func() ([]byte, error)
+	Report   func(Outcome)
 	// Ending gets the last outcome before the journal is deleted, and Report gets it afterwards.
 	Ending func(journal string, o Outcome)
 	Logger *slog.Logger
@@ -107,7 +109,7 @@ func New(ctx context.Context, o Options) *Uploads {
 		o.IsProject = func(project.ID) bool { return false }
 	}
 	return &Uploads{
-		options: o, guard: newGuard(o.Allow.OrPublic()), keys: keyring{key: o.Key, older: o.OldKeys, file: filepath.Join(o.Root, keyName)},
+		options: o, guard: newGuard(o.Allow.OrPublic()), keys: keyring{key: o.Key, older: o.OldKeys, spare: o.SpareKey, file: filepath.Join(o.Root, keyName)},
 		group: run.NewGroup(ctx, "uploads", o.Logger), slots: slots{pools: map[string]*pool{}}, open: map[string]*Upload{},
 	}
 }
