@@ -55,6 +55,8 @@ func (l layout) duration() time.Duration { return time.Duration(l.Seconds) * tim
 // key is that of a name in a playlist.
 func (l layout) key(name string) string { return path.Join(path.Dir(l.Playlist), name) }
 
+// The stored state has only the numbers and flags from which these names are made, so they are part of its format.
+
 // stamp is a time in a name.
 func stamp(unixMilli int64) string {
 	return fmt.Sprintf("%s%03d", time.UnixMilli(unixMilli).UTC().Format("20060102150405"), unixMilli%1000)

@@ -39,6 +39,7 @@ type objectStore interface {
 	origin(ctx context.Context, key string) (text, version string, err error)
 	put(ctx context.Context, key string, file *io.SectionReader, c Condition, parts *multipart, changed func()) (version string, err error)
 	abort(ctx context.Context, key string, parts *multipart)
+	continues(ctx context.Context, key string, file *io.SectionReader, parts *multipart) (bool, error)
 }
 
 // openStore opens a bucket whose new objects get headers. Google has only their Origin.
@@ -333,23 +334,13 @@ func uploadFailure(parts *multipart, err error) error {
 
 // putParts sends the parts of a file that the store does not have yet.
 func (b *bucket) putParts(ctx context.Context, key string, file *io.SectionReader, options minio.PutObjectOptions, parts *multipart, changed func()) error {
-	size := max(minPartSize, (file.Size()+maxParts-1)/maxParts)
-	for int64(len(parts.ETags))*size < file.Size() {
+	for int64(len(parts.ETags))*partSize(file) < file.Size() {
 		err := b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) (err error) {
 			if parts.ID == "" {
 				parts.ID, err = b.core.NewMultipartUpload(ctx, b.name, key, options)
 				return err
 			}
-			data := section(file, int64(len(parts.ETags))*size, size)
-			digest, err := contentMD5(data)
-			if err != nil {
-				return err
-			}
-			part, err := b.core.PutObjectPart(ctx, b.name, key, parts.ID, len(parts.ETags)+1, watch(data), data.Size(), minio.PutObjectPartOptions{Md5Base64: digest, DisableContentSha256: b.unsignedBody})
-			if err == nil {
-				parts.ETags = append(parts.ETags, part.ETag)
-			}
-			return err
+			return b.putPart(ctx, watch, key, file, parts, len(parts.ETags))
 		})
 		if err != nil {
 			return err
@@ -357,6 +348,37 @@ func (b *bucket) putParts(ctx context.Context, key string, file *io.SectionReade
 		changed()
 	}
 	return nil
+}
+
+func partSize(file *io.SectionReader) int64 {
+	return max(minPartSize, (file.Size()+maxParts-1)/maxParts)
+}
+
+// putPart sends the next part, or the last one again.
+func (b *bucket) putPart(ctx context.Context, watch func(io.Reader) io.Reader, key string, file *io.SectionReader, parts *multipart, index int) error {
+	data := section(file, int64(index)*partSize(file), partSize(file))
+	digest, err := contentMD5(data)
+	if err != nil {
+		return err
+	}
+
+	options := minio.PutObjectPartOptions{Md5Base64: digest, DisableContentSha256: b.unsignedBody}
+	part, err := b.core.PutObjectPart(ctx, b.name, key, parts.ID, index+1, watch(data), data.Size(), options)
+	if err == nil {
+		parts.ETags = append(parts.ETags[:index], part.ETag)
+	}
+	return err
+}
+
+// continues reports whether a multipart upload is one of a key. It repeats a part, which a write-only policy allows.
+func (b *bucket) continues(ctx context.Context, key string, file *io.SectionReader, parts *multipart) (bool, error) {
+	err := b.request(ctx, func(ctx context.Context, watch func(io.Reader) io.Reader) error {
+		return b.putPart(ctx, watch, key, file, parts, max(0, len(parts.ETags)-1))
+	})
+	if responseOf(err).Code == "NoSuchUpload" {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // abort frees the parts of a multipart upload that is not needed. A write-only policy forbids

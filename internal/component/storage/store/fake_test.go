@@ -129,10 +129,10 @@ func (s *fakeStore) apply(r *http.Request, body string) (status int, text string
 	case reads:
 		return 404, "NoSuchKey"
 	case query.Has("uploads"):
-		id = strconv.Itoa(len(s.requests))
+		id = strconv.Itoa(len(s.requests)) + "-" + key
 		s.parts[id] = map[int]string{}
 		return 200, "<InitiateMultipartUploadResult><UploadId>" + id + "</UploadId></InitiateMultipartUploadResult>"
-	case id != "" && s.parts[id] == nil:
+	case id != "" && (s.parts[id] == nil || !strings.HasSuffix(id, "-"+key)):
 		return 404, "NoSuchUpload"
 	case r.Method == http.MethodDelete:
 		delete(s.parts, id)

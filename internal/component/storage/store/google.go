@@ -227,3 +227,8 @@ func (b *googleBucket) continueSession(ctx context.Context, uploads string, file
 
 // abort sends nothing: an unfinished session costs nothing, and expires after a week.
 func (b *googleBucket) abort(_ context.Context, _ string, parts *multipart) { *parts = multipart{} }
+
+// continues gives a session up, because the store does not tell its key.
+func (b *googleBucket) continues(context.Context, string, *io.SectionReader, *multipart) (bool, error) {
+	return false, nil
+}

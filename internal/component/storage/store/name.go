@@ -45,12 +45,13 @@ func (n Name) keyAt(at progress) string {
 	return n.Key
 }
 
-// put stores a file under the first key from at that it may have. It calls changed after each change of at.
+// put stores a file under the first key from at that it may have. It calls changed after each change of at,
+// and before it tries another key.
 func (n Name) put(ctx context.Context, b objectStore, data *io.SectionReader, at *progress, changed func()) error {
 	key := n.keyAt(*at)
 	failure := n.try(ctx, b, data, at, changed)
 	next := progress{Sent: at.Sent, Apart: n.Second != "", Second: at.Apart || n.Second == ""}
-	if isTaken := errors.Is(failure, errTaken); (!isTaken && !Refused(failure)) || at.Second || n.keyAt(next) == "" {
+	if !errors.Is(failure, errTaken) && !Refused(failure) {
 		return failure
 	}
 
@@ -58,12 +59,16 @@ func (n Name) put(ctx context.Context, b objectStore, data *io.SectionReader, at
 		switch found, err := b.compare(ctx, key, data); {
 		case err != nil, found == absent:
 			return failure
-		case found == identical:
+		case found == identical: // the response to an earlier attempt may have been lost
 			b.abort(ctx, key, &at.Parts)
 			return nil
 		}
 	}
+	if at.Second || n.keyAt(next) == "" {
+		return failure
+	}
 
+	changed() // the next key is stored before it leaves the node
 	first := *at
 	*at = next
 	err := n.put(ctx, b, data, at, changed)

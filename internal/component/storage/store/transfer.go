@@ -25,6 +25,29 @@ type progress struct {
 	Second bool `json:"second,omitempty"`
 }
 
+// spareNames are those that the flags of a progress select. They are stored with it, in the format progress-2, so that
+// a release which makes other names still finds the objects.
+type spareNames struct {
+	LastKey      string `json:"lastKey,omitempty"`      // Name.last
+	StreamPrefix string `json:"streamPrefix,omitempty"` // of a stream that is Apart
+}
+
+// storedProgress is the file beside a journal.
+type storedProgress struct {
+	progress
+	spareNames
+}
+
+func newSpareNames(e Entry) (names spareNames) {
+	if e.Selection.Only != "" {
+		names.LastKey = SecondKey(e.Selection.To, e.Began)
+	}
+	if e.Kind == kindHLS {
+		names.StreamPrefix = path.Join(e.Prefix, "stream_"+e.Began.UTC().Format("2006-01-02T15-04-05.000000Z"))
+	}
+	return names
+}
+
 // transfer copies the files of one recording to a bucket, over as many attempts as it takes.
 //
 // It never replaces an object that is not its own. All streams of a room ID share one prefix,
@@ -36,6 +59,7 @@ type transfer struct {
 	target Target
 	files  []file
 	progress
+	spareNames
 	// repeated says that the next file may be in the bucket from an attempt whose response was lost.
 	repeated bool
 	// writeOnly is set for the rest of an attempt once the store refuses a read.
@@ -54,26 +78,29 @@ func newTransfer(up *Upload, t Target) (*transfer, error) {
 	if x.files, err = up.files(); err != nil {
 		return nil, err
 	}
-	var stored progress
+
+	x.spareNames = newSpareNames(up.entry)
+	var stored storedProgress
 	text, err := os.ReadFile(up.journal + progressSuffix)
-	if x.repeated = err == nil; x.repeated && json.Unmarshal(text, &stored) == nil && stored.Sent >= 0 && stored.Sent <= len(x.files) {
-		x.progress = stored
+	x.repeated = err == nil
+	isValid := x.repeated && json.Unmarshal(text, &stored) == nil && stored.Sent >= 0 && stored.Sent <= len(x.files)
+	if isValid {
+		x.restore(stored)
 	}
 	return x, nil
 }
 
 // save ignores errors: a full disk must not stop the upload that frees it.
 func (x *transfer) save() {
-	text, _ := json.Marshal(x.progress)
+	text, _ := json.Marshal(storedProgress{x.progress, x.spareNames})
 	_ = durable.WriteFile(x.upload.journal+progressSuffix, text, 0o600)
 }
 
 func (x *transfer) prefix() string {
-	e := x.upload.entry
-	if x.Apart && e.Alternative == "" {
-		return path.Join(e.Prefix, "stream_"+e.Began.UTC().Format("2006-01-02T15-04-05.000000Z"))
+	if x.Apart && x.StreamPrefix != "" {
+		return x.StreamPrefix
 	}
-	return e.Prefix
+	return x.upload.entry.Prefix
 }
 
 // shared reports whether another recording may have written below the prefix.
@@ -88,12 +115,9 @@ func (x *transfer) nameOf(file string) (n Name, isChosen bool) {
 		return n, false
 	}
 
-	n = Name{Key: e.Selection.To + rest, Origin: e.Headers.Origin}
+	n = Name{Key: e.Selection.To + rest, Origin: e.Headers.Origin, last: x.LastKey}
 	if e.Alternative != "" {
 		n.Second = e.Alternative + rest
-	}
-	if e.Selection.Only != "" {
-		n.last = SecondKey(n.Key, e.Began)
 	}
 	if x.upload.uploads.options.Contested(e.Component, keyID(x.target.bucketID(), e.Selection.To)) {
 		n.Origin.IfUnreadable = Avoid
@@ -111,6 +135,10 @@ func (x *transfer) key(file string) string {
 
 // attempt sends what is left, up to the first request that fails.
 func (x *transfer) attempt(ctx context.Context) error {
+	if err := x.findLastKey(ctx); err != nil {
+		return fmt.Errorf("look for the upload of %s: %w", x.upload.entry.Selection.To, err)
+	}
+
 	x.writeOnly = false
 	for x.Sent < len(x.files) {
 		f := x.files[x.Sent]
