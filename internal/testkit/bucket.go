@@ -27,13 +27,19 @@ const (
 // StartBucket starts one; scripts/deps.sh installs the program.
 func StartBucket(t testing.TB) *Bucket {
 	t.Helper()
+	return StartBucketAt(t, FreePorts(t, 1)[0])
+}
+
+// StartBucketAt is StartBucket on a given port.
+func StartBucketAt(t testing.TB, port int) *Bucket {
+	t.Helper()
 	program := NeedInstalled(t, "tools/versitygw-1.12.0")
 	root := t.TempDir()
 	b := &Bucket{Folder: filepath.Join(root, BucketName)}
 	if err := os.Mkdir(b.Folder, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	address := fmt.Sprintf("127.0.0.1:%d", FreePorts(t, 1)[0])
+	address := fmt.Sprintf("127.0.0.1:%d", port)
 	b.URL = "http://" + address
 
 	// Only in extended attributes does an object's metadata change at once with its content, as in S3.

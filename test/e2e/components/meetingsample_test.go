@@ -4,13 +4,9 @@ package components
 
 import (
 	"net/http"
-	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/avsync"
 )
 
@@ -19,14 +15,7 @@ func TestStoredEgressIsCompleted(t *testing.T) {
 	t.Parallel()
 	n := startLiveKit(t, "")[0]
 	n.Kill(t)
-	n.resources = t.TempDir()
-	sample := filepath.Join(testkit.Root(t), "testdata/formats/meeting-1")
-	for _, file := range must(os.ReadDir(sample)) {
-		name := filepath.Join(n.resources, must(url.QueryUnescape(file.Name()))) // a module may have no path with a colon
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil || os.WriteFile(name, must(os.ReadFile(filepath.Join(sample, file.Name()))), 0o600) != nil {
-			t.Fatal(name, err)
-		}
-	}
+	n.resources = unpackSample(t, "meeting-1")
 	n.restart()
 	_, id, _ := strings.Cut(n.twirp("Egress/ListEgress", `{"roomName":"sample"}`, http.StatusOK), `"EG_`)
 	id, _, _ = strings.Cut("EG_"+id, `"`)
