@@ -363,12 +363,9 @@ type otherNode struct {
 func (o otherNode) Address(context.Context) string                { return o.name + ".test" }
 func (o otherNode) Calls() bool                                   { return o.name == "other" }
 func (o otherNode) Sign(_ context.Context, c token.Claims) string { return "signed by " + o.name }
-func (o otherNode) SignInvitation(context.Context, string, time.Time) string {
-	return "signed-by-" + o.name
-}
 
-func (otherNode) Invite(context.Context, token.Invitation) (string, error) {
-	return "", httpapi.ErrNoInvitationOptions
+func (o otherNode) Invite(context.Context, token.Invitation) (string, error) {
+	return "signed-by-" + o.name, nil
 }
 
 type level struct{}

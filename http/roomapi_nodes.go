@@ -41,10 +41,9 @@ type Node interface {
 	Address(ctx context.Context) string
 	// Calls says whether the node has the page that invitations lead to.
 	Calls() bool
-	// Sign and SignInvitation make what the node lets people in with.
+	// Sign makes a token that the node accepts.
 	Sign(ctx context.Context, c token.Claims) string
-	SignInvitation(ctx context.Context, id string, until time.Time) string
-	// Invite signs an invitation with options, and binds it to the life of its room. ErrNoInvitationOptions.
+	// Invite signs an invitation, and binds it to the life of its room. It is "" if the room's id is too long.
 	Invite(ctx context.Context, i token.Invitation) (string, error)
 }
 
@@ -109,7 +108,7 @@ func (a *roomAPI) onNode(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 			return
 		}
 		b := *a
-		b.tokens = nodeSigner{ctx, node}
+		b.tokens = nodeSigner{a.tokens, ctx, node}
 		b.Rooms = remoteRooms{Node: node}
 		b.PeersDisabled, b.ComponentsUsed = false, nil // the node knows
 		b.addresses.PeerAddress = func(room.ID) string { return node.Address(ctx) }
@@ -138,15 +137,11 @@ type signer interface {
 	Invite(token.Invitation) string
 }
 
-// nodeSigner has another node sign, for one request.
+// nodeSigner has another node sign peer tokens, for one request.
 type nodeSigner struct {
+	signer
 	ctx  context.Context //nolint:containedctx // the request's
 	node Node
 }
 
 func (s nodeSigner) Sign(c token.Claims, _ time.Time) string { return s.node.Sign(s.ctx, c) }
-
-// Invite leaves it to the node to bind the invitation to its room's life.
-func (s nodeSigner) Invite(i token.Invitation) string {
-	return s.node.SignInvitation(s.ctx, i.Room, i.Until)
-}

@@ -51,10 +51,3 @@ func (m member) Sign(ctx context.Context, c token.Claims) string {
 	}
 	return m.tokens.Sign(c, time.Now())
 }
-
-func (m member) SignInvitation(ctx context.Context, id string, until time.Time) string {
-	if signed, err := m.Invitation(ctx, room.ID(id), until); err == nil {
-		return signed
-	}
-	return m.tokens.SignInvitation(id, until)
-}

@@ -11,8 +11,8 @@ import (
 
 // The last release, which is the only one that tests and benchmarks build. scripts/deps.sh reads its commit here.
 const (
-	Release     = "c265643f" // its commit or tag
-	ReleaseName = "0.9.0"
+	Release     = "b228e833" // its commit or tag
+	ReleaseName = "0.10.0"
 )
 
 // ReleaseBinary builds the fjord of Release, once per machine. A shallow clone or a source archive

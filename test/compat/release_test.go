@@ -7,6 +7,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"image"
+	"image/png"
 	"io"
 	"net/http"
 	"os"
@@ -104,9 +106,13 @@ func newScene(t *testing.T) *scene {
 	t.Helper()
 	dir := t.TempDir()
 	testkit.WriteCertificate(t, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), 1)
+	var logo strings.Builder
+	if err := png.Encode(&logo, image.NewGray(image.Rect(0, 0, 32, 32))); err != nil {
+		t.Fatal(err)
+	}
 	for name, text := range map[string]string{
 		"secret": strings.Repeat("0123456789", 7), "webhook-secret": "whsec_" + strings.Repeat("0123", 10), "address": "127.0.0.1",
-		"livekit-keys": "key: a-secret-of-livekit-tokens-for-tests-only",
+		"livekit-keys": "key: a-secret-of-livekit-tokens-for-tests-only", "logo.png": logo.String(),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// Fishjam and release 1528153 fail on a listing with any other module.
+// Fishjam fails on a listing with any other module.
 func TestAgentHasTheModuleOfAWebRTCPeer(t *testing.T) {
 	const product = "Elixir.Fishjam."
 	agent := room.Peer{
@@ -19,7 +19,7 @@ func TestAgentHasTheModuleOfAWebRTCPeer(t *testing.T) {
 	if module := field(term.(etf.Map), "type"); module != etf.Atom("Elixir.Fishjam.Peer.WebRTC") {
 		t.Errorf("the module is %v", module)
 	}
-	if parsed, err := parsePeer(term); err != nil || !reflect.DeepEqual(parsed, agent) {
+	if parsed, err := parsePeer(term); err != nil || !reflect.DeepEqual(parsed, room.Peer{ID: "a", Type: room.PeerWebRTC, Status: room.Connected}) {
 		t.Errorf("%+v, %v", parsed, err)
 	}
 }

@@ -33,8 +33,8 @@ func eventGoldens() map[string]room.Event {
 		`{peer_permissions_updated, <<"r">>, <<"p">>, #{<<"subscribe">> => false}, nil}`: room.PeerPermissionsUpdated{
 			ID: "r", Peer: "p", Permissions: room.Permissions{Subscribe: new(false)}},
 		`{track_metadata_updated, <<"r">>, {peer_id, <<"p">>}, #{'__struct__' => 'Elixir.Fishjam.Track', id => <<"t">>, type => audio,
-			metadata => nil, fjord_muted_by => <<"peer">>, fjord_speaking => true}}`: room.TrackMetadataUpdated{
-			ID: "r", Endpoint: room.Endpoint{Peer: "p"}, Track: room.Track{ID: "t", Type: "audio", MutedBy: "peer", Speaking: true}},
+			metadata => nil, fjord_muted_by => <<"peer">>}}`: room.TrackMetadataUpdated{
+			ID: "r", Endpoint: room.Endpoint{Peer: "p"}, Track: room.Track{ID: "t", Type: "audio", MutedBy: "peer"}},
 		`{track_added, <<"r">>, {peer_id, <<"p">>}, ` + trackText + `}`: room.TrackAdded{
 			ID: "r", Endpoint: room.Endpoint{Peer: "p"}, Track: track},
 		`{track_removed, <<"r">>, {component_id, <<"c">>}, ` + trackText + `}`: room.TrackRemoved{

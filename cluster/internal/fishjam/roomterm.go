@@ -11,9 +11,6 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// keySignaling is in a connected peer of a spanning room only.
-const keySignaling = etf.Atom("fjord_signaling")
-
 // keyCustom marks, between Fjord nodes, a room whose id the client chose.
 const keyCustom = etf.Atom("fjord_custom")
 
@@ -78,26 +75,21 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 	return c, isAtom(field(m, keyCustom), "true"), nil
 }
 
-// keyFurtherComponents has the components whose types would make Fishjam refuse the room.
-const keyFurtherComponents = "fjord_components"
-
 // stateTerm is a Room.State struct. Callers read id, config, components and
-// peers; the rest is there for the struct's shape.
+// peers; the rest is there for the struct's shape. Fjord nodes read it only for a room that
+// they have just created, and otherwise use package command.
 func stateTerm(product string, r room.Room) etf.Term {
 	components := make(etf.Map, 0, len(r.Components))
-	var further etf.Map
 	for _, c := range r.Components {
-		if e := (etf.MapEntry{Key: []byte(c.ID), Value: componentTerm(product, c)}); c.Type == room.ComponentRTMP {
-			further = append(further, e)
-		} else {
-			components = append(components, e)
+		if c.Type != room.ComponentRTMP { // Fishjam would refuse the room
+			components = append(components, etf.MapEntry{Key: []byte(c.ID), Value: componentTerm(product, c)})
 		}
 	}
 	peers := make(etf.Map, 0, len(r.Peers))
 	for _, p := range r.Peers {
 		peers = append(peers, etf.MapEntry{Key: []byte(p.ID), Value: peerTerm(product, p)})
 	}
-	state := withMeeting(r.Meeting, etf.Map{
+	return withAttributes(roomattr.Encode(r.Attributes), etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structState)},
 		{Key: etf.Atom("id"), Value: []byte(r.ID)},
 		{Key: etf.Atom("config"), Value: configTerm(product, r.Config)},
@@ -107,10 +99,6 @@ func stateTerm(product string, r room.Room) etf.Term {
 		{Key: etf.Atom("peers"), Value: peers},
 		{Key: etf.Atom("last_peer_left"), Value: int64(0)},
 	})
-	if further != nil {
-		state = append(state, etf.MapEntry{Key: etf.Atom(keyFurtherComponents), Value: further})
-	}
-	return withAttributes(roomattr.Encode(r.Attributes), state)
 }
 
 // parseState reads a Room.State struct. Components and peers come sorted by id,
@@ -124,16 +112,11 @@ func parseState(t etf.Term) (room.Room, error) {
 	if !ok {
 		return room.Room{}, fmt.Errorf("%s: %w: no id", structState, ErrTerm)
 	}
-	r := room.Room{ID: room.ID(id), Meeting: parseMeeting(m), Attributes: roomattr.Decode(attributesOf(m))}
+	r := room.Room{ID: room.ID(id), Attributes: roomattr.Decode(attributesOf(m))}
 	if r.Config, _, err = parseConfig(field(m, "config")); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}
-	components := field(m, "components")
-	if further, ok := field(m, keyFurtherComponents).(etf.Map); ok {
-		known, _ := components.(etf.Map)
-		components = slices.Concat(known, further)
-	}
-	if r.Components, err = parseEach(components, parseComponent); err != nil {
+	if r.Components, err = parseEach(field(m, "components"), parseComponent); err != nil {
 		return room.Room{}, fmt.Errorf("%s: %w", structState, err)
 	}
 	if r.Peers, err = parseEach(field(m, "peers"), parsePeer); err != nil {
@@ -168,8 +151,9 @@ func parseEach[T any](t etf.Term, parse func(etf.Term) (T, error)) ([]T, error) 
 	return all, nil
 }
 
+// peerTerm has the type of a WebRTC peer also for an agent, because Fishjam refuses a whole listing with an unknown type.
 func peerTerm(product string, p room.Peer) etf.Term {
-	m := etf.Map{
+	return etf.Map{
 		{Key: etf.Atom("__struct__"), Value: etf.Atom(product + structPeer)},
 		{Key: etf.Atom("id"), Value: []byte(p.ID)},
 		{Key: etf.Atom("type"), Value: moduleOf(product+peerTypes, room.PeerWebRTC)},
@@ -180,23 +164,6 @@ func peerTerm(product string, p room.Peer) etf.Term {
 		{Key: etf.Atom("metadata"), Value: jsonTerm(p.Metadata)},
 		{Key: etf.Atom("last_time_connected"), Value: atomNil},
 	}
-	m = withHostTools(p, m)
-	if p.Node != "" {
-		m = append(m, etf.MapEntry{Key: keyNode, Value: []byte(p.Node)})
-	}
-	if p.Signaling != "" {
-		m = append(m, etf.MapEntry{Key: keySignaling, Value: []byte(p.Signaling)})
-	}
-	if p.Permissions.IsSet() {
-		m = append(m, etf.MapEntry{Key: keyPermissions, Value: permissionsTerm(p.Permissions)})
-	}
-	if p.Identity != (room.Identity{}) {
-		m = append(m, etf.MapEntry{Key: keyIdentity, Value: identityText(p.Identity)})
-	}
-	if p.Subscriptions != nil {
-		m = append(m, etf.MapEntry{Key: keySubscriptions, Value: subscriptionsText(*p.Subscriptions)})
-	}
-	return m
 }
 
 func parsePeer(t etf.Term) (room.Peer, error) {
@@ -220,15 +187,6 @@ func parsePeer(t etf.Term) (room.Peer, error) {
 		return room.Peer{}, fmt.Errorf("%s: %w", structPeer, err)
 	}
 	p.Metadata = termJSON(field(m, "metadata"))
-	p.Node, _ = parseText(field(m, keyNode)) // "" without
-	signaling, _ := parseText(field(m, keySignaling))
-	parseHostTools(m, &p)
-	p.Signaling = room.Signaling(signaling)
-	p.Permissions = parsePermissions(termJSON(field(m, keyPermissions)))
-	p.Subscriptions = parseSubscriptions(field(m, keySubscriptions))
-	if p.Identity = parseIdentity(field(m, keyIdentity)); p.Identity.Agent {
-		p.Type = room.PeerAgent
-	}
 	return p, nil
 }
 
@@ -291,9 +249,6 @@ func trackTerm(product string, t room.Track) etf.Term {
 	if t.MutedBy != "" {
 		m = append(m, etf.MapEntry{Key: keyMutedBy, Value: []byte(t.MutedBy)})
 	}
-	if t.Speaking {
-		m = append(m, etf.MapEntry{Key: keySpeaking, Value: etf.Bool(true)})
-	}
 	return m
 }
 
@@ -317,9 +272,7 @@ func parseTrack(t etf.Term) (room.Track, error) {
 		return room.Track{}, fmt.Errorf("%s: %w: no type", structTrack, ErrTerm)
 	}
 	mutedBy, _ := field(m, keyMutedBy).([]byte)
-	return room.Track{
-		ID: id, Type: *kind, Metadata: termJSON(field(m, "metadata")), MutedBy: string(mutedBy), Speaking: isAtom(field(m, keySpeaking), "true"),
-	}, nil
+	return room.Track{ID: id, Type: *kind, Metadata: termJSON(field(m, "metadata")), MutedBy: string(mutedBy)}, nil
 }
 
 func parseID(m etf.Map) (string, error) {

@@ -99,13 +99,6 @@ func (m *Member) PeerToken(ctx context.Context, id room.ID, peer string) (string
 	return m.client.PeerToken(ctx, m.server, id, peer)
 }
 
-// Invitation has the node sign an invitation to a room of its own. An error when it cannot.
-func (m *Member) Invitation(ctx context.Context, id room.ID, until time.Time) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.limit)
-	defer cancel()
-	return m.client.Invitation(ctx, m.server, id, until)
-}
-
 // ListRooms lists the rooms of the chosen media servers that respond, by node.
 func (c *Client) ListRooms(ctx context.Context, want func(node string) bool) []NodeRooms {
 	ctx, cancel := context.WithTimeout(ctx, ListLimit+c.members.MaxMargin())

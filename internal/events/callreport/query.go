@@ -172,7 +172,6 @@ func (s *Service) gather(ctx context.Context, request string, q query, own func(
 			all.EvictedUntil = part.EvictedUntil
 		}
 	}
-	all.Rooms = slices.DeleteFunc(all.Rooms, func(r ListedRoom) bool { return q.Rooms.Hides(string(r.RoomID)) })
 
 	gaps := Gaps{MissingNodes: missing}
 	if time.Since(all.EvictedUntil) < s.Retention {

@@ -124,7 +124,6 @@ func (r Replay) Read(ctx context.Context, after Cursor, room string, limit int) 
 			page.Next.time = time.UnixMicro(record.Time)
 		}
 	}
-	page.Records = slices.DeleteFunc(page.Records, func(r eventlog.Record) bool { return rooms.Hides(r.Room) })
 	return page
 }
 

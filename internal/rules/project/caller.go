@@ -42,8 +42,7 @@ func (c Caller) Narrow(ctx context.Context) context.Context {
 	return Only(ctx, c.Project)
 }
 
-// Filter is OnlyIn as a part of a request between nodes. Its zero value passes all. The node that asks applies it to
-// the responses too, because one of 0.9.0 ignores it.
+// Filter is OnlyIn as a part of a request between nodes. Its zero value passes all.
 type Filter struct {
 	Only *ID `json:"onlyProject,omitzero"`
 }

@@ -29,7 +29,7 @@ var (
 	ErrTooManyKeys = fmt.Errorf("there are %d keys already; revoke one", MaxKeys)
 	ErrWebhookKey  = errors.New("livekitWebhookKey must be the id of one of the project's keys that is not read-only")
 	// ErrOldMember says that a node would not keep projects apart.
-	ErrOldMember = errors.New("every media server of the cluster must be a Fjord that knows projects")
+	ErrOldMember = errors.New("every media server of the cluster must be a Fjord node")
 	// ErrSilent says that a node which may know more does not respond.
 	ErrSilent = errors.New("a node does not respond")
 )
@@ -111,15 +111,10 @@ func (r *Registry) Create(ctx context.Context, name string, settings Settings, l
 }
 
 // checkMembers refuses a project while a member would ignore it, and give its jobs and events to anyone.
-// A silent node only delays the first project: later, it is known to be new enough or has been down for the upgrade.
 func (r *Registry) checkMembers(ctx context.Context) error {
-	isFirst := len(r.All()) == 0
 	for _, reply := range nodes.Replies(ctx, r.nodes, r.projects.Request(), []byte("{}")) {
-		switch {
-		case errors.Is(reply.Err, nodes.ErrUnsupported):
+		if errors.Is(reply.Err, nodes.ErrUnsupported) {
 			return fmt.Errorf("%w, and %s is not", ErrOldMember, reply.Node)
-		case reply.Err != nil && isFirst:
-			return fmt.Errorf("%w: %s, which may be too old for projects", ErrSilent, reply.Node)
 		}
 	}
 	return nil

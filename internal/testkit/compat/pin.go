@@ -86,11 +86,11 @@ func (r *Running) variables() (lines []string) {
 			results := CheckVariables(r.Program, slices.Concat(known, lines, []string{start + value}))
 			return results[len(results)-1].Broken == ""
 		})
-		if at < 0 {
+		if at >= 0 {
+			lines = append(lines, start+values[at])
+		} else if !r.isCalled("config", v.Flag()) {
 			r.Unfinished = append(r.Unfinished, "variables.txt: give a value that "+v.Name+" takes: "+start+"VALUE")
-			continue
 		}
-		lines = append(lines, start+values[at])
 	}
 	return lines
 }
@@ -145,7 +145,9 @@ func (r *Running) flag(command, flag string, valued bool, value string) string {
 			return line + "=" + value
 		}
 	}
-	r.Unfinished = append(r.Unfinished, "commands.txt: give a value that the flag takes: "+line+"=VALUE")
+	if !r.isCalled(command, strings.TrimLeft(flag, "-")) {
+		r.Unfinished = append(r.Unfinished, "commands.txt: give a value that the flag takes: "+line+"=VALUE")
+	}
 	return ""
 }
 
@@ -196,4 +198,11 @@ func Extend(folder string, lists map[string][]string) error {
 		}
 	}
 	return nil
+}
+
+// isCalled reports whether calls.txt pins a flag, as it does those that work only together with other arguments.
+func (r *Running) isCalled(command, flag string) bool {
+	return slices.ContainsFunc(r.listed["calls.txt"], func(call string) bool {
+		return strings.HasPrefix(call, command+" ") && strings.Contains(call, " --"+flag+"=")
+	})
 }
