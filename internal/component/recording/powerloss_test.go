@@ -85,20 +85,24 @@ func TestMediaDoesNotWaitForASync(t *testing.T) {
 	t.Parallel()
 	l := newLab(t)
 	c, first := l.record("mp4"), l.source("a")
-	stalled, resume := make(chan struct{}), make(chan struct{})
-	stall := sync.OnceFunc(func() { close(stalled); <-resume })
+	first.Audio(0, time.Second)
+	l.await("a", 0, 1) // the first file does wait for the sync of its journal
+
+	stalled, resumed := make(chan struct{}), make(chan struct{})
+	stall, resume := sync.OnceFunc(func() { close(stalled); <-resumed }), sync.OnceFunc(func() { close(resumed) })
+	defer resume()
 	defer durable.Observe(func(file *os.File) {
 		if strings.HasPrefix(file.Name(), l.kind.Library.Root) {
 			stall()
 		}
 	})()
-	first.Audio(0, time.Second)
-	<-stalled
 	first.Audio(time.Second, 2*time.Second)
+	<-stalled
+	first.Audio(2*time.Second, 3*time.Second)
 	l.source("b").Audio(0, time.Second)
-	l.await("a", 0, 100)
+	l.await("a", 0, 150)
 	l.await("b", 0, 50)
-	close(resume)
+	resume()
 	err := c.Stop()
 	if err != nil {
 		t.Error(err)
