@@ -133,6 +133,7 @@ func TestLiveKitBreakoutGroups(t *testing.T) {
 
 // An SDK that is asked to leave while it publishes its tracks again forgets them.
 func TestLiveKitMovesInARowKeepTheMicrophone(t *testing.T) {
+	overlap(t, light)
 	l, backend := startLiveKitBackend(t, lkSetup{nodes: 1})
 	backend.use(l.node(0), "class", false)
 	teacher, pupil := l.join(t, lkNode, "teacher", lkJoin{at: l.node(0)}), l.join(t, lkNode, "pupil", lkJoin{at: l.node(0)})
@@ -149,6 +150,7 @@ func TestLiveKitMovesInARowKeepTheMicrophone(t *testing.T) {
 
 // An SDK that is asked to leave while it resumes joins its old room again.
 func TestLiveKitMoveDuringAResume(t *testing.T) {
+	overlap(t, light)
 	for _, c := range []struct {
 		with lkClient
 		rtt  float64

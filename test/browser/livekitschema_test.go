@@ -21,6 +21,7 @@ import (
 // Every field and enum value of lkpb is as in @livekit/protocol. Fields may be left out, but enum
 // values may not, because JSON has their names.
 func TestLiveKitSchema(t *testing.T) {
+	overlap(t, light)
 	cmd := exec.CommandContext(t.Context(), "node", filepath.Join(testkit.Root(t), "test/browser/livekit/schema.mjs"))
 	cmd.Dir = lkModules(t)
 	out, err := cmd.CombinedOutput()
