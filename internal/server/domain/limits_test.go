@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/fjord-media/fjord/internal/testkit"
 )
 
 // failureLimits models Let's Encrypt's two limits on failed validations as token buckets.
@@ -97,6 +99,7 @@ func (a *attempts) says(texts ...string) {
 }
 
 // A repair takes effect at the next attempt, or at a restart if the CA would take an order then.
+// All causes share one schedule, so only the long form follows each for years.
 func TestYearsOfFailuresPauseNothing(t *testing.T) {
 	caa := acme.Problem{Type: acme.ProblemTypeCAA, Resource: acme.Authorization{}}
 	for what, c := range map[string]struct {
@@ -106,8 +109,9 @@ func TestYearsOfFailuresPauseNothing(t *testing.T) {
 		refusal error
 		says    string
 		years   time.Duration
+		always  bool // also in the short form
 	}{
-		"name":         {refusal: closedPort, says: "Open TCP port 443", years: 4},
+		"name":         {refusal: closedPort, says: "Open TCP port 443", years: 4, always: true},
 		"renewal":      {renewal: true, refusal: closedPort, says: "Open TCP port 443", years: 2},
 		"address":      {address: true, renewal: true, refusal: closedPort, says: "Open TCP port 443", years: 2},
 		"another port": {flags: "--port=8443", refusal: closedPort, says: "forward TCP port 443", years: 2},
@@ -127,7 +131,11 @@ func TestYearsOfFailuresPauseNothing(t *testing.T) {
 				w.refusal = c.refusal
 				a.next()
 
-				for began := time.Now(); time.Since(began) < c.years*365*day; {
+				lasts := c.years * 365 * day
+				if !c.always && !testkit.Soak() {
+					lasts = 45 * day // past the first change of the schedule
+				}
+				for began := time.Now(); time.Since(began) < lasts; {
 					a.says(c.says)
 					if err := w.limits.refusal(); err != nil {
 						w.t.Fatalf("after %v, a restart would get %v", time.Since(began), err)
