@@ -68,7 +68,7 @@ func build(s source, target, work string) (binary, error) {
 	}
 	fmt.Println("building", target)
 	_, err = goTool(s.root, []string{"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0"},
-		"build", "-trimpath", "-buildvcs=false", "-overlay", overlay, "-tags", "nomsgpack",
+		"build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-overlay", overlay, "-tags", "nomsgpack",
 		"-ldflags", "-s -w -buildid= -X main.version="+s.version, "-o", b.path, "./cmd/fjord")
 	return b, err
 }

@@ -73,7 +73,7 @@ bucket() {
   local target=${FJORD_CACHE:-$HOME/.cache/fjord}/tools
   [ -x "$target/versitygw-1.12.0" ] && return
   echo "installing a store that speaks S3 into $target"
-  GOBIN=$target GOWORK=off GOFLAGS=-trimpath CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.12.0
+  GOBIN=$target GOWORK=off GOFLAGS='-trimpath -gcflags=all=-dwarf=false' CGO_ENABLED=0 go install github.com/versity/versitygw/cmd/versitygw@v1.12.0
   mv "$target/versitygw" "$target/versitygw-1.12.0"
 }
 

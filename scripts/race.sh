@@ -5,7 +5,7 @@
 #   scripts/race.sh [PACKAGES]
 set -euo pipefail
 cd "$(dirname "$0")/.."
-export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath" # as in the Makefile
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -gcflags=all=-dwarf=false" # as in the Makefile
 # Workspaces take no -modfile. Tests that run the go command themselves need go.work again.
 if [ $# = 0 ]; then
   go run ./internal/testkit/suites race race-clusters

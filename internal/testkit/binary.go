@@ -23,6 +23,9 @@ func Binary(t testing.TB) string {
 	return path
 }
 
+// BuildFlags are those that the Makefile adds to GOFLAGS. A build with others compiles every package again.
+const BuildFlags = "-trimpath -gcflags=all=-dwarf=false"
+
 var builtOnce = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("FJORD_BIN"); path != "" {
 		return filepath.Abs(path)

@@ -52,7 +52,8 @@ func Build(t testing.TB) *Program {
 	check(t, err)
 	path := filepath.Join(folder, "overlay.json")
 	check(t, os.WriteFile(path, overlay, 0o600))
-	goCommand(t, "build", "-trimpath", "-buildvcs=false", "-tags", "nomsgpack", "-ldflags=-s -w", "-overlay", path, "-o", p.Binary, "./cmd/fjord")
+	unoptimized := "-gcflags=" + module + "...=-N -l -dwarf=false" // halves the time of the compiler
+	goCommand(t, "build", unoptimized, "-trimpath", "-buildvcs=false", "-tags", "nomsgpack", "-ldflags=-s -w", "-overlay", path, "-o", p.Binary, "./cmd/fjord")
 	return p
 }
 
