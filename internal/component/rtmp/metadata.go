@@ -2,6 +2,7 @@ package rtmp
 
 import (
 	"cmp"
+	"io"
 
 	"github.com/bluenviron/gortmplib"
 	"github.com/bluenviron/gortmplib/pkg/amf0"
@@ -44,3 +45,7 @@ func (c describedConn) Write(m message.Message) error {
 	}
 	return c.Conn.Write(m)
 }
+
+// Read ends the goroutine with which gortmplib.Writer would drain the connection. That has its own reader, which
+// also runs before the first frame, and whose panic ends only the stream.
+func (describedConn) Read() (message.Message, error) { return nil, io.EOF }
