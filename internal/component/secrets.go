@@ -45,7 +45,7 @@ func IsSealed(text string) bool {
 }
 
 // SealedOption returns the name and the fault of a secret that is still sealed, if there is one. Such a component stays
-// in its room, so that a restart with the right key mends it, and does what it can do without the secret.
+// in its room, so that a restart with the right key repairs it, and does what it can do without the secret.
 func (o Options) SealedOption() (name string, fault error) {
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if fields, isObject := o[name].(map[string]any); isObject {

@@ -118,6 +118,6 @@ func (s *server) resealRooms() {
 		s.main.Warn("Cannot encrypt the secrets of stored components", "error", err)
 	}
 	if len(unreadable) > 0 {
-		s.main.Warn("A stored component lacks a secret. Its property 'problem' says how to mend it", "rooms", len(unreadable), "room_id", unreadable[0])
+		s.main.Warn("A stored component lacks a secret. Its property 'problem' says what to do", "rooms", len(unreadable), "room_id", unreadable[0])
 	}
 }

@@ -101,7 +101,7 @@ func (u *Uploads) Unseal(sealed []byte) (string, error) {
 // Keys are all that Unseal tries.
 func (u *Uploads) Keys() [][]byte { return u.keys.all() }
 
-// opened mends the target of a component that has run while no key opened its secrets, once the node has that key again.
+// opened repairs the target of a component that has run while no key opened its secrets, once the node has that key again.
 func (u *Uploads) opened(t Target) Target {
 	t.SecretAccessKey, t.SessionToken = u.openedOption(t.SecretAccessKey), u.openedOption(t.SessionToken)
 	if t.Google != nil {
