@@ -15,8 +15,7 @@ import (
 const (
 	plainVersion  = 3 // RTMPE would cost a key exchange before authentication, and protects nothing
 	handshakeSize = 1 + 2*1536
-	// maxCommand also bounds the depth to which the library's AMF parser recurses.
-	maxCommand = 2 << 10
+	maxCommand    = 2 << 10
 	// maxOpening is how many bytes a client may send up to its stream key.
 	maxOpening = 16 << 10
 )

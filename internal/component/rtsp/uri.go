@@ -45,18 +45,19 @@ func parse(given string) (source, error) {
 	if !ok || scheme != "rtsp" && scheme != "rtsps" {
 		return invalid("it has to begin with rtsp:// or rtsps://")
 	}
-	u, err := base.ParseURL(scheme + "://" + rest)
+	u, err := parseURL(scheme + "://" + rest)
 	host := strings.LastIndex(authority(rest), "@") + 1 // where it starts in rest
 	if at := strings.LastIndex(rest, "@"); at > 0 && (err != nil || at >= host && misread(rest[:at], u, rest[at+1:])) {
 		name, password, _ := strings.Cut(rest[:at], ":")
-		u, err = base.ParseURL(scheme + "://" + url.UserPassword(name, password).String() + rest[at:])
+		u, err = parseURL(scheme + "://" + url.UserPassword(name, password).String() + rest[at:])
 		host = at + 1
 	}
+	hostName, _, _ := strings.Cut(authority(rest[host:]), ":")
 	switch {
+	case hostName == "":
+		return invalid("it names no host")
 	case err != nil:
 		return invalid("its host or port is malformed, or it has a character that must be percent-encoded")
-	case u.Hostname() == "":
-		return invalid("it names no host")
 	case u.Port() == "":
 		u.Host = strings.TrimSuffix(u.Host, ":") + map[string]string{"rtsp": ":554", "rtsps": ":322"}[scheme]
 	case !validPort(u.Port()):
@@ -73,6 +74,13 @@ func parse(given string) (source, error) {
 	slices.SortFunc(s.secrets, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
 	s.secrets = slices.Compact(s.secrets)
 	return s, nil
+}
+
+// zone matches an IPv6 host up to its zone, whose percent sign users rarely encode.
+var zone = regexp.MustCompile(`([@/]\[[0-9a-fA-F]*:[0-9a-fA-F:.]*%)(?:25)?`)
+
+func parseURL(text string) (*base.URL, error) {
+	return base.ParseURL(zone.ReplaceAllString(text, "${1}25"))
 }
 
 // authority is the start of a text up to the path, query or fragment.

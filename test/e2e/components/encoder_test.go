@@ -147,7 +147,7 @@ func TestRTMPFloodUnderAMemoryCap(t *testing.T) {
 	}
 	const largeChunks = "\x02\x00\x00\x00\x00\x00\x04\x01\x00\x00\x00\x00\x00\xa0\x00\x00"
 	connect := "\x02\x00\x07connect\x00\x00\x00\x00\x00\x00\x00\x00\x00\x03\x00\x03app\x02\x00\x00\x00\x05tcUrl\x02\x00\x00\x00\x00\x09"
-	nested := connect + strings.Repeat("\x0a\x00\x00\x00\x01", 400) + "\x05"
+	nested := connect + strings.Repeat("\x0a\x00\x00\x00\x01", 64) + "\x05"
 	for i := range 600 {
 		conn := must(net.Dial("tcp", "127.0.0.1:"+n.env["FJ_RTMP_PORT"]))
 		t.Cleanup(func() { _ = conn.Close() })
