@@ -23,7 +23,7 @@ func (x *transfer) restore(stored storedProgress) {
 	if x.Second {
 		x.LastKey = ""
 	}
-	if x.Apart && e.Kind == kindHLS {
+	if e.Kind == kindHLS {
 		x.StreamPrefix = path.Join(e.Prefix, "stream_"+e.Began.UTC().Format("2006-01-02T15-04-05.000000Z"))
 	}
 }

@@ -29,3 +29,10 @@ func TestFormerKeyMendsWhatWasRecordedWithoutIt(t *testing.T) {
 		t.Errorf("the location is %s, and the bucket has %q", key, s.contents())
 	}
 }
+
+func TestComponentContinuesWithASealedAccount(t *testing.T) {
+	target := &Target{Bucket: "media", Google: &Google{Account: component.SealedPrefix}}
+	if _, err := CheckTarget(component.Output{Restored: true}, "credentials", target, ""); err != nil {
+		t.Error(err)
+	}
+}
