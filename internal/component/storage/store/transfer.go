@@ -83,8 +83,8 @@ func newTransfer(up *Upload, t Target) (*transfer, error) {
 	var stored storedProgress
 	text, err := os.ReadFile(up.journal + progressSuffix)
 	x.repeated = err == nil
-	isValid := x.repeated && json.Unmarshal(text, &stored) == nil && stored.Sent >= 0 && stored.Sent <= len(x.files)
-	if isValid {
+	isRead := x.repeated && json.Unmarshal(text, &stored) == nil
+	if isRead && stored.Sent >= 0 && stored.Sent <= len(x.files) {
 		x.restore(stored)
 	}
 	return x, nil
