@@ -17,6 +17,11 @@ func SecretOptions() []string {
 	return []string{GoogleAccountField, "secretAccessKey", "sessionToken", "password", "sourceUri", "urls"}
 }
 
+// isSecretOption ignores the case, as Decode and the state file do.
+func isSecretOption(name string) bool {
+	return slices.ContainsFunc(SecretOptions(), func(secret string) bool { return strings.EqualFold(secret, name) })
+}
+
 // SealedPrefix begins a secret option in the state file, and one that no key of the node has opened. Base64 follows.
 const SealedPrefix = "sealed:"
 
@@ -52,7 +57,7 @@ func (o Options) SealedOption() (name string, fault error) {
 			if field, fault := Options(fields).SealedOption(); fault != nil {
 				return name + "." + field, fault
 			}
-		} else if slices.Contains(SecretOptions(), name) {
+		} else if isSecretOption(name) {
 			if fault := sealingFault(o[name]); fault != nil {
 				return name, fault
 			}
