@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
@@ -18,8 +19,9 @@ const (
 // awaited is a pending record that no queue of this process has yet.
 type awaited struct {
 	eventlog.Stamp
-	id    string
-	until time.Time
+	id       string
+	outlives bool // see room.OutlivesRoom
+	until    time.Time
 	// follows is the newest queued webhook that precedes it in the log. An outbox's webhook gets its stamp when
 	// it is queued, so it would otherwise wait for a later record, whose sender waits for it in turn.
 	follows eventlog.Stamp
@@ -61,7 +63,7 @@ func (w *Sender) await(which func(eventlog.Record) bool) {
 			}
 			key := queueKey{room.ID(r.Room), eventlog.IsVerbatim(r.Message)}
 			url, _ := w.resolve(key, r.URL)
-			d.addAwaited(url, key, awaited{Stamp: r.Stamp, id: r.ID, until: until})
+			d.addAwaited(url, key, awaited{Stamp: r.Stamp, id: r.ID, outlives: notification.OutlivesRoom(r.Message), until: until})
 		})
 	}
 }
@@ -113,7 +115,7 @@ func (d *dispatcher) reviewAwaited(q *roomQueue, now time.Time) {
 		case now.Before(a.until) && (!refused || !precedes):
 			return
 		case precedes && d.queues.add(q, a.Stamp) && refused:
-			q.resume(eventlog.Record{Stamp: a.Stamp, ID: a.id})
+			q.resume(a.Stamp, a.id, a.outlives)
 		}
 		q.removeAwaited(0)
 	}

@@ -37,6 +37,7 @@ func (d *dispatcher) enqueue(r eventlog.Record, pause time.Duration) {
 	key, b := queueKey{room.ID(r.Room), eventlog.IsVerbatim(r.Message)}, notification.BoundaryOf(r)
 	url, changed := d.resolve(key, r.URL)
 	refused := !changed && d.Log.Refused(r.Position)
+	outlives := refused && notification.OutlivesRoom(r.Message)
 	var past []boundary
 	if refused {
 		past = d.recall(key.room)
@@ -48,7 +49,7 @@ func (d *dispatcher) enqueue(r eventlog.Record, pause time.Duration) {
 		d.pause(q.to, pause)
 	}
 	if d.add(q, r.Subject, r.Stamp) && refused {
-		q.resume(r)
+		q.resume(r.Stamp, r.ID, outlives)
 		q.life.recalled = true
 	}
 	for _, p := range past {
@@ -184,7 +185,7 @@ func (d *dispatcher) obsolete(a *attempt, hook room.Webhook) error {
 	switch {
 	case hook.Subject != "" && (refused || age(a.Stamp) > backlogAge) && q.to.latest[subject{hook.Room, hook.Subject}] != a.Stamp:
 		return errSuperseded
-	case refused && q.life.replaced(a.Stamp):
+	case refused && q.life.replaced(q.failed[a.Stamp]):
 		return errReplaced
 	case q.to.failing && age(a.Stamp)-d.Log.Lag() > d.RetryFor: // a timeout for each would keep a backlog from expiring
 		return q.to.lastError

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/events/eventlog"
+	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
@@ -101,11 +102,11 @@ func (d *dispatcher) failed(a *attempt, hook room.Webhook, err error) {
 	refused := v == refusal || v == ambiguous && f.stuck
 	if f.down = !refused; refused {
 		if f.refusals++; f.refusals == 1 {
-			f.since = now
+			f.since, f.outlives = now, notification.OutlivesRoom(hook.Body)
 			d.Log.Refuse(f.Position)
 		}
 	}
-	if f.refusals > 0 && q.life.replaced(f.Stamp) {
+	if f.refusals > 0 && q.life.replaced(f) {
 		d.giveUp(q, f.Stamp, hook.ID, errReplaced)
 		return
 	}

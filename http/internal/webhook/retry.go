@@ -36,6 +36,7 @@ const unknownStatus = -1
 type failure struct {
 	eventlog.Stamp
 	id          string
+	outlives    bool // see room.OutlivesRoom
 	refusals    int
 	since, last time.Time // of its first refusal, and of its last attempt
 	status      int       // of that attempt

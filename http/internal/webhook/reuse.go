@@ -20,8 +20,9 @@ type roomLife struct {
 	recalled bool // the log has been searched for its boundaries
 }
 
-// replaced reports whether an event belongs to an earlier room with the id.
-func (l *roomLife) replaced(s eventlog.Stamp) bool { return s.Time < l.replacedAt }
+// replaced reports whether an event describes the state of an earlier room with the id. One that outlives its room
+// describes something finished, which stays true.
+func (l *roomLife) replaced(f *failure) bool { return !f.outlives && f.Time < l.replacedAt }
 
 // Observe takes an event that another node posts. A new room ends the retries for the last one with its id.
 func (w *Sender) Observe(e room.Event) {
@@ -85,7 +86,7 @@ func (d *dispatcher) cross(l *roomLife, b notification.Boundary, at int64) {
 	l.begunAt, l.crashes = at, nil
 	if b == notification.RoomBegins {
 		l.replacedAt = at
-		d.endRefused(l, func(_ *roomQueue, f *failure) bool { return l.replaced(f.Stamp) })
+		d.endRefused(l, func(_ *roomQueue, f *failure) bool { return l.replaced(f) })
 	}
 }
 

@@ -130,9 +130,9 @@ func (q *roomQueue) mayRetryInBackground() bool {
 
 // resume holds an event that an earlier process has seen refused, as if it had been since it happened.
 // Its room gets one retry at once.
-func (q *roomQueue) resume(r eventlog.Record) {
-	f, now := q.failureOf(r.Stamp, r.ID), time.Now()
-	f.since, f.last, f.refusals, f.status = time.UnixMicro(r.Time), now, 1, unknownStatus
+func (q *roomQueue) resume(s eventlog.Stamp, id string, outlives bool) {
+	f, now := q.failureOf(s, id), time.Now()
+	f.since, f.last, f.refusals, f.status, f.outlives = time.UnixMicro(s.Time), now, 1, unknownStatus, outlives
 	if !f.young(now) {
 		f.refusals = earlyAttempts - checkBurst
 	}
