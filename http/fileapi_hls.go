@@ -207,7 +207,7 @@ func (a *fileAPI) hlsElsewhere(c *gin.Context, v viewer, id room.ID, name string
 func (a *fileAPI) redirectViewer(c *gin.Context, v viewer, id room.ID, name, address string) {
 	switch {
 	case v.byToken && a.Tokens != nil: // most clients drop the token when they follow a redirect, and it opens every life
-		to := access.PublicURL(c.Request, address) + a.urls.signedPath(liveStream(id), name, time.Now().Add(defaultURLValidity))
+		to := access.PublicURL(c.Request, address) + a.urls.signedPath(a.urls.asOfNow(c, liveStream(id)), name, time.Now().Add(defaultURLValidity))
 		if query := c.Request.URL.RawQuery; query != "" {
 			to += "?" + query
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/fjord-media/fjord/http/internal/access"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/services/projects"
 )
 
 // How long a signed URL is valid. The longest is as long as operators keep a replaced key.
@@ -31,6 +33,7 @@ const indexPlaylist = "index.m3u8"
 type urlSigner struct {
 	Tokens            *token.Signer
 	RequireSignedURLs bool
+	Projects          *projects.Registry
 }
 
 // resource is what one signature opens.
@@ -39,7 +42,14 @@ type resource struct {
 	file   string   // the only file that it opens, unless it is a stream
 	stream bool
 	scope  int64 // see token.URLGrant
+	// orphaned says that its project is deleted. Its signatures then differ, so that none from before that is valid, whatever the clocks say.
+	orphaned bool
 }
+
+// orphanMark ends what the signature of an orphaned resource covers. It is part of the format signed-url-3.
+const orphanMark = "after the deletion of its project"
+
+var errProjectDeleted = errors.New("the URL's project is deleted")
 
 // within restricts the signatures of a resource to a scope.
 func (r resource) within(scope int64) resource {
@@ -58,7 +68,19 @@ func (r resource) signingAdvice() string {
 	return "POST /" + r.folder[0] + "/{room_id}/url returns a signed URL, and FJ_REQUIRE_SIGNED_URLS=false opens every stream to whoever knows its room's id"
 }
 
-func (r resource) signed() []string { return append([]string{r.file}, r.folder...) }
+func (r resource) signed() []string {
+	segments := append([]string{r.file}, r.folder...)
+	if r.orphaned {
+		segments = append(segments, orphanMark)
+	}
+	return segments
+}
+
+// asOfNow notes whether the project of the request's room is deleted.
+func (s urlSigner) asOfNow(c *gin.Context, r resource) resource {
+	r.orphaned = s.Projects.HasEnded(c.Request.Context(), project.Of(pathRoom(c)))
+	return r
+}
 
 // path is the escaped path of the folder, followed by more segments.
 func (r resource) path(more ...string) (path string) {
@@ -84,7 +106,7 @@ type signedURLJSON struct {
 
 // writeSignedURL responds with the signed URL of a file at an address.
 func (s urlSigner) writeSignedURL(c *gin.Context, address string, r resource, file string, until time.Time) {
-	path := s.signedPath(r, file, until)
+	path := s.signedPath(s.asOfNow(c, r), file, until)
 	writeJSON(c.Writer, http.StatusCreated, data{signedURLJSON{
 		URL: access.PublicURL(c.Request, address) + path, Path: path, ExpiresAt: until, Required: !s.isPublic(r),
 	}})
@@ -112,13 +134,26 @@ type viewer struct {
 	byToken        bool // only the API token permits it, so the URL alone must not open a cached copy
 }
 
+// verify takes the signature of an orphaned resource also if this node has yet to learn of the deletion.
+func (s urlSigner) verify(c *gin.Context, signature string, r resource) (token.URLGrant, error) {
+	grant, err := s.Tokens.VerifyURL(signature, time.Now(), r.signed()...)
+	if err == nil && s.asOfNow(c, r).orphaned {
+		return grant, errProjectDeleted
+	}
+	if errors.Is(err, token.ErrInvalid) {
+		r.orphaned = true
+		return s.Tokens.VerifyURL(signature, time.Now(), r.signed()...)
+	}
+	return grant, err
+}
+
 // admit checks that a request may read a resource: by its signature, by the API token, or
 // because the resource is public. Otherwise it responds and returns false. The caller enforces the viewer's Scope.
 func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 	signature, signed := c.Params.Get("signature")
 	var err error
 	if signed {
-		if v.URLGrant, err = s.Tokens.VerifyURL(signature, time.Now(), r.signed()...); err == nil {
+		if v.URLGrant, err = s.verify(c, signature, r); err == nil {
 			return v, true
 		}
 	} else if s.isPublic(r) {
@@ -133,6 +168,8 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 		return viewer{byToken: true}, true
 	case errors.Is(err, token.ErrExpired):
 		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.Until.Format(time.RFC3339))
+	case errors.Is(err, errProjectDeleted):
+		writeError(c.Writer, http.StatusForbidden, "The signed URL has ended, because its project was deleted")
 	case signed:
 		writeError(c.Writer, http.StatusForbidden, "Invalid signature: the URL was changed, or signed with a key that this node does not have (FJ_SECRET_KEY_BASE)")
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -106,6 +107,19 @@ func TestSignedURLExpires(t *testing.T) {
 	}
 	expired := signer.SignURL(token.URLGrant{Until: time.Unix(1_700_000_000, 0)}, "", "hls", "a")
 	expectFile(t, api, "/hls/a/signed/"+expired+"/index.m3u8", 403, "The signed URL expired at 2023-11-14T22:13:20Z")
+}
+
+// This node knows of no deletion, as one that has yet to learn of it.
+func TestURLFromAfterItsProjectsDeletion(t *testing.T) {
+	var sample struct{ Signature string }
+	text, err := os.ReadFile("../testdata/formats/signed-url-3/url.json")
+	if err != nil || json.Unmarshal(text, &sample) != nil {
+		t.Fatal(string(text), err)
+	}
+
+	api, _ := signingAPI(t, true)
+	expectFile(t, api, "/hls/a/signed/"+sample.Signature+"/index.m3u8", 200, "index.m3u8")
+	expectFile(t, api, "/hls/b/signed/"+sample.Signature+"/index.m3u8", 403, "Invalid signature")
 }
 
 // A shared cache must not hand out what the node would refuse.

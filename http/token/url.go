@@ -22,8 +22,8 @@ var urlEncoding = base64.RawURLEncoding.Strict()
 // URLGrant is what the signature of a URL says.
 type URLGrant struct {
 	Until time.Time // in whole seconds
-	// Scope restricts a resource whose path outlasts what was granted. It is the room's life for a stream, and
-	// the edition of the room's links for a host's download. 0: no restriction.
+	// Scope restricts a resource whose path outlasts what was granted. It is the room's life for a stream, the
+	// negated id of one stored stream, or the edition of the room's links for a host's download. 0: no restriction.
 	Scope int64
 }
 

@@ -86,7 +86,7 @@ func TestScopeOfAURLCannotBeChanged(t *testing.T) {
 
 // Release 0.9.0 has signed the first sample. See docs/develop/formats.md.
 func TestSignedURLsOfEveryFormat(t *testing.T) {
-	for _, format := range []string{"signed-url-1", "signed-url-2"} {
+	for _, format := range []string{"signed-url-1", "signed-url-2", "signed-url-3"} {
 		text, err := os.ReadFile("../../testdata/formats/" + format + "/url.json")
 		if err != nil {
 			t.Fatal(err)

@@ -109,6 +109,17 @@ func (r *Registry) Deleted(id project.ID) bool {
 	return r != nil && id != "" && r.projects.Deleted(string(id))
 }
 
+// HasEnded is Deleted, but first copies a deletion that this node has missed while it was away.
+func (r *Registry) HasEnded(ctx context.Context, id project.ID) bool {
+	if r == nil || id == "" {
+		return false
+	}
+	if !r.Deleted(id) {
+		r.compareWithNewNodes(ctx)
+	}
+	return r.Deleted(id)
+}
+
 // Any reports whether this node knows of a project, also of a deleted one.
 func (r *Registry) Any() bool { return r != nil && !r.projects.Empty() }
 
