@@ -41,11 +41,13 @@ func newFileAPI(o Options, errs errorWriter, urls urlSigner) *fileAPI {
 func (a *fileAPI) routes(r, auth gin.IRoutes) {
 	auth.GET("/recording", a.listRecordings)
 	auth.GET("/stored-stream", a.listStoredStreams)
+	auth.DELETE(storedStreamPath, a.deleteStoredStream)
 	auth.DELETE("/recording/:recording_id", a.deleteRecording)
 	r.GET("/recording/:recording_id/:filename", a.recordingFile)
 	r.GET("/hls/:room_id/:filename", a.hlsFile)
 	if a.Tokens != nil {
 		auth.POST("/recording/:recording_id/url", a.signRecording)
+		auth.POST(storedStreamPath+"/url", a.signStoredStream)
 		auth.POST("/hls/:room_id/url", a.signStream)
 		r.GET("/recording/:recording_id"+signedFile, a.recordingFile)
 		r.GET("/hls/:room_id"+signedFile, a.hlsFile)

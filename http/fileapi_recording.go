@@ -44,7 +44,7 @@ func (a *fileAPI) listRecordings(c *gin.Context) {
 		return
 	}
 	if len(missing) > 0 { // the response has no field that could say that it is incomplete
-		text := fmt.Sprintf("The streams of %s are not known: %v. Retry the request, or list one node's with ?node=self", missing[0].Node, missing[0].Err)
+		text := fmt.Sprintf("The streams of %s are not known: %v. Retry the request, list one node's with ?node=self, or list those of the others with GET /stored-stream", missing[0].Node, missing[0].Err)
 		writeError(c.Writer, http.StatusServiceUnavailable, text)
 		return
 	}
@@ -113,7 +113,10 @@ func flagParameter(c *gin.Context, name string) (set, ok bool) {
 // archiveFailed responds with an error of the archive.
 func (a *fileAPI) archiveFailed(c *gin.Context, err error, notFound gin.HandlerFunc) {
 	incomplete, isIncomplete := errors.AsType[*archive.NodeError](err)
+	several, isSeveral := errors.AsType[*archive.SeveralRoomsError](err)
 	switch {
+	case isSeveral:
+		refuseSeveralRooms(c, several)
 	case isIncomplete && c.Request.Method == http.MethodDelete:
 		refuseIncompleteDeletion(c, incomplete)
 	case errors.Is(err, fs.ErrNotExist):
@@ -217,7 +220,7 @@ func (a *fileAPI) storedStreamFile(c *gin.Context, id, name string) {
 	a.storedLifeFile(c, id, 0, name)
 }
 
-// storedLifeFile serves what any node has stored of a room's life.
+// storedLifeFile serves what any node has stored of a room's life, or of the one stream that a signature names in its place.
 func (a *fileAPI) storedLifeFile(c *gin.Context, id string, life int64, name string) {
 	if a.Streams == nil {
 		fileNotFound(c)

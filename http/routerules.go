@@ -43,6 +43,8 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 		"/subscribe_peer", "/subscribe_tracks", "/unsubscribe_peer", "/unsubscribe_tracks")
 	add(projects, "PATCH", "", inRoom+"/meeting", ofPeer, ofPeer+"/track/:track_id")
 	add(projects, "DELETE", "", inRoom, ofPeer, inRoom+"/component/:id", "/recording/:recording_id", localRecordingPath)
+	add(projects, "POST", storedStreamPath, "/url")
+	add(projects, "DELETE", storedStreamPath, "")
 	for _, folder := range []string{"/hls/:room_id", "/recording/:recording_id", localRecordingPath} {
 		add(projects, "GET", folder, "/:filename", signedFile)
 	}

@@ -2015,8 +2015,10 @@ type ServerMessage_RecordingFinished struct {
 	// Set if the files play, but lack something, such as a video that could not be decoded.
 	Problem *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
 	// The length and the bytes of what is at location, with all its parts. Either is unset if it is unknown.
-	DurationMs    *uint64 `protobuf:"varint,10,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
-	Size          *uint64 `protobuf:"varint,11,opt,name=size,proto3,oneof" json:"size,omitempty"`
+	DurationMs *uint64 `protobuf:"varint,10,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
+	Size       *uint64 `protobuf:"varint,11,opt,name=size,proto3,oneof" json:"size,omitempty"`
+	// The id of a persistent stream, as in GET /stored-stream. duration_ms and size are then those of this stream alone.
+	StreamId      *string `protobuf:"bytes,12,opt,name=stream_id,json=streamId,proto3,oneof" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2114,7 +2116,14 @@ func (x *ServerMessage_RecordingFinished) GetSize() uint64 {
 	return 0
 }
 
-// Writing or uploading failed. Fields 1 to 5, 8 and 9 are those of RecordingFinished.
+func (x *ServerMessage_RecordingFinished) GetStreamId() string {
+	if x != nil && x.StreamId != nil {
+		return *x.StreamId
+	}
+	return ""
+}
+
+// Writing or uploading failed. Fields 1 to 5, 8, 9 and 12 are those of RecordingFinished.
 type ServerMessage_RecordingFailed struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	RoomId      string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
@@ -2128,6 +2137,7 @@ type ServerMessage_RecordingFailed struct {
 	Retrying      bool    `protobuf:"varint,7,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	PartCount     *uint32 `protobuf:"varint,8,opt,name=part_count,json=partCount,proto3,oneof" json:"part_count,omitempty"`
 	Problem       *string `protobuf:"bytes,9,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
+	StreamId      *string `protobuf:"bytes,12,opt,name=stream_id,json=streamId,proto3,oneof" json:"stream_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2221,6 +2231,13 @@ func (x *ServerMessage_RecordingFailed) GetPartCount() uint32 {
 func (x *ServerMessage_RecordingFailed) GetProblem() string {
 	if x != nil && x.Problem != nil {
 		return *x.Problem
+	}
+	return ""
+}
+
+func (x *ServerMessage_RecordingFailed) GetStreamId() string {
+	if x != nil && x.StreamId != nil {
+		return *x.StreamId
 	}
 	return ""
 }
@@ -2420,7 +2437,7 @@ var File_server_proto protoreflect.FileDescriptor
 
 const file_server_proto_rawDesc = "" +
 	"\n" +
-	"\fserver.proto\x12\afishjam\"\xd60\n" +
+	"\fserver.proto\x12\afishjam\"\xb61\n" +
 	"\rServerMessage\x12G\n" +
 	"\froom_crashed\x18\x01 \x01(\v2\".fishjam.ServerMessage.RoomCrashedH\x00R\vroomCrashed\x12M\n" +
 	"\x0epeer_connected\x18\x02 \x01(\v2$.fishjam.ServerMessage.PeerConnectedH\x00R\rpeerConnected\x12V\n" +
@@ -2565,7 +2582,7 @@ const file_server_proto_rawDesc = "" +
 	"attributes\x18f \x01(\tR\n" +
 	"attributes\x12\x16\n" +
 	"\x06reason\x18g \x01(\tR\x06reason\x12\x16\n" +
-	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\xd8\x02\n" +
+	"\x06hidden\x18h \x01(\bR\x06hidden\x1a\x88\x03\n" +
 	"\x11RecordingFinished\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2578,12 +2595,15 @@ const file_server_proto_rawDesc = "" +
 	"\vduration_ms\x18\n" +
 	" \x01(\x04H\x02R\n" +
 	"durationMs\x88\x01\x01\x12\x17\n" +
-	"\x04size\x18\v \x01(\x04H\x03R\x04size\x88\x01\x01B\r\n" +
+	"\x04size\x18\v \x01(\x04H\x03R\x04size\x88\x01\x01\x12 \n" +
+	"\tstream_id\x18\f \x01(\tH\x04R\bstreamId\x88\x01\x01B\r\n" +
 	"\v_part_countB\n" +
 	"\n" +
 	"\b_problemB\x0e\n" +
 	"\f_duration_msB\a\n" +
-	"\x05_size\x1a\xb2\x02\n" +
+	"\x05_sizeB\f\n" +
+	"\n" +
+	"_stream_id\x1a\xe2\x02\n" +
 	"\x0fRecordingFailed\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x12\n" +
@@ -2594,10 +2614,13 @@ const file_server_proto_rawDesc = "" +
 	"\bretrying\x18\a \x01(\bR\bretrying\x12\"\n" +
 	"\n" +
 	"part_count\x18\b \x01(\rH\x00R\tpartCount\x88\x01\x01\x12\x1d\n" +
-	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01B\r\n" +
+	"\aproblem\x18\t \x01(\tH\x01R\aproblem\x88\x01\x01\x12 \n" +
+	"\tstream_id\x18\f \x01(\tH\x02R\bstreamId\x88\x01\x01B\r\n" +
 	"\v_part_countB\n" +
 	"\n" +
-	"\b_problem\x1a\xd6\x01\n" +
+	"\b_problemB\f\n" +
+	"\n" +
+	"_stream_id\x1a\xd6\x01\n" +
 	"\x10CallStateChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12!\n" +
 	"\fcomponent_id\x18\x02 \x01(\tR\vcomponentId\x12\x14\n" +

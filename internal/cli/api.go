@@ -171,7 +171,7 @@ func completeAPI(ctx context.Context, sub *urfave.Command) {
 	case len(args) == 0:
 		words = apiMethods
 	case len(args) == 1:
-		words = []string{"/room", "/events", "/health", "/cluster", "/local-recording", "/recording", "/telephony/trunk", "/telephony/rule", "/telephony/call", "/openapi.json"}
+		words = []string{"/room", "/events", "/health", "/cluster", "/local-recording", "/recording", "/stored-stream", "/telephony/trunk", "/telephony/rule", "/telephony/call", "/openapi.json"}
 	}
 	for _, word := range words {
 		_, _ = fmt.Fprintln(sub.Root().Writer, word)

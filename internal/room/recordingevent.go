@@ -14,6 +14,8 @@ type Recording struct {
 	PartCount int
 	// Problem says what the files lack although they play, such as a video that could not be decoded.
 	Problem string
+	// StreamID tells a persistent stream from the others that are stored under the room's id.
+	StreamID string
 }
 
 // RecordingFinished says that a recording is complete at its location. It may follow RoomDeleted.

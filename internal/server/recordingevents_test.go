@@ -188,7 +188,7 @@ func TestRecordingOutcomesReachBackends(t *testing.T) {
 			for _, o := range []store.Outcome{
 				{Room: "r", Kind: "hls", Location: "recordings/r", Err: errors.New("status 503 \xff"), Retrying: true},
 				{Room: "r", Kind: "recording", Location: "raw_recordings/r/1", Err: errors.New("disk full")},
-				{Room: "r", Kind: "hls", Location: "recordings/r"},
+				{Room: "r", Kind: "hls", Location: "recordings/r", Stream: "0a"},
 				{Room: "r", Kind: "recording", Location: "s3://b/r/1", Uploaded: true},
 				{Room: "r", Kind: "hls", Location: "s3://b/r", Uploaded: true},
 			} {
@@ -199,7 +199,7 @@ func TestRecordingOutcomesReachBackends(t *testing.T) {
 				"hls_upload_crashed r",
 				"recording_failed r c hls recordings/r n0:1 status 503 \uFFFD true",
 				"recording_failed r c recording raw_recordings/r/1 n0:1 disk full",
-				"recording_finished r c hls recordings/r n0:1",
+				"recording_finished r c hls recordings/r n0:1 0a",
 				"recording_finished r c recording s3://b/r/1 n0:1",
 				"hls_uploaded r",
 				"recording_finished r c hls s3://b/r n0:1",

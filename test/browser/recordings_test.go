@@ -43,7 +43,7 @@ func TestDashboardRecordings(t *testing.T) {
 		t.Errorf("downloaded %q with %d bytes", got.Name, len(got.Text))
 	}
 	d.click("Play the stream")
-	d.says("#player-link", "/recording/stage/index.m3u8")
+	d.says("#player-link", "/recording/stage/signed/")
 	d.click("Close")
 
 	confirm := func(answers string) {

@@ -88,7 +88,8 @@ func (d derived) here(ctx context.Context, args []etf.Term) (etf.Term, error) {
 
 // needsOwner is false for reports and recordings, which outlive their room.
 func needsOwner(o operations.Operation) bool {
-	return len(o.Arguments) > 0 && o.Arguments[0] == string(keyRoomID) && !strings.HasSuffix(o.Path, "/report") && !strings.HasPrefix(o.Path, "/local-recording")
+	outlives := strings.HasSuffix(o.Path, "/report") || strings.HasPrefix(o.Path, "/local-recording") || strings.HasPrefix(o.Path, "/stored-stream")
+	return len(o.Arguments) > 0 && o.Arguments[0] == string(keyRoomID) && !outlives
 }
 
 // anywhere runs an operation on the room's node, whose keys, address and components may differ from ours.

@@ -108,6 +108,9 @@ func recordingDetails(r room.Recording) etf.Map {
 	if r.Problem != "" {
 		m = append(m, entry("problem", r.Problem))
 	}
+	if r.StreamID != "" {
+		m = append(m, entry("stream_id", r.StreamID))
+	}
 	return m
 }
 

@@ -119,6 +119,8 @@ func TestNotifications(t *testing.T) {
 	}
 	track := room.Track{ID: "t", Type: "audio", Metadata: json.RawMessage(`{"a":1}`), MutedBy: "server"}
 	recording := room.Recording{ID: "r", Component: "c", Type: "hls", Location: "l", NodeAddress: "a"}
+	stream := recording
+	stream.StreamID = "0a"
 	const (
 		peer      = `peer_id => <<"p">>, `
 		component = `component_id => <<"c">>, `
@@ -151,6 +153,7 @@ func TestNotifications(t *testing.T) {
 			"call_state_changed", component + `state => ended, phone_number => <<"1">>, reason => busy, sip_status => 486, detail => nil, `},
 		{room.RecordingFinished{Recording: recording}, "recording_finished", recorded},
 		{room.RecordingFinished{Recording: recording, Duration: time.Minute, Size: 5 << 30}, "recording_finished", recorded + "duration_ms => 60000, size => 5368709120, "},
+		{room.RecordingFinished{Recording: stream}, "recording_finished", recorded + `stream_id => <<"0a">>, `},
 		{room.RecordingFailed{Recording: recording, Reason: "x"}, "recording_failed", recorded + `reason => <<"x">>, retrying => false, `},
 	} {
 		want := term(t, "{fjord, "+c.kind+", #{"+c.details+`room_id => <<"r">>, node => f@h}}`)

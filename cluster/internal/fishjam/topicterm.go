@@ -54,6 +54,9 @@ func recordingMap(r room.Recording) etf.Map {
 	if r.Problem != "" {
 		m = append(m, etf.M(etf.Atom("problem"), []byte(r.Problem))...)
 	}
+	if r.StreamID != "" {
+		m = append(m, etf.M(etf.Atom("stream_id"), []byte(r.StreamID))...)
+	}
 	return m
 }
 
@@ -78,7 +81,7 @@ func parseTopicEvent(t etf.Term) (room.Event, error) {
 	parts, _ := etf.AsInt(field(m, "part_count"))
 	r := room.Recording{
 		ID: room.ID(text("room_id")), Component: text("component_id"), Type: text("type"),
-		Location: text("location"), NodeAddress: text("node_address"), PartCount: int(parts), Problem: text("problem"),
+		Location: text("location"), NodeAddress: text("node_address"), PartCount: int(parts), Problem: text("problem"), StreamID: text("stream_id"),
 	}
 	switch {
 	case r.ID == "":

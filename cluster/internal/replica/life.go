@@ -16,3 +16,12 @@ func (r *Replica) Continues(id room.ID, life int64) bool {
 	s, err := r.find(id)
 	return err == nil && s.Continues(life)
 }
+
+// LastLife is that of the latest room with an id, also after its end while its tombstone is kept. 0: unknown.
+func (ts *Tombstones) LastLife(id room.ID) int64 {
+	if s := ts.rooms[id]; s != nil {
+		return s.Life.At.Time
+	}
+	h, _, _ := ts.ended.get(id) // a missing one is zero
+	return h.Life.At.Time
+}

@@ -143,6 +143,11 @@ func (s *shared) Home(id room.ID) string {
 	})
 }
 
+// LastLife is as in replica.Tombstones.
+func (s *shared) LastLife(id room.ID) int64 {
+	return locked(s, func() int64 { return s.replica.Tombstones.LastLife(id) })
+}
+
 // Has reports whether there is such a spanning room, wherever its home is.
 func (s *shared) Has(id room.ID) bool { return s.Home(id) != "" }
 

@@ -28,12 +28,13 @@ function show(title, path, expiresAt, isLive) {
   return Object.assign($("player-video"), { muted: isLive, onerror: null });
 }
 
-// playStream shows the live or stored stream in a folder of this page's node. It prefers the address
-// that does not expire, if the node allows it.
+// playStream shows the live or stored stream at a path of this page's node. For a live one, it prefers the address
+// that does not expire, if the node allows it. Only a signature tells a stored one from the others of its room.
 export const playStream = (title, folder, { isLive }) => guarded(async () => {
-  const [Hls, signed] = await Promise.all([load(), request("POST", `${folder}/url`, { validSeconds, ...(isLive ? {} : { all: true }) })]);
-  const path = signed.required ? signed.path : `${folder}/index.m3u8`;
-  const video = show(title, path, signed.required && signed.expiresAt, isLive);
+  const [Hls, signed] = await Promise.all([load(), request("POST", `${folder}/url`, { validSeconds })]);
+  const isPublic = isLive && !signed.required;
+  const path = isPublic ? `${folder}/index.m3u8` : signed.path;
+  const video = show(title, path, !isPublic && signed.expiresAt, isLive);
   const gone = isLive ? "The stream is over. If it was kept, play it under “Recordings”." : "The recording has been deleted, or its node is down.";
 
   const hls = new Hls({ enableWorker: false });

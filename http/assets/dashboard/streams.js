@@ -1,7 +1,7 @@
 // The stored streams: those of all nodes, unless routing is off.
 import { clusterView } from "./cluster.js";
 import { $, el } from "./dom.js";
-import { bytes, dateTime } from "./format.js";
+import { bytes, dateTime, roughly } from "./format.js";
 import { playStream } from "./player.js";
 import { recordingList } from "./recordings.js";
 import { nameOf } from "./roomnames.js";
@@ -22,13 +22,14 @@ export async function refreshStreams() {
   return waitPerByte * streams.reduce((sum, { size }) => sum + size, 0);
 }
 
-function card({ node, roomId, path, endedAt, size }, remove) {
+function card({ node, roomId, path, endedAt, durationMs, size }, remove) {
   const name = nameOf(roomId);
+  const facts = [`until ${dateTime(endedAt)}`, durationMs && roughly(durationMs / 1000), bytes(size)];
   return el("li", {},
     el("h4", { className: "id", title: roomId }, name),
-    el("div", {}, `until ${dateTime(endedAt)} · ${bytes(size)}`),
+    el("div", {}, facts.filter(Boolean).join(" · ")),
     node && el("div", { className: "dim" }, `on ${node}`),
     el("div", { className: "row" },
       control(`play ${path}`, "Play the stream", () => playStream(name, path, { isLive: false }), "small"),
-      control(`delete ${path}`, "Delete the stream", () => remove(`the stream of ${name}`, path), "bad small")));
+      control(`delete ${path}`, "Delete the stream", () => remove(`the stream of ${name} that ended on ${dateTime(endedAt)}`, path), "bad small")));
 }

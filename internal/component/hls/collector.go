@@ -33,6 +33,7 @@ func (c *collector) segments(ctx context.Context, from spool.Source) (list []*se
 		return nil, err
 	}
 	claimUnnamed(list, c.stream.first, c.stream.lives())
+	claimUnmarked(list, c.stream.first, c.stream.lives(), c.stream.component)
 	return list, c.onDisk(func(a *archive) error { return a.admits(list, c.own) })
 }
 

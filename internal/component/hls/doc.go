@@ -6,5 +6,6 @@
 // after its end.
 //
 // Rooms reuse ids, so a viewer may be restricted to one life of a room (lives.go), also within a stored
-// stream (stored.go).
+// stream (stored.go). Each stored stream has an id (ids.go), by which it is listed (catalog.go), opened and
+// deleted (deletion.go).
 package hls

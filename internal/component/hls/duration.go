@@ -13,7 +13,7 @@ func Duration(files map[string]string) (sum time.Duration) {
 	text, _ := os.ReadFile(files[spool.MediaName])
 	segments, _ := readPlaylist(string(text))
 	for _, s := range segments {
-		sum += time.Duration(s.duration * float64(time.Second))
+		sum += s.length()
 	}
 	return sum
 }

@@ -110,6 +110,8 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Option
 func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate, awaitMux func() error) (err error) {
 	s := out.seat
 	orderly, _ := s.TakeOver()
+	unlock := k.lockFolder(out)
+	defer unlock()
 	a, err := out.open()
 	if err != nil {
 		return err
@@ -122,6 +124,7 @@ func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate,
 		wallClock: func(at int64) time.Time { return origin.Add(time.Duration(at)) },
 		save:      func(st state) { s.Save(st) },
 		lives:     s.Lives,
+		component: markOf(s.ID()),
 		playable: func() {
 			s.Set("playable", true)
 			s.Tell(component.Playable)
@@ -132,7 +135,7 @@ func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate,
 	switch {
 	case out.persistent:
 		if continues {
-			claimUnnamed(a.playlists[0].segments, previous.First, s.Lives())
+			previous.claim(a.playlists[0].segments, s.Lives(), settings.component)
 		}
 		settings.continueRecording(a)
 	case out.target == nil:
@@ -147,7 +150,10 @@ func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate,
 	k.Streams.begin(s.Room(), stream)
 	s.Save(stream.state())
 	finishWrites := out.disk.Start(s)
+	unlock()
 	defer func() {
+		unlock := k.lockFolder(out)
+		defer unlock()
 		suspended := s.Suspended()
 		if !suspended {
 			stream.end(out.target != nil && !stream.keepsFiles)
@@ -159,6 +165,7 @@ func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate,
 			return
 		}
 		k.Streams.end(s.Room(), stream, out.ending())
+		unlock()
 		out.finish(cmp.Or(err, component.Failure(ctx)))
 	}()
 	if continues {
@@ -172,6 +179,14 @@ func (k Kind) publish(ctx context.Context, out *output, o options, chunks *gate,
 	}
 	chunks.open(stream)
 	return awaitMux()
+}
+
+// lockFolder keeps deletions out of the directory of a persistent stream.
+func (k Kind) lockFolder(out *output) (unlock func()) {
+	if !out.persistent {
+		return func() {}
+	}
+	return k.Streams.folders.lock(out.seat.Room())
 }
 
 // audioLead covers the wait for a first keyframe: after it, the stream begins with black.

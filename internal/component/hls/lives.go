@@ -63,24 +63,36 @@ func claimUnnamed(list []*segment, first int, lives []int64) {
 	}
 }
 
-// appendLives writes the comment that gives lives to the segments after it.
-func appendLives(b []byte, lives []int64) []byte {
+// appendLives writes the comment that gives lives and a component's mark to the segments after it.
+//
+// The mark is a negative number among the lives. A node of 0.10.0 keeps such a number when it rewrites a playlist, but
+// would drop a comment of its own, and the streams would lose their ids.
+func appendLives(b []byte, lives []int64, mark int64) []byte {
+	numbers := slices.Clone(lives)
+	if mark != 0 {
+		numbers = append(numbers, -mark)
+	}
+
 	b = append(b, livesMark...)
-	for i, life := range lives {
+	for i, number := range numbers {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = strconv.AppendInt(b, life, 10)
+		b = strconv.AppendInt(b, number, 10)
 	}
 	return append(b, '\n')
 }
 
 // parseLives reads the value of that comment.
-func parseLives(value string) (lives []int64) {
+func parseLives(value string) (lives []int64, mark int64) {
 	for field := range strings.SplitSeq(value, ",") {
-		if life, err := strconv.ParseInt(field, 10, 64); err == nil {
-			lives = append(lives, life)
+		switch number, err := strconv.ParseInt(field, 10, 64); {
+		case err != nil:
+		case number < 0:
+			mark = -number
+		default:
+			lives = append(lives, number)
 		}
 	}
-	return lives
+	return lives, mark
 }

@@ -64,10 +64,10 @@ func storedText(segments []*segment) []byte {
 	return append(b, endList...)
 }
 
-// appendStoredEntry begins with the segment's lives, unless they are those of the previous one.
+// appendStoredEntry begins with the segment's lives and mark, unless they are those of the previous one.
 func (s *segment) appendStoredEntry(b []byte, previous *segment) []byte {
-	if previous == nil || !slices.Equal(s.lives, previous.lives) {
-		b = appendLives(b, s.lives)
+	if previous == nil || !slices.Equal(s.lives, previous.lives) || s.component != previous.component {
+		b = appendLives(b, s.lives, s.component)
 	}
 	return s.appendEntry(b, previous, false)
 }
@@ -202,7 +202,7 @@ func readPlaylist(text string) (segments []*segment, err error) {
 				return nil, errNewer
 			}
 		case name+":" == livesMark:
-			next.lives = parseLives(value)
+			next.lives, next.component = parseLives(value)
 		case name == "#EXT-X-DISCONTINUITY":
 			next.discontinuity = true
 		case name == "#EXT-X-GAP":
@@ -218,7 +218,7 @@ func readPlaylist(text string) (segments []*segment, err error) {
 				s := next
 				segments = append(segments, &s)
 			}
-			next = segment{complete: true, independent: true, init: next.init, lives: next.lives}
+			next = segment{complete: true, independent: true, init: next.init, lives: next.lives, component: next.component}
 		}
 	}
 	return segments, nil

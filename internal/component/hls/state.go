@@ -1,6 +1,7 @@
 package hls
 
 import (
+	"slices"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/media/mp4"
@@ -71,6 +72,21 @@ func (s *stream) state() state {
 		st.Segments = append(st.Segments, saved)
 	}
 	return st
+}
+
+// lists reports whether a stored segment is one of the saved ones.
+func (st state) lists(o *segment) bool {
+	i := o.number - (st.Next - len(st.Segments))
+	return i >= 0 && i < len(st.Segments) && st.Segments[i].Begun == o.begun.UnixMilli()
+}
+
+// claim makes the segments of earlier runs in a directory those of the component. Without any of them, the directory's
+// last stream is another one, whatever its numbers.
+func (st state) claim(stored []*segment, lives []int64, mark int64) {
+	claimUnnamed(stored, st.First, lives)
+	if slices.ContainsFunc(stored, st.lists) {
+		claimUnmarked(stored, st.First, lives, mark)
+	}
 }
 
 // restore continues the playlist of an earlier run, before the stream is served. If numbers must be

@@ -11,17 +11,19 @@ import (
 )
 
 // storedStream is what the rooms with one id have stored, at one moment. It serves each life its own part.
+// Wherever it takes a life, it also takes the Stored.Scope of one stream.
 type storedStream struct {
 	segments []*segment
-	unnamed  bool // no segment has a life
+	unnamed  bool // no segment has a life or a mark
 	changed  time.Time
 	openAny  func(name string) *File
+	entries  func() []*storedEntry
 
 	mu    sync.Mutex
 	views map[int64]*lifeView // only signatures and other nodes name lives, so viewers cannot add to it
 }
 
-// lifeView is the part of a storedStream that belongs to one life.
+// lifeView is the part of a storedStream that belongs to one life, or to one stream.
 type lifeView struct {
 	playlist *text           // nil: the life has no segments
 	files    map[string]bool // the others that it opens
@@ -30,12 +32,16 @@ type lifeView struct {
 // newStoredStream reads a media playlist. One of a newer format has no segments for any life.
 func newStoredStream(playlist []byte, changed time.Time, openAny func(name string) *File) *storedStream {
 	segments, err := readPlaylist(string(playlist))
-	named := slices.ContainsFunc(segments, func(o *segment) bool { return len(o.lives) > 0 })
-	return &storedStream{segments: segments, unnamed: err == nil && !named, changed: changed, openAny: openAny, views: map[int64]*lifeView{}}
+	named := slices.ContainsFunc(segments, func(o *segment) bool { return len(o.lives) > 0 || o.component != 0 })
+	s := &storedStream{segments: segments, unnamed: err == nil && !named, changed: changed, openAny: openAny, views: map[int64]*lifeView{}}
+	s.entries = sync.OnceValue(s.readEntries)
+	return s
 }
 
 // isAllOf reports whether a life gets the directory as it is. That may be Fishjam's, with other names and tags.
-func (s *storedStream) isAllOf(life int64) bool { return life == unnamedLife && s.unnamed }
+func (s *storedStream) isAllOf(life int64) bool {
+	return s.unnamed && (life == unnamedLife || s.entry(life) != nil)
+}
 
 func (s *storedStream) has(life int64) bool { return s.isAllOf(life) || s.view(life).playlist != nil }
 
@@ -62,14 +68,31 @@ func (s *storedStream) view(life int64) *lifeView {
 	}
 
 	v := &lifeView{}
-	if own := segmentsOf(s.segments, life); len(own) > 0 {
-		v.playlist, v.files = new(history).followedBy(storedText(own)), map[string]bool{spool.IndexName: true}
-		for _, o := range own {
-			v.files[spool.InitName(o.init)], v.files[spool.SegmentName(o.number)] = true, true
-		}
+	if own := s.segmentsIn(life); len(own) > 0 {
+		v.playlist, v.files = new(history).followedBy(storedText(own)), mediaOf(own)
+		v.files[spool.IndexName] = true
 	}
 	s.views[life] = v
 	return v
+}
+
+func (s *storedStream) segmentsIn(scope int64) []*segment {
+	if scope > 0 {
+		return segmentsOf(s.segments, scope)
+	}
+	if e := s.entry(scope); e != nil {
+		return e.segments
+	}
+	return nil
+}
+
+// mediaOf names the files of some segments.
+func mediaOf(segments []*segment) map[string]bool {
+	names := map[string]bool{}
+	for _, o := range segments {
+		names[spool.InitName(o.init)], names[spool.SegmentName(o.number)] = true, true
+	}
+	return names
 }
 
 // storedFolder is the directory of a room's persistent streams, or "" if there can be none.
@@ -95,7 +118,7 @@ func (l *Streams) stored(room string) *storedStream {
 	return nil
 }
 
-// OpenStored returns a file of what this node has stored of a room's life, or nil.
+// OpenStored returns a file of what this node has stored of a room's life or of a Stored.Scope, or nil.
 func (l *Streams) OpenStored(room string, life int64, name string) *File {
 	if life != AnyLife {
 		if s := l.stored(room); s != nil {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/fjord-media/fjord/internal/component/storage/spool"
 )
@@ -33,15 +32,24 @@ type cachedStream struct {
 
 func (c *cachedStream) size() int64 { return max(c.info.Size(), minStoredText) }
 
-func (c *cachedStream) isVersion(info fs.FileInfo) bool {
-	return os.SameFile(c.info, info) && c.info.Size() == info.Size() && c.info.ModTime().Equal(info.ModTime())
+func isSameVersion(a, b fs.FileInfo) bool {
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
+}
+
+// readFolder takes the description of the media playlist.
+func readFolder(folder string, info fs.FileInfo) (*storedStream, error) {
+	playlist, err := os.ReadFile(filepath.Join(folder, spool.MediaName))
+	if err != nil {
+		return nil, err
+	}
+	return newStoredStream(playlist, info.ModTime(), opener(folder)), nil
 }
 
 // get returns the stream in a directory, or nil if there is none or it cannot be read.
 func (c *storedCache) get(folder string) *storedStream {
 	info, err := os.Stat(filepath.Join(folder, spool.MediaName))
-	if errors.Is(err, fs.ErrNotExist) && isFolder(folder) { // other servers name their playlists differently
-		return newStoredStream(nil, time.Time{}, opener(folder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return foreignStream(folder)
 	}
 	if err != nil {
 		return nil
@@ -59,17 +67,11 @@ func (c *storedCache) get(folder string) *storedStream {
 func (c *storedCache) entry(folder string, info fs.FileInfo) *cachedStream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known := c.byFolder[folder]; known != nil && known.isVersion(info) {
+	if known := c.byFolder[folder]; known != nil && isSameVersion(known.info, info) {
 		return known
 	}
 
-	fresh := &cachedStream{info: info, read: sync.OnceValues(func() (*storedStream, error) {
-		playlist, err := os.ReadFile(filepath.Join(folder, spool.MediaName))
-		if err != nil {
-			return nil, err
-		}
-		return newStoredStream(playlist, info.ModTime(), opener(folder)), nil
-	})}
+	fresh := &cachedStream{info: info, read: sync.OnceValues(func() (*storedStream, error) { return readFolder(folder, info) })}
 
 	c.remove(folder)
 	for other := range c.byFolder { // in random order
@@ -98,7 +100,11 @@ func opener(folder string) func(name string) *File {
 	return func(name string) *File { return diskFile(folder, name) }
 }
 
-func isFolder(name string) bool {
-	info, err := os.Stat(name)
-	return err == nil && info.IsDir()
+// foreignStream is for a directory without a media playlist, which other servers name differently. It is nil for anything else.
+func foreignStream(folder string) *storedStream {
+	info, err := os.Stat(folder)
+	if err != nil || !info.IsDir() {
+		return nil
+	}
+	return newStoredStream(nil, info.ModTime(), opener(folder))
 }

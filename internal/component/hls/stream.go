@@ -25,6 +25,7 @@ type segment struct {
 	complete      bool
 	missing       bool    // is a gap in a stored playlist
 	lives         []int64 // of its room when it began; none in the format recording-1
+	component     int64   // markOf its component; 0 before the format stream-ids-1
 
 	// Only a live stream has the rest.
 	start   float64 // seconds since the stream began
@@ -33,6 +34,8 @@ type segment struct {
 	folder  string  // once it is written
 	awaited bool    // its file has yet to come from an earlier run
 }
+
+func (s *segment) length() time.Duration { return time.Duration(s.duration * float64(time.Second)) }
 
 // part is a partial segment.
 type part struct {
@@ -64,6 +67,7 @@ type streamOptions struct {
 	save       func(state)              // is called when a segment begins or ends; may be nil
 	wallClock  func(at int64) time.Time // converts the time of a chunk
 	lives      func() []int64           // see component.Seat.Lives
+	component  int64                    // see markOf
 	earlier    *earlier                 // the recording that it continues, or nil
 	next, init int                      // numbers to begin with
 }
@@ -204,7 +208,7 @@ func (s *stream) beginSegment(c mp4.Chunk) *segment {
 	}
 	next := &segment{
 		number: s.next, init: s.init - 1, begun: s.wallClock(c.At), start: s.elapsed, independent: c.Independent, lives: s.lives(),
-		discontinuity: c.Header != nil && (!first || s.restored || s.earlier != nil),
+		component: s.component, discontinuity: c.Header != nil && (!first || s.restored || s.earlier != nil),
 	}
 	// Runs overlap in a move, and their nodes' clocks differ. Dates may overlap by less than a second.
 	if last := s.segment(s.next - 1); last != nil {

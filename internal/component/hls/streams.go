@@ -30,7 +30,9 @@ type Streams struct {
 	Resources string        // see Kind; "": other nodes get no stored streams
 	Leftovers spool.Leftovers
 
-	onDisk storedCache
+	onDisk  storedCache
+	catalog catalog
+	folders folderLocks
 
 	mu      sync.Mutex
 	rooms   map[string][]*served // the newest last

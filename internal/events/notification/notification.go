@@ -103,11 +103,11 @@ func ifKnown(n int64) *uint64 {
 	return new(uint64(n))
 }
 
-func problemOf(r room.Recording) *string {
-	if r.Problem == "" {
+func ifSet(text string) *string {
+	if text == "" {
 		return nil
 	}
-	return &r.Problem
+	return &text
 }
 
 func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
@@ -115,12 +115,13 @@ func setRecordingEvent(m *pb.ServerMessage, e room.Event) bool {
 	case room.RecordingFinished:
 		m.Content = &pb.ServerMessage_RecordingFinished_{RecordingFinished: &pb.ServerMessage_RecordingFinished{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			PartCount: partCount(e.Recording), Problem: problemOf(e.Recording), DurationMs: ifKnown(e.Duration.Milliseconds()), Size: ifKnown(e.Size),
+			PartCount: partCount(e.Recording), Problem: ifSet(e.Problem), DurationMs: ifKnown(e.Duration.Milliseconds()), Size: ifKnown(e.Size),
+			StreamId: ifSet(e.StreamID),
 		}}
 	case room.RecordingFailed:
 		m.Content = &pb.ServerMessage_RecordingFailed_{RecordingFailed: &pb.ServerMessage_RecordingFailed{
 			RoomId: string(e.ID), ComponentId: e.Component, Type: e.Type, Location: e.Location, NodeAddress: e.NodeAddress,
-			Reason: e.Reason, Retrying: e.Retrying, PartCount: partCount(e.Recording), Problem: problemOf(e.Recording),
+			Reason: e.Reason, Retrying: e.Retrying, PartCount: partCount(e.Recording), Problem: ifSet(e.Problem), StreamId: ifSet(e.StreamID),
 		}}
 	default:
 		return false

@@ -53,6 +53,7 @@ func (s *Service) retain(ctx context.Context) error {
 	var doubt clockDoubt
 	doubt.advance(0, s.opts.State.Lag())
 	for last := time.Now(); ; {
+		s.surveyStreams(ctx)
 		if !run.Sleep(ctx, period) {
 			return nil
 		}
@@ -66,6 +67,11 @@ func (s *Service) retain(ctx context.Context) error {
 			s.pruneExports()
 		}
 	}
+}
+
+func (s *Service) surveyStreams(ctx context.Context) {
+	rooms, _ := s.Archive.Own.StreamIDs() // each list reports an unreadable folder
+	s.Streams.Survey(ctx, rooms)
 }
 
 // pruneExports forgets the segments that the operator has deleted.
@@ -102,11 +108,13 @@ func (s *Service) expire(ctx context.Context, cutoff time.Time) {
 		s.main.Warn("Cannot look for streams that are older than FJ_RECORDING_RETENTION", "reason", err)
 	}
 	for _, id := range streams {
-		playlist, err := os.Stat(filepath.Join(s.Archive.Own.Streams, id, spool.MediaName))
-		if err == nil && playlist.ModTime().After(cutoff) { // this spares most streams a look at each segment
-			continue
+		var stored []hls.Stored
+		_ = run.Item("retention", id, func() { stored = s.Streams.ListStored(id) })
+		for _, stream := range stored {
+			if stream.Ended.Before(cutoff) {
+				try("stream", id, stream.ID, func() (bool, error) { return s.Archive.ExpireStream(id, stream.ID, cutoff) })
+			}
 		}
-		try("stream", id, id, func() (bool, error) { return s.Archive.ExpireStream(ctx, id, cutoff) })
 	}
 
 	for _, x := range store.FindExports(s.opts.Config.ResourcesBasePath) {

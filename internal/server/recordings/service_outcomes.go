@@ -60,6 +60,7 @@ func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
 	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
 	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts, Problem: valid(o.Problem)}
+	r.StreamID = o.Stream
 	if o.Kind == room.ComponentHLS && o.Uploaded { // also with missing segments
 		events = append(events, room.HLSUploaded{ID: r.ID})
 	}

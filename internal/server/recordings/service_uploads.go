@@ -29,7 +29,7 @@ func (s *Service) newUploads(ctx context.Context) *store.Uploads {
 	cfg := s.opts.Config
 	o := store.Options{Root: cfg.ResourcesBasePath, Logger: s.opts.Logger.Slog("room"), Report: s.settle, Ending: s.unreported.keep}
 	o.Paused = func(up *store.Upload, e store.Entry) { s.Streams.Leftovers.Adopt(up, e, segments.EgressOf(e)) }
-	o.Conclusion, o.Duration = s.Runs.Conclusion, durationOf
+	o.Conclusion, o.Duration, o.Stream = s.Runs.Conclusion, durationOf, hls.Measure
 	o.Key = cfg.SealingKey()
 	o.SpareKey = func() ([]byte, error) { return s.opts.State.DurableKey(context.WithoutCancel(ctx)) }
 	o.OldKeys, o.Allow, o.IsProject = s.opts.OldKeys, addressrule.Rule(cfg.S3Allow), s.opts.IsProject

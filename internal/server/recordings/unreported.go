@@ -31,7 +31,7 @@ type unreported struct {
 	log         *slog.Logger
 }
 
-// storedOutcome is the format outcomes-2.
+// storedOutcome is the format outcomes-3.
 type storedOutcome struct {
 	Journal     string `json:"journal"` // relative to the root
 	Room        string `json:"room"`
@@ -51,12 +51,15 @@ type storedOutcome struct {
 	Key  string `json:"key,omitempty"`
 	// Extent is new in extents-1.
 	store.Extent
+	// Stream is new in outcomes-3.
+	Stream string `json:"stream,omitempty"`
 }
 
 func (s storedOutcome) outcome() store.Outcome {
 	o := store.Outcome{
 		Room: s.Room, Component: s.Component, Kind: s.Kind, Part: s.Part, Location: s.Location, Webhook: s.Webhook, Problem: s.Problem,
 		Uploaded: s.Uploaded, Continued: s.Continued, Excepted: s.Excepted, NothingElse: s.NothingElse, Extent: s.Extent, File: s.File, Key: s.Key,
+		Stream: s.Stream,
 	}
 
 	lacksKey := s.Kind == ledger.MeetingKind && s.Uploaded && s.Key == ""
@@ -83,6 +86,7 @@ func (u unreported) keep(journal string, o store.Outcome) {
 	s := storedOutcome{
 		Room: o.Room, Component: o.Component, Kind: o.Kind, Part: o.Part, Location: o.Location, Webhook: o.Webhook, Problem: o.Problem,
 		Uploaded: o.Uploaded, Continued: o.Continued, Excepted: o.Excepted, NothingElse: o.NothingElse, Extent: o.Extent, File: o.File, Key: o.Key,
+		Stream: o.Stream,
 	}
 	s.Journal, _ = filepath.Rel(u.root, journal) // journals are below the root
 	if o.Err != nil {

@@ -101,6 +101,12 @@ func TestFormatOutcomes2(t *testing.T) {
 	checkFormat(t, "outcomes-2", "meeting/r/c/part_1/meeting.mp4", meetingOutcome)
 }
 
+func TestFormatOutcomes3(t *testing.T) {
+	o := store.Outcome{Room: "r", Component: "c", Kind: "hls", Part: "r", Location: "recordings/r", Stream: "0123456789abcdef"}
+	o.Extent = store.Extent{Duration: 4 * time.Second, Size: 9}
+	checkFormat(t, "outcomes-3", "hls/r/c/r", o)
+}
+
 func TestMeetingFileOfOutcomes1HasItsKey(t *testing.T) {
 	stored := meetingOutcome
 	stored.File, stored.Key = "", ""

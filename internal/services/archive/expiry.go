@@ -1,16 +1,11 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
-
-	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // Each node deletes only from its own disk, by its own setting, so one that was down catches up by itself.
@@ -63,28 +58,20 @@ func (a *Archive) ExpirePart(ctx context.Context, room, part string, cutoff time
 	return a.Own.delete(request{Room: room, Part: part})
 }
 
-// ExpireStream deletes a room's stored stream from this node's disk, if nothing has been added to it since cutoff.
-func (a *Archive) ExpireStream(ctx context.Context, room string, cutoff time.Time) (deleted bool, _ error) {
-	if !a.idleHere(room, "", cutoff) {
+// ExpireStream deletes one stream from this node's disk, if it is finished and was last written before cutoff. It asks
+// no other node: a stream that continues elsewhere is Running here until that node has collected it.
+func (a *Archive) ExpireStream(room, id string, cutoff time.Time) (deleted bool, _ error) {
+	r := request{Room: room, Stream: id}
+	found, _ := a.Own.findStream(r)
+	if own := (status{State: found.State, Written: found.Written}); !own.idleSince(cutoff) {
 		return false, nil
 	}
-	if a.Spanning { // its continuation may be on another node, which is about to collect it
-		if idle, _ := a.idleEverywhere(ctx, room, "", cutoff); !idle || !a.idleHere(room, "", cutoff) {
-			return false, nil
-		}
-	}
 
-	// It vanishes at once, so a stream that begins meanwhile gets a new folder. A start deletes what a crash leaves.
-	aside := filepath.Join(a.Own.Streams, Incoming, "expired-"+room)
-	err := cmp.Or(os.RemoveAll(aside), os.MkdirAll(filepath.Dir(aside), 0o755))
-	if err == nil {
-		err = durable.Rename(filepath.Join(a.Own.Streams, room), aside)
+	deleted, err := a.Own.deleteStream(r)
+	if errors.Is(err, ErrInUse) { // the next pass deletes it
+		return false, nil
 	}
-	if err != nil {
-		return false, ignoreAbsence(err)
-	}
-	defer os.Remove(filepath.Dir(aside)) // if it is empty
-	return true, durable.RemoveAll(aside)
+	return deleted, err
 }
 
 // ignoreAbsence is for what another node on the same volume has just deleted.

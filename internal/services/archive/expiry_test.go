@@ -54,32 +54,3 @@ func TestUnreportedPartWaitsForEveryNode(t *testing.T) {
 		}
 	}
 }
-
-func TestStreamStaysWhileAnotherNodeContinuesIt(t *testing.T) {
-	archive, a, b, _, _ := threeNodes(t)
-	a.stream("r")
-	b.stream("r")
-	b.Written = func(_, _ string) time.Time { return time.Unix(1, 0) }
-	archive.Own.Written = b.Written
-	for _, live := range []bool{true, false} {
-		b.live = live
-		if _, err := archive.ExpireStream(t.Context(), "r", time.Now()); err != nil || a.hasStream("r") != live || !b.hasStream("r") {
-			t.Errorf("live elsewhere: %t, kept: %t: %v", live, a.hasStream("r"), err)
-		}
-	}
-}
-
-func TestStreamStaysThatBeginsWhileTheOtherNodesAreAsked(t *testing.T) {
-	archive, a, b, _, _ := threeNodes(t)
-	a.stream("r")
-	b.stream("r")
-	archive.Own.Written = func(_, _ string) time.Time { return time.Unix(1, 0) }
-	b.Written = func(_, _ string) time.Time {
-		a.live = true
-		return time.Unix(1, 0)
-	}
-
-	if deleted, err := archive.ExpireStream(t.Context(), "r", time.Now()); err != nil || deleted || !a.hasStream("r") {
-		t.Errorf("deleted: %t, %v", deleted, err)
-	}
-}

@@ -38,6 +38,7 @@ type Node struct {
 	Continued func(room string) []Recording
 
 	Streams string                   // folder of persistent streams, which has one for each room
+	Catalog Catalog                  // nil: its streams have no ids
 	Live    func(room string) bool   // whether a stream is being added to a room's
 	Earlier func(room string) bool   // whether that had a recording before; nil: none had
 	Pending func(folder string) bool // whether a folder waits for its upload; nil: none does
@@ -62,6 +63,8 @@ const (
 	questionStreams = "recordings_streams"
 
 	questionStreamDetails = "recordings_stream_details"
+	questionFindStream    = "recordings_find_stream"
+	questionDeleteStream  = "recordings_delete_stream"
 )
 
 // request holds the arguments of any of them.
@@ -82,6 +85,11 @@ type request struct {
 	Exact *bool `json:"exact,omitempty"`
 	// Only limits a list to these directories of Room, and to the recording that Part names. In a list of streams, it has rooms.
 	Only []string `json:"only,omitempty"`
+	// Stream is the id of one stream of Room, and OnlyStreams limits a list of streams further than Only.
+	Stream      string   `json:"stream,omitempty"`
+	OnlyStreams []string `json:"onlyStreams,omitempty"`
+	// Catalog says that the status of a stream has Streams.
+	Catalog bool `json:"catalog,omitempty"`
 	// Rooms limits a list to those of a project.
 	Rooms project.Filter `json:"rooms,omitzero"`
 }
@@ -102,6 +110,8 @@ func (n *Node) Handlers() map[string]func(context.Context, []byte) ([]byte, erro
 		questionStreams: handler(inJSON(n.storedStreams)),
 
 		questionStreamDetails: handler(inJSON(n.streamDetails)),
+		questionFindStream:    handler(inJSON(n.findStream)),
+		questionDeleteStream:  handler(inJSON(n.deleteStream)),
 	}
 }
 
@@ -135,6 +145,7 @@ type status struct {
 	Life       int64     `json:"life,omitempty"`
 	Unfinished bool      `json:"unfinished,omitempty"`
 	Written    time.Time `json:"written,omitzero"` // see Node
+	Streams    []Stream  `json:"streams,omitempty"`
 }
 
 // stored reports whether the node has it, and no longer writes it.
@@ -171,6 +182,9 @@ func (n *Node) state(r request) (status, error) {
 		if r.Digest && n.Digest != nil {
 			s.Digest = n.Digest(r.Room)
 		}
+		if r.Catalog {
+			s.Streams = n.catalog(r.Room)
+		}
 		return s, nil
 	}
 	found, err := n.describe(r.Room, r.Part)
@@ -180,8 +194,13 @@ func (n *Node) state(r request) (status, error) {
 	return status{State: found.State, Address: n.Address}, nil
 }
 
+// isRoomFolder reports whether a name from a client can be that of a room's directory.
+func isRoomFolder(room string) bool {
+	return filepath.IsLocal(room) && room != "." && room != Incoming && filepath.Base(room) == room
+}
+
 func (n *Node) streamState(room string) State {
-	if !filepath.IsLocal(room) || room == "." || filepath.Base(room) != room {
+	if !isRoomFolder(room) {
 		return ""
 	}
 	folder := filepath.Join(n.Streams, room)

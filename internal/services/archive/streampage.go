@@ -12,14 +12,6 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
-// Stream is what one node has stored of a room's persistent streams.
-type Stream struct {
-	Node  string    `json:"-"`
-	Room  string    `json:"room"`
-	Ended time.Time `json:"ended"`          // the last write to its playlist
-	Size  int64     `json:"size,omitempty"` // bytes
-}
-
 // StreamPage is a range of the stored streams that a node serves.
 type StreamPage struct {
 	Streams []Stream
@@ -27,24 +19,51 @@ type StreamPage struct {
 	Missing []Failure
 }
 
-// streamDetails has the sizes only of the rooms in request.Only, because each needs all the files of its stream.
+// streamDetails has the sizes only if the request names rooms, because each needs all the files of its stream.
 func (n *Node) streamDetails(r request) (list []Stream, _ error) {
-	ids, err := n.storedStreams(r)
+	if len(r.Only) > 0 {
+		return n.sizedStreams(r), nil
+	}
+
+	ids, err := n.StreamIDs()
 	inRoom := r.searched()
 	for _, id := range ids {
-		isNamed := slices.Contains(r.Only, id)
-		if (inRoom != nil && !inRoom(id)) || (len(r.Only) > 0 && !isNamed) {
-			continue
+		if inRoom == nil || inRoom(id) {
+			list = append(list, n.streamsOf(id)...)
 		}
-
-		folder := filepath.Join(n.Streams, id)
-		s := Stream{Room: id, Ended: modified(filepath.Join(folder, "index.m3u8"), folder)}
-		if isNamed {
-			s.Size = sizeOf(folder)
-		}
-		list = append(list, s)
 	}
 	return list, err
+}
+
+func (n *Node) sizedStreams(r request) (list []Stream) {
+	for _, id := range r.Only {
+		for _, s := range n.streamsOf(id) {
+			switch {
+			case s.ID == "":
+				s.Size = sizeOf(filepath.Join(n.Streams, id))
+			case len(r.OnlyStreams) == 0 || slices.Contains(r.OnlyStreams, s.ID):
+				s.Size = n.Catalog.Size(id, s.ID)
+			default:
+				continue
+			}
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// streamsOf lists a directory whose playlist is unreadable as one stream without an id, so that it can be deleted.
+func (n *Node) streamsOf(room string) []Stream {
+	list := n.catalog(room)
+	if len(list) > 0 || !isRoomFolder(room) || n.Live(room) {
+		return list
+	}
+
+	folder := filepath.Join(n.Streams, room)
+	if ended := modified(filepath.Join(folder, "index.m3u8"), folder); !ended.IsZero() {
+		return []Stream{{Room: room, Ended: ended}}
+	}
+	return nil
 }
 
 // modified is the time of the first path that exists.
@@ -67,42 +86,51 @@ func sizeOf(folder string) (bytes int64) {
 	return bytes
 }
 
-// ListStreams is StoredStreams a page at a time, in the order of List.
+// streamKey is equal for a stream and its copies.
+type streamKey struct{ room, id string }
+
+func (s Stream) key() streamKey { return streamKey{s.Room, s.ID} }
+
+// lastEndedFirst is a total order, so that pages neither overlap nor skip.
+func lastEndedFirst(x, y Stream) int {
+	return cmp.Or(y.Ended.Compare(x.Ended), cmp.Compare(x.Room, y.Room), cmp.Compare(x.ID, y.ID))
+}
+
+// ListStreams returns the stored streams a page at a time, in the order of List.
 func (a *Archive) ListStreams(ctx context.Context, search string, offset, limit int) StreamPage {
 	r := request{Search: search, Rooms: project.FilterIn(ctx)}
-	byRoom, missing := a.streamsByRoom(ctx, r)
+	found, missing := a.streamsByKey(ctx, r)
 
 	isNamed := r.named()
 	rank := map[string]int{}
-	for id := range byRoom {
-		if isNamed(id) {
-			rank[id] = -1
+	for key := range found {
+		if isNamed(key.room) {
+			rank[key.room] = -1
 		}
 	}
-	all := slices.SortedFunc(maps.Values(byRoom), func(x, y Stream) int {
-		return cmp.Or(rank[x.Room]-rank[y.Room], y.Ended.Compare(x.Ended), cmp.Compare(x.Room, y.Room))
-	})
+	all := slices.SortedFunc(maps.Values(found), func(x, y Stream) int { return cmp.Or(rank[x.Room]-rank[y.Room], lastEndedFirst(x, y)) })
 
-	page := StreamPage{Total: len(all), Missing: missing}
-	for _, s := range all[min(offset, len(all)):min(offset+limit, len(all))] {
-		r.Only = append(r.Only, s.Room)
-	}
-	if len(r.Only) == 0 {
+	page, wanted := StreamPage{Total: len(all), Missing: missing}, all[min(offset, len(all)):min(offset+limit, len(all))]
+	if len(wanted) == 0 {
 		return page
 	}
+	for _, s := range wanted {
+		r.Only, r.OnlyStreams = append(r.Only, s.Room), append(r.OnlyStreams, s.ID)
+	}
+	r.Only = slices.Compact(slices.Sorted(slices.Values(r.Only)))
 
-	byRoom, missing = a.streamsByRoom(ctx, r)
-	for _, id := range r.Only {
-		if s, remains := byRoom[id]; remains {
-			page.Streams = append(page.Streams, s)
+	found, missing = a.streamsByKey(ctx, r)
+	for _, s := range wanted {
+		if sized, remains := found[s.key()]; remains {
+			page.Streams = append(page.Streams, sized)
 		}
 	}
 	page.Missing = addFailures(page.Missing, missing...)
 	return page
 }
 
-// streamsByRoom prefers the stream that this node plays, which is its own if it has one.
-func (a *Archive) streamsByRoom(ctx context.Context, r request) (byRoom map[string]Stream, missing []Failure) {
+// streamsByKey prefers the copy that this node plays, which is its own if it has one.
+func (a *Archive) streamsByKey(ctx context.Context, r request) (found map[streamKey]Stream, missing []Failure) {
 	var lists []answer[[]Stream]
 	if a.Routed {
 		lists, missing = askOthers[[]Stream](ctx, a, questionStreamDetails, r)
@@ -113,15 +141,15 @@ func (a *Archive) streamsByRoom(ctx context.Context, r request) (byRoom map[stri
 		missing = append(missing, Failure{a.Own.Name, err})
 	}
 
-	byRoom = map[string]Stream{}
+	found = map[streamKey]Stream{}
 	for _, l := range append(lists, answer[[]Stream]{a.Own.Name, own}) {
 		for _, s := range l.value {
-			known, isKnown := byRoom[s.Room]
+			known, isKnown := found[s.key()]
 			if !isKnown || l.node == a.Own.Name || s.Ended.After(known.Ended) {
 				s.Node = l.node
-				byRoom[s.Room] = s
+				found[s.key()] = s
 			}
 		}
 	}
-	return byRoom, missing
+	return found, missing
 }

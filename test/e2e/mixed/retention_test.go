@@ -79,7 +79,7 @@ func TestFinishedRecordingsHaveDurationAndSize(t *testing.T) {
 			}
 			var size int64
 			for _, name := range recordedFiles(n, e.Data.Location) {
-				if info, err := os.Stat(name); err == nil {
+				if info, err := os.Stat(name); err == nil && filepath.Ext(name) != ".m3u8" {
 					size += info.Size()
 				}
 			}

@@ -91,11 +91,13 @@ func (s stage) broadcast(n *spanlab.Node, customer string) {
 	n.Request(http.MethodPost, "/room/a/component", `{"type":"hls","options":{"persistent":true}}`, nil)
 }
 
-// end deletes the room, and waits until its stream is stored.
-func (s stage) end(n *spanlab.Node) {
+// end deletes the room, and returns its stream once that is stored.
+func (s stage) end(n *spanlab.Node) listedStream {
 	s.t.Helper()
+	before := len(s.reported(n))
 	s.repeat(n, http.MethodDelete, "/room/a", "", http.StatusNoContent)
-	s.repeat(n, http.MethodPost, "/recording/a/url", "", http.StatusCreated)
+	testkit.Within(s.t, stageLimit, "the stream is reported", func() bool { return len(s.reported(n)) > before })
+	return s.stored(n)[0]
 }
 
 // sign returns the folder of a signed URL.
@@ -209,9 +211,9 @@ func TestSignedURLOpensOnlyItsRoom(t *testing.T) {
 				})
 			})
 
-			s.end(last)
+			second := s.end(last)
 			for _, n := range s.Nodes {
-				storedTwo := s.sign(n, "recording", "")
+				storedTwo := s.signOne(n, second)
 				filesTwo := s.watch(n, storedTwo, two)
 				s.hides(n, storedTwo, filesOne, filesTwo, one)
 				s.watch(n, storedOne, one)
@@ -245,7 +247,7 @@ func TestSignedURLSurvivesARestartAndAMove(t *testing.T) {
 			s.create(first)
 			s.broadcast(first, one)
 			s.watch(first, s.sign(first, "hls", ""), one)
-			s.end(first)
+			earlier := s.end(first)
 			storedOne := s.sign(first, "recording", "")
 
 			s.create(first)
@@ -272,13 +274,15 @@ func TestSignedURLSurvivesARestartAndAMove(t *testing.T) {
 			}
 
 			if first != last {
-				if status := last.Status(http.MethodPost, "/recording/a/url", ""); status != http.StatusServiceUnavailable {
-					t.Errorf("while the node that may have a later stream is down: %d", status)
+				if status := last.Status(http.MethodPost, "/recording/a/url", ""); status != http.StatusNotFound {
+					t.Errorf("while a node is down, and the latest room's only stream is live: %d", status)
 				}
 				first.Start()
 			}
-			s.end(last)
-			stored := s.watch(last, s.sign(last, "recording", ""), two)
+			stored := s.watch(last, s.signOne(last, s.end(last)), two)
+			if list := s.stored(last); len(list) != 2 || (!c.asUpgrade && list[1].ID != earlier.ID) {
+				t.Errorf("the streams are %+v, and the first was %s", list, earlier.ID)
+			}
 			if slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(stored, name) }) {
 				t.Errorf("the stored stream has %q, and the first run had %q", stored, before)
 			}

@@ -33,3 +33,16 @@ func TestOutcomeMeasuresWhatWasUploaded(t *testing.T) {
 		}
 	}
 }
+
+func TestUploadedStreamHasAnIDIfItStays(t *testing.T) {
+	for persistent, want := range map[bool]string{false: "", true: "0a"} {
+		s, n := newFakeStore(t), startNode(t, Options{Stream: func(string, Entry) (string, Extent) { return "0a", Extent{Size: 1} }})
+		e := s.hls()
+		e.Keep = persistent
+
+		n.record("one", e, streamFiles(0))
+		if o := n.outcome(); o.Stream != want || o.Size <= 1 {
+			t.Errorf("persistent=%t: %+v, want the id %q and the size of the upload", persistent, o, want)
+		}
+	}
+}

@@ -18,7 +18,9 @@ type Outcome struct {
 	Key string
 	// Err is nil when the recording is complete at Location.
 	Err error
-	// Extent is that of what is at Location.
+	// Stream is the id of a persistent stream that has media.
+	Stream string `json:",omitempty"`
+	// Extent is that of what is at Location, without the other streams that share it.
 	Extent
 	// Problem says what the files lack although the recording has not failed, such as a video that could not be decoded.
 	Problem string
@@ -55,13 +57,19 @@ func (up *Upload) extent() (x Extent) {
 		return x
 	}
 
-	if e.Local { // its location is the whole directory, also if streams share that
-		up = &Upload{journal: up.journal, entry: Entry{Selection: e.Selection}}
-	}
 	paths, size := up.measure()
 	x.Size = size
 	if duration != nil {
 		x.Duration = duration(e.Kind, paths)
 	}
 	return x
+}
+
+// stream describes a persistent stream on the disk, and nothing else.
+func (up *Upload) stream() (id string, x Extent) {
+	e, measure := up.entry, up.uploads.options.Stream
+	if !e.Keep || measure == nil || e.Failure == ErrNoMedia.Error() {
+		return "", x
+	}
+	return measure(up.Folder(), e)
 }

@@ -39,6 +39,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Duration measures a recording of an Entry.Kind. It gets the paths of the files by their names, and may be nil.
 	Duration func(kind string, files map[string]string) time.Duration
+	// Stream finds an entry's own stream in a directory that streams share. It may be nil.
+	Stream func(folder string, e Entry) (id string, x Extent)
 	// Paused gets the streams that Resume finds unfinished, see Upload.Pause; nil: they are finished.
 	Paused func(*Upload, Entry)
 	// Conclusion reads the directory of an upload of KindSegments whose run has ended, see Upload.Conclude.
@@ -275,7 +277,11 @@ func (up *Upload) outcome(err error) Outcome {
 	if e.Selection.Only != "" {
 		o.Location, o.File = filepath.Join(o.Location, e.Selection.Only), e.Selection.Only
 	}
-	if err == nil {
+	var onDisk Extent
+	o.Stream, onDisk = up.stream()
+	if err == nil && e.Local && e.Keep {
+		o.Extent = onDisk
+	} else if err == nil {
 		o.Extent = up.extent()
 	}
 	if o.Excepted = up.hasExcepted(); o.Excepted {
