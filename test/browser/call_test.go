@@ -163,13 +163,13 @@ func call(t *testing.T, browser string) {
 		}
 	}
 	ana.says("#trouble", "You were removed from this call: Ana, the hour is over")
-	ana.click("Join")
+	ana.enter("")
 	ana.until("she is back", `!document.querySelector("#call").hidden`)
 	if status, _, err := node.Do(http.MethodDelete, "/room/"+room, ""); err != nil || status != http.StatusNoContent {
 		t.Fatal(status, err)
 	}
 	ana.says("#trouble", "This call has ended")
-	ben.click("Join")
+	ben.knock()
 	ben.says("#trouble", "This call has ended")
 	ana.quiet("404") // the lobby asks about the room that has ended
 	ben.quiet("404")

@@ -170,8 +170,8 @@ func TestHostsWholeMeeting(t *testing.T) {
 	if ana.do("download", map[string]any{"name": "Download meeting.mp4"}, &file); file.Name != "meeting.mp4" || !strings.Contains(file.Text, "moov") {
 		t.Errorf("the download is %q, with %d bytes", file.Name, len(file.Text))
 	}
-	ben.click("Join")
+	ben.knock()
 	ben.says("#trouble", "The host has locked this call")
-	ana.quiet()
+	ana.quiet("410") // with her expired link, a request for the host's lists that crosses the end is refused
 	ben.quiet("423")
 }

@@ -65,6 +65,7 @@ func twoMeetings(t *testing.T, browser string) {
 	ana.click("End the call")
 	ana.says("#trouble", "begin the next one")
 	ana.looks("ended-host")
+	ana.nameIs("Ana")
 	ana.listens().click("Chat")
 	ana.hasChat()
 
@@ -72,8 +73,11 @@ func twoMeetings(t *testing.T, browser string) {
 		v.script("setOffline(false)")
 	}
 	for _, v := range []*visitor{lena, otto, dan} {
-		v.says("#trouble", "The host has ended the call")
+		v.says("#trouble", "This call has ended") // they have missed who ended it
 	}
+	lena.nameIs("")
+	otto.nameIs("")
+	dan.nameIs("Dan")
 	if added := len(node.Matches(`Added peer`)); added > 6 { // four, and the next peers of the two hosts
 		t.Errorf("%d peers were added, so a guest has entered the next meeting", added)
 	}

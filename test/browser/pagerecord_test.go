@@ -21,7 +21,7 @@ func linksOf(t *testing.T, node *testkit.Fjord, room string) (host, guest, viewe
 // listens joins without devices.
 func (v *visitor) listens() *visitor {
 	v.t.Helper()
-	v.knock().until("the call is shown", `!document.querySelector("#call").hidden`)
+	v.knock().isInCall()
 	return v
 }
 

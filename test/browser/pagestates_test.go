@@ -142,6 +142,8 @@ func nextGuestUsesTheDevice(host, device *visitor) {
 	device.says("#trouble", "has not let you in")
 	host.lacks("#host", "Benjamin")
 
+	device.nameIs("")
+	device.do("fill", map[string]any{"selector": "#name", "text": device.name}, nil)
 	device.script(`document.querySelector("#keep-name").click()`)
 	device.do("reopen", map[string]any{}, nil)
 	device.nameIs("Benjamin")

@@ -73,17 +73,19 @@ func (p *pageUser) press(label, panel string) {
 // dropAbsent removes a peer well before the server does, 30 s after it has left. The model could not predict that moment.
 func (m *pageMeeting) dropAbsent() {
 	for _, p := range m.people {
-		if p.screen != inLobby || p.peer == "" || time.Since(p.leftAt) < 18*time.Second {
-			continue
+		if p.screen == inLobby && p.peer != "" && time.Since(p.leftAt) >= 18*time.Second {
+			m.dropPeer(p)
 		}
-
-		testkit.Within(m.t, spanlab.Limit, "the peer of "+p.name+" is gone", func() bool {
-			status := m.backend().Status(http.MethodDelete, "/room/"+m.room+"/peer/"+p.peer, "")
-			return status == http.StatusNoContent || status == http.StatusNotFound
-		})
-		m.t.Logf("%s has been away too long, and is removed", p.name)
-		p.losePeer()
 	}
+}
+
+func (m *pageMeeting) dropPeer(p *pageUser) {
+	testkit.Within(m.t, spanlab.Limit, "the peer of "+p.name+" is gone", func() bool {
+		status := m.backend().Status(http.MethodDelete, "/room/"+m.room+"/peer/"+p.peer, "")
+		return status == http.StatusNoContent || status == http.StatusNotFound
+	})
+	m.t.Logf("%s is away, and is removed", p.name)
+	p.losePeer()
 }
 
 func joinPage(m *pageMeeting, p *pageUser) string {
@@ -117,6 +119,9 @@ func (m *pageMeeting) knock(p *pageUser, button string) string {
 		p.peers++
 		p.name = fmt.Sprint(p.firstName, p.peers)
 	}
+	if p.peer == "" && (p == m.host || !m.settings["locked"]) { // the last visit ends once the new name has a token
+		p.endVisit()
+	}
 
 	// Until the server has seen the peer leave, it takes this page for a second tab.
 	testkit.Within(m.t, spanlab.Limit, p.name+" is disconnected", func() bool { return m.backend().Seats(m.room)[p.peer] == "" })
@@ -146,16 +151,9 @@ func (p *pageUser) leave() {
 func leavePage(m *pageMeeting, p *pageUser) string {
 	p.press("Leave", "")
 	p.leave()
+	p.endVisit()
 
-	for text, state := range p.chat {
-		if p.chat[text] = possible; state == shown {
-			delete(p.chat, text)
-		}
-	}
-
-	if p != m.host {
-		p.hasNoPass, p.mayHaveGap, p.received = true, true, nil
-	}
+	p.hasNoPass, p.hasLeft, p.mayHaveGap = p != m.host, true, true
 	return "leaves"
 }
 
@@ -166,7 +164,13 @@ func reopenTab(m *pageMeeting, p *pageUser) string {
 		return ""
 	}
 
-	p.chat, p.mayHaveGap = map[string]delivery{}, p.hasWritten
+	// After "Leave", only the closed tab may have had a guest's token.
+	if p.hasNoPass && p.peer != "" {
+		m.dropPeer(p)
+	}
+
+	// A host's peer outlasts its visits, whose messages the new tab does not ask for.
+	p.chat, p.mayHaveGap = map[string]delivery{}, p.hasWritten || (p == m.host && p.hasLeft)
 	for _, text := range p.received {
 		p.chat[text] = owed
 	}
@@ -246,7 +250,7 @@ func writeMessage(m *pageMeeting, p *pageUser) string {
 
 	p.chat[text], p.hasWritten = shown, true
 	for _, other := range m.people {
-		if other != p && other.peer != "" && !other.hasNoPass {
+		if other != p && other.peer != "" && other.hasVisit {
 			other.chat[text] = owed
 			other.received = append(other.received, text)
 		}
@@ -393,6 +397,7 @@ func removeGuest(m *pageMeeting, p *pageUser) string {
 	}
 	m.host.press("Remove "+p.name, panel)
 	p.losePeer()
+	p.endVisit()
 
 	m.settings["waitingRoom"] = true // the dialog's default
 	return "is removed"
@@ -404,7 +409,7 @@ func endCall(m *pageMeeting, _ *pageUser) string {
 	for _, p := range m.people {
 		waits := p.screen == inWaitingRoom
 		p.losePeer()
-		clear(p.chat)
+		p.endVisit()
 		if waits {
 			p.screen = inWaitingRoom
 		}

@@ -33,7 +33,7 @@ type delivery int
 
 const (
 	owed     delivery = iota + 1
-	shown             // it stays until the tab closes
+	shown             // it stays until the visit ends or the tab closes
 	possible          // its peer has gone before a check
 )
 
@@ -49,6 +49,7 @@ type pageUser struct {
 	screen    string
 	peer      string // "" while the room has none
 	leftAt    time.Time
+	hasVisit  bool // that has entered the call
 	hasNoPass bool // since "Leave"
 	isViewer  bool
 	hand      bool
@@ -57,6 +58,7 @@ type pageUser struct {
 	chat       map[string]delivery // by text
 	received   []string            // by its peer, from others
 	hasWritten bool                // as this peer
+	hasLeft    bool                // as this peer
 	mayHaveGap bool                // the tab has outlasted a peer, or lacks own messages, which the server does not replay
 }
 
@@ -67,17 +69,24 @@ func (m *pageMeeting) enter(p *pageUser) {
 		p.devices[0].mutedByHost = true
 	}
 
-	p.screen, p.hand, p.hasNoPass = inCall, false, false
+	p.screen, p.hand, p.hasNoPass, p.hasVisit = inCall, false, false, true
 	for _, d := range p.devices {
 		d.on = d.on && !d.mutedByHost && !p.isViewer
 	}
+}
+
+// endVisit is the model of "Leave", a removal, the meeting's end and another name.
+func (p *pageUser) endVisit() {
+	clear(p.chat)
+	p.received = nil
+	p.hasVisit = false
 }
 
 // losePeer is the model of a removal.
 func (p *pageUser) losePeer() {
 	p.mayHaveGap = p.mayHaveGap || p.peer != ""
 	p.screen, p.peer, p.isViewer = inLobby, "", p.hasViewerLink
-	p.received, p.hasWritten = nil, false
+	p.received, p.hasWritten, p.hasLeft = nil, false, false
 	for _, d := range p.devices {
 		d.mutedByHost = false
 	}

@@ -50,7 +50,7 @@ func TestRevokedLinksKeepRemovedParticipantsOut(t *testing.T) {
 	ana.click("Remove")
 	for _, removed := range []*visitor{guest, cohost} {
 		removed.says("#trouble", "You were removed from this call")
-		removed.click("Join")
+		removed.knock()
 		removed.says("#trouble", "This link is no longer valid")
 		removed.close()
 	}
@@ -66,7 +66,7 @@ func TestRevokedLinksKeepRemovedParticipantsOut(t *testing.T) {
 	ana.click("Remove Dan")
 	ana.click("Remove")
 	dan.says("#trouble", "You were removed from this call")
-	dan.click("Join")
+	dan.knock()
 	dan.says("#trouble", "Waiting for the host")
 
 	read(board, `window.confirm = () => true, ""`)

@@ -109,7 +109,7 @@ func TestStoredHostLinksOpen(t *testing.T) {
 	links := strings.NewReplacer("FIRST_HOST", invitationOf(first), "SECOND_HOST", invitationOf(second))
 	v := &visitor{openDashboard(t, node.API+"/call"), "Ana"}
 
-	for _, format := range []string{"call-storage-0", "call-storage-1", "call-storage-2"} {
+	for _, format := range []string{"call-storage-0", "call-storage-1", "call-storage-2", "call-storage-3"} {
 		sample, err := os.ReadFile("../../testdata/formats/" + format + "/localStorage.json")
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,7 @@
 import { drawTitle, startAppearance } from "./appearance.js";
 import { drawAudio } from "./audio.js";
 import { drawCaptions, startCaptions } from "./captions.js";
-import { drawChat, forgetChat, resumeChat, startChat } from "./chat.js";
+import { drawChat, hasUnsentMessage, resumeChat, startChat } from "./chat.js";
 import { startConnectionIndicator } from "./connection.js";
 import { drawControls, hintAtMute, startControls } from "./controls.js";
 import { guardClicks } from "./dom.js";
@@ -15,25 +15,28 @@ import { obeySite, tellSite } from "./frame.js";
 import { drawHost, startHost, waitingCount } from "./host.js";
 import { dropRole, info, invited, loadInfo, request } from "./invitation.js";
 import { startLanguageMenu } from "./languagemenu.js";
-import { drawLobby, giveUpJoining, showLeft, startLobby } from "./lobby.js";
-import { followMeeting, onMeetingEnd } from "./meeting.js";
-import { forgetName } from "./name.js";
+import { drawLobby, giveUpJoining, refreshOffer, showLeft, startLobby } from "./lobby.js";
+import { followMeeting } from "./meeting.js";
 import { drawNotices, showHint } from "./notices.js";
 import { openPanel, startPanels } from "./panels.js";
 import { confirmRemoval, drawParticipants } from "./participants.js";
 import { attendees } from "./attendees.js";
 import { drawPicker } from "./picker.js";
 import { drawRecordings, hasNewRecording, noteJoin, refreshRecordings, startRecordings } from "./recordings.js";
-import { call, endReason, hasLeft, leave, watchMeeting } from "./session.js";
+import { call, endReason, leave, watchMeeting } from "./session.js";
 import { startShortcuts } from "./shortcuts.js";
 import { drawStage } from "./stage.js";
 import { sentences, t } from "./texts.js";
+import { abandonVisit, endRefusedVisits, hasLeft } from "./visit.js";
 import { startWakeLock } from "./wakelock.js";
 
 const INFO_PERIOD_MS = 3000;
 
 let over = false; // the room has ended, or the invitation has expired
 let hasUnsent = false; // the guest has left before the server confirmed a message
+
+/** @param {{status?: number}} error of /call/info */
+const refusesLink = ({ status }) => status === 404 || status === 410;
 
 /** @param {"about" | "closed" | "lobby" | "call"} shown */
 function show(shown) {
@@ -63,11 +66,13 @@ async function refreshInfo() {
   const inCall = call.state.status === "connected" && (info.host || !byId("participants").hidden);
   if (document.hidden || !(inLobby || inCall)) return;
 
-  await loadInfo().catch(({ status }) => {
-    over = status === 404 || status === 410;
-    if (status === 410) dropRole();
+  await loadInfo().catch((error) => {
+    over = refusesLink(error);
+    if (error.status === 410) dropRole();
+    if (over && call.state.status === "disconnected") endRefusedVisits();
   });
   draw();
+  await refreshOffer();
 }
 
 function joined(onlyListens = false) {
@@ -82,8 +87,7 @@ function joined(onlyListens = false) {
 }
 
 function leaveCall() {
-  hasUnsent = forgetChat();
-  forgetName();
+  hasUnsent = hasUnsentMessage();
   leave();
 }
 
@@ -91,7 +95,8 @@ function leaveCall() {
 function leaveForSite() {
   if (byId("call").hidden) {
     giveUpJoining();
-    tellSite("left", { reason: "left" });
+    abandonVisit();
+    void hasLeft().then(() => tellSite("left", { reason: "left" }));
   } else leaveCall();
 
   for (const device of [call.camera, call.microphone]) device.stop();
@@ -99,13 +104,12 @@ function leaveForSite() {
 
 function hasEnded() {
   const { code, reason } = endReason() ?? {};
-  return code === "room-ended" || reason === "meeting-ended";
+  return code === "room-ended" || reason === "meeting-ended" || reason === "meeting-over";
 }
 
 function explainLeaving() {
   const reason = endReason();
   showLeft(reason ? explain(reason) : "", sentences(hasUnsent && t("leftUnsent"), hasNewRecording() && t("recordingListed")));
-  if (hasEnded()) forgetName();
 }
 
 /** A site may remove the frame at the first message, which would cancel the request that gives up the pass. */
@@ -145,6 +149,8 @@ async function start() {
   try {
     await firstInfo;
   } catch (error) {
+    if (refusesLink(/** @type {{status?: number}} */ (error))) endRefusedVisits();
+
     // A call that cannot be joined must not prompt for a camera.
     byId("closed-reason").textContent = explain(error);
     return show("closed");
@@ -155,7 +161,6 @@ async function start() {
   startLanguageMenu();
   startControls(leaveCall);
   startPanels(draw);
-  onMeetingEnd(() => call.state.status === "disconnected" && forgetName());
   startChat();
   startCaptions();
   watchMeeting(resumeChat);

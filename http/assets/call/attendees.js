@@ -1,7 +1,7 @@
 // @ts-check
 // The participants, as the stage and the list show them.
 import { ownLevel } from "./connection.js";
-import { NO_NAME } from "./invitation.js";
+import { NO_NAME } from "./remembered.js";
 import { call, self } from "./session.js";
 import { t } from "./texts.js";
 

@@ -4,13 +4,14 @@ import { byId, find, make, makeBadge, setButton, setText } from "./elements.js";
 import { explain } from "./errors.js";
 import { chatKey, info } from "./invitation.js";
 import { withLinks } from "./links.js";
-import { followMeeting, hasMeetingEnded, onMeetingEnd, restoreMeeting } from "./meeting.js";
+import { followMeeting, hasEntered, hasMeetingEnded, onMeetingEnd, restoreMeeting } from "./meeting.js";
 import { showHint } from "./notices.js";
 import { namesOf } from "./attendees.js";
 import { FjordError } from "./fjord.js";
-import { allSinceEntering, call, isInOwnMeeting, joinedAt, messageCursor, self, voidCursor } from "./session.js";
+import { call, isInOwnMeeting, joinedAt, messageCursor, self, voidCursor } from "./session.js";
 import { tabStorage } from "./storage.js";
 import { format, locale, sentences, t } from "./texts.js";
+import { onVisitEnd } from "./visit.js";
 
 /**
  * @typedef {object} Details
@@ -29,7 +30,7 @@ import { format, locale, sentences, t } from "./texts.js";
 const MAX_MESSAGES = 500;
 const MAX_ID_LENGTH = 64;
 const RETRY_MS = 1000;
-const STALE_MS = 2 * 60 * 1000; // a later visit may be another meeting
+const STALE_MS = 2 * 60 * 1000; // after a longer absence, the conversation has moved on
 
 // A stored line is the same in every language: its class and these remarks stand for texts.
 const [PRIVATE, UNSURE] = [" · only to you", " · may not have been sent"];
@@ -44,6 +45,7 @@ let unread = 0;
 let failure = "";
 let following = true; // the log keeps its end in view
 let sending = false;
+let isKept = false; // the log or the field has a text from before this join
 /** @type {Line[]} What the log shows. The tab keeps it across a reload. */
 const lines = [];
 
@@ -157,7 +159,8 @@ function settle(line, remark = "") {
  * @param {unknown} error
  */
 function takeBack(line, error) {
-  if (lines.includes(line)) lines.splice(lines.indexOf(line), 1);
+  if (!lines.includes(line)) return; // its visit or its meeting has ended
+  lines.splice(lines.indexOf(line), 1);
   line.row.remove();
   input.value = `${line.text}\n${input.value}`.trim();
   failure = sentences(t("notSent"), explain(error));
@@ -193,26 +196,28 @@ function dropMeeting() {
 
   if (hasJoined) return;
   voidCursor();
-  store(allSinceEntering);
+  store();
 }
 
-/**
- * The tab's next user must not read it. The cursor stays, so that the server does not send it again.
- * @returns whether a message was still unconfirmed
- */
-export function forgetChat() {
-  const hasUnsent = lines.some(({ details }) => details.pending);
+/** The tab's next user must not read it. */
+function dropVisit() {
   lines.length = 0;
   log.replaceChildren();
   [unread, failure, input.value] = [0, "", ""];
-  store(messageCursor());
-  return hasUnsent;
+  voidCursor();
 }
 
-/** Continues with what a reload, an outage or the last visit has left pending. */
+export const hasUnsentMessage = () => lines.some(({ details }) => details.pending);
+
+/** The page learns only after a join whether the meeting of what it has kept is still running. */
+const mayBeOfEndedMeeting = () => isKept && !hasEntered();
+
+/** Continues with what a reload, an outage or a lost connection has left pending. */
 export function resumeChat() {
   const stale = lines.filter(({ details }) => details.pending && details.at < joinedAt - STALE_MS);
   for (const line of stale) settle(line, UNSURE);
+  drawChat();
+  follow();
   void sendPending();
 }
 
@@ -230,6 +235,7 @@ function send() {
 export function drawChat() {
   const button = byId("show-chat");
   const allowed = call.permissions.sendMessages;
+  const isHeldBack = mayBeOfEndedMeeting();
   if (!byId("chat").hidden) unread = 0;
   else if (unread) following = true;
   setButton(button, "chat", t("chat"));
@@ -237,7 +243,8 @@ export function drawChat() {
   button.ariaDescription = unread ? t("unread", { count: unread }) : null;
   if (unread) button.dataset.count = format(unread);
   else delete button.dataset.count;
-  byId("chat-form").hidden = !allowed;
+  log.hidden = isHeldBack;
+  byId("chat-form").hidden = !allowed || isHeldBack;
   const idle = log.children.length ? "" : t("chatIdle");
   setText(byId("chat-note"), allowed ? failure || idle : t("chatForbidden"));
 }
@@ -258,18 +265,19 @@ function restore() {
   for (const [sender, text, details] of messages) add(sender, text, details);
   input.value = stored.draft ?? "";
   restoreMeeting(stored.lastEnd);
-
-  // This tab may take over the peer of a closed one, so it asks for all messages since that entered.
-  if (!messages.length && !stored.cursor) store(allSinceEntering);
 }
 
 export function startChat() {
   onMeetingEnd(dropMeeting);
+  onVisitEnd(dropVisit);
   restore();
   addEventListener("pagehide", () => store(messageCursor()));
 
   startFollowing();
   call.on("message", receive).on("messagesMissed", markGap);
+  call.on("stateChanged", ({ status }) => {
+    if (status === "connecting") isKept = lines.length > 0 || input.value !== "";
+  });
   byId("chat-form").onsubmit = (event) => {
     event.preventDefault();
     send();

@@ -23,6 +23,18 @@ export const mirrorsCamera = () => !sendsTest(call.camera) && call.camera.track?
 /** @param {Device} device */
 export const isOn = (device) => Boolean(device.stream || device.starting) && !device.muted;
 
+/** @type {Set<Device>} The end of a call has closed them, and the next join opens them again. */
+const paused = new Set();
+
+/** @param {Device} device */
+export const isPaused = (device) => paused.has(device);
+
+/**
+ * What a device's button shows.
+ * @param {Device} device
+ */
+export const isSwitchedOn = (device) => isOn(device) || isPaused(device);
+
 /** @param {Device} device */
 export const chosenId = (device) => browserStorage.get(`call ${device.source} id`) ?? "";
 
@@ -55,6 +67,7 @@ export function silence(device) {
  */
 export async function turn(device, on) {
   browserStorage.set(`call ${device.source} off`, on ? null : "yes");
+  paused.delete(device);
   if (!on) return silence(device);
 
   device.setMuted(false);
@@ -80,11 +93,22 @@ export async function choose(device, id, start) {
   }
 }
 
+const chosenDevices = () => [call.camera, call.microphone].filter(({ source }) => !browserStorage.get(`call ${source} off`));
+
 /** Starts what was on at the last visit. A failure is in the device's `error`. */
 export function restoreDevices() {
-  for (const device of [call.camera, call.microphone]) {
-    if (!browserStorage.get(`call ${device.source} off`)) turn(device, true).catch(() => {});
-  }
+  for (const device of chosenDevices()) turn(device, true).catch(() => {});
+}
+
+/** Someone who returns finds the devices as they were, but none runs for someone who has walked away. */
+export function pauseDevices() {
+  for (const device of chosenDevices()) if (!device.error) paused.add(device);
+}
+
+/** @param {boolean} mayPublish */
+export function resumeDevices(mayPublish) {
+  for (const device of mayPublish ? paused : []) turn(device, true).catch(() => {});
+  paused.clear();
 }
 
 /**
@@ -92,8 +116,8 @@ export function restoreDevices() {
  * @param {HTMLElement} camera
  */
 export function drawDeviceButtons(microphone, camera) {
-  if (isOn(call.microphone)) setButton(microphone, "microphone", t("mute"));
+  if (isSwitchedOn(call.microphone)) setButton(microphone, "microphone", t("mute"));
   else setButton(microphone, "microphoneOff", t("unmute"), true);
-  if (isOn(call.camera)) setButton(camera, "camera", t("stopVideo"));
+  if (isSwitchedOn(call.camera)) setButton(camera, "camera", t("stopVideo"));
   else setButton(camera, "cameraOff", t("startVideo"), true);
 }

@@ -5,7 +5,7 @@ import { info } from "./invitation.js";
 /** @type {number | undefined} */
 let known;
 let isEntered = false; // a connection has led to the known meeting since the user pressed "Join"
-let isOver = false; // and a host has ended that one
+let isOver = false; // and that one has ended
 
 /** @type {(() => void)[]} */
 const listeners = [];
@@ -37,7 +37,7 @@ export function chooseMeeting() {
 
 export const hasEntered = () => isEntered;
 
-/** Whether a host has ended the meeting that the user has entered. */
+/** Whether the meeting that the user has entered has ended. */
 export function hasMeetingEnded() {
   followMeeting();
   return isOver;

@@ -1,10 +1,11 @@
 // @ts-check
 // The page's one Call, and what this participant publishes about itself.
 import { Call, FjordError } from "./fjord.js";
-import { chatKey, credentials, loadInfo, newCredentials, personal, releasePeer, request } from "./invitation.js";
+import { chatKey, loadInfo, personal } from "./invitation.js";
 import { chooseMeeting, enterMeeting, hasEntered, hasMeetingEnded } from "./meeting.js";
 import { followWebsocket } from "./node.js";
 import { tabStorage } from "./storage.js";
+import { abandonVisit, credentials, endVisit, hasBorrowedToken, noteEntry, noteMute, renewCredentials, stopWaiting, visitBegan } from "./visit.js";
 
 /** @typedef {import("./errors.js").Failure} Failure */
 
@@ -19,10 +20,13 @@ export let joinedAt = 0;
 
 let cursorIsVoid = false;
 
-/** @type {Promise<unknown> | undefined} */
-let leaving;
+/** The join has stopped, because the token of an earlier guest had to wait. */
+let needsOwnToken = false;
 
 const RETRY_MS = 1000;
+
+/** After these errors, a visit cannot be continued. */
+const FINAL_CODES = ["removed", "room-ended", "link-expired", "link-revoked"];
 
 /** A link that the server refuses tells nothing, and the session may outlast it. */
 const loadInfoIfValid = () => loadInfo().catch((error) => (error.status < 500 ? undefined : Promise.reject(error)));
@@ -34,7 +38,7 @@ async function renewToken() {
     // Only the user may enter the room's next meeting.
     if (hasEntered()) await loadInfoIfValid();
     if (hasMeetingEnded()) return null;
-    return await newCredentials(self.name);
+    return await renewCredentials();
   } catch (error) {
     const { status = 500 } = /** @type {{status?: number}} */ (error);
     if (status >= 500 && call.state.status !== "connecting") throw error; // the client asks again later
@@ -56,12 +60,10 @@ followWebsocket(call);
 /** @type {{name: string, hand?: number, connection?: "fair" | "bad"}} `hand` is the time at which it was raised. */
 export const self = { name: "" };
 
-export const allSinceEntering = { since: 0, last: [] };
-
 /** The chat stores it with its messages, so a reload neither loses nor repeats one. */
 export const messageCursor = () => (cursorIsVoid ? undefined : call.getMessageCursor()) ?? JSON.parse(tabStorage.get(chatKey) ?? "null")?.cursor;
 
-/** The client's cursor is of a meeting that has ended. */
+/** The client's cursor is of a visit or a meeting that has ended. */
 export function voidCursor() {
   cursorIsVoid = true;
 }
@@ -69,30 +71,33 @@ export function voidCursor() {
 /**
  * @param {string} name
  * @param {AbortSignal} signal stops the join until the client has begun it
+ * @returns {Promise<void>}
  */
 export async function join(name, signal) {
-  [refusal, joinedAt] = [undefined, Date.now()];
+  [refusal, joinedAt, needsOwnToken] = [undefined, Date.now(), false];
   chooseMeeting();
   Object.assign(self, { name, hand: undefined, connection: undefined });
-  await leaving; // or it could void the pass of this join
-  const { url, token, isNextGuest } = await credentials(name);
-  if (signal.aborted) throw new FjordError("not-connected", "The join was given up.");
+  const { url, token } = await credentials(name);
+  if (signal.aborted) {
+    abandonVisit();
+    throw new FjordError("not-connected", "The join was given up.");
+  }
 
+  // A new tab has no cursor, so it asks for all messages of the visit that it continues.
+  const cursor = messageCursor() ?? { since: visitBegan(), last: [] };
   try {
-    await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: isNextGuest ? allSinceEntering : messageCursor() });
+    await call.join(url, token, { ...self }, { keepDevices: true, messageCursor: cursor });
   } catch (error) {
-    throw refusal ?? error;
+    if (!needsOwnToken) throw refusal ?? error;
+    await join(name, signal);
   }
 }
 
 /** Unlike a reload or a closed tab, it gives up the right to return past a lock. */
 export function leave() {
-  leaving = request("leave").catch(() => {}); // the pass then lapses by itself
+  endVisit("left");
   call.leave();
 }
-
-/** Settles once the server knows of the last `leave`. */
-export const hasLeft = () => leaving;
 
 /**
  * A token can outlast its meeting, so a client that has missed the end may reconnect to the next one. It then leaves.
@@ -111,6 +116,7 @@ export function watchMeeting(confirmed) {
 
     if (!enterMeeting()) return call.leave();
     isInOwnMeeting = true;
+    noteEntry();
     confirmed();
   };
 
@@ -124,7 +130,13 @@ export function watchMeeting(confirmed) {
 }
 
 /** @returns {Failure | undefined} Why the call has ended; undefined if this participant has left. */
-export const endReason = () => (hasMeetingEnded() ? { code: "removed", reason: "meeting-ended" } : (refusal ?? call.state.error));
+export function endReason() {
+  const known = refusal ?? call.state.error;
+
+  // Only a close reason says who has ended a meeting. One that was empty for long ends by itself.
+  const hasMissedEnd = hasMeetingEnded() && known?.reason !== "meeting-ended";
+  return hasMissedEnd ? { code: "removed", reason: "meeting-over" } : known;
+}
 
 /** @param {boolean} raised */
 export function setHand(raised) {
@@ -134,5 +146,21 @@ export function setHand(raised) {
 
 call.on("handLowered", () => (self.hand = undefined));
 call.on("promoted", () => self.hand && setHand(false));
-// Another tab then takes over the denied token, instead of getting a new one.
-call.on("disconnected", () => call.state.error?.code === "entry-denied" && releasePeer());
+
+call.on("changed", () => {
+  if (call.state.status === "connected") noteMute([call.microphone, call.camera, call.screen].some(({ mutedBy }) => mutedBy === "server"));
+});
+
+// A host must not admit one guest under the name of another.
+call.on("stateChanged", ({ status, waiting }) => {
+  if (status !== "connecting" || !waiting || !hasBorrowedToken()) return;
+  needsOwnToken = true;
+  call.disconnect({ keepDevices: true });
+  stopWaiting();
+});
+
+call.on("disconnected", () => {
+  const { code = "" } = endReason() ?? {};
+  if (code === "entry-denied") endVisit("denied");
+  else if (FINAL_CODES.includes(code)) endVisit("over");
+});
