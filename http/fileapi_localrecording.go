@@ -95,7 +95,7 @@ func describeMissing(failures []archive.Failure) []nodes.Missing {
 func describeRecording(r archive.Recording) localRecordingJSON {
 	j := localRecordingJSON{
 		Node: r.Node, RoomID: r.Room, Part: r.Part, Path: localRecording(r.Room, r.Part, "").path(), StartedAt: r.Started.UTC(), State: r.State,
-		Files: []localFileJSON{}, ComponentID: r.Component, Problem: r.Problem,
+		Files: []localFileJSON{}, ComponentID: component.IDOf(r.Component), Problem: r.Problem,
 	}
 	add := func(part string, files []archive.File) []localFileJSON {
 		for _, f := range files {

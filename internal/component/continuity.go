@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/durable"
 )
 
 // MaxState bounds what a component saves, because every node keeps a copy.
@@ -35,9 +37,9 @@ type Overlapper interface{ Overlaps() }
 
 // continuity connects the runs of one component, which all have its id.
 type continuity struct {
-	cutOff bool // set within takeOver
-
-	takeOver sync.Once
+	takingOver durable.Mutex // its holder waits for another node; guards the next two
+	tookOver   bool
+	cutOff     bool
 
 	mu        sync.Mutex
 	previous  Saved
@@ -58,6 +60,14 @@ func (s *Seat) Save(state any) {
 		s.log.Error("cannot save the component's state; a restart continues from an earlier one", "error", err)
 		return
 	}
+	if s.meeting != nil {
+		s.meeting.save(text)
+	} else {
+		saveText(s, text)
+	}
+}
+
+func saveText(s *Seat, text json.RawMessage) {
 	c := &s.continuity
 	c.mu.Lock()
 	changed := !bytes.Equal(c.state, text)
@@ -71,10 +81,10 @@ func (s *Seat) Save(state any) {
 // Restore reads what the previous run has saved, and reports false if there is nothing.
 // After TakeOver, it reads that run's last state.
 func (s *Seat) Restore(state any) bool {
-	c := &s.continuity
-	c.mu.Lock()
-	text := c.previous.State
-	c.mu.Unlock()
+	text := s.continuity.previousState()
+	if s.meeting != nil {
+		text = s.meeting.stateIn(text)
+	}
 	if len(text) == 0 {
 		return false
 	}
@@ -83,6 +93,12 @@ func (s *Seat) Restore(state any) bool {
 		s.log.Error("cannot read the component's saved state; it starts from its beginning", "error", err)
 	}
 	return err == nil
+}
+
+func (c *continuity) previousState() json.RawMessage {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.previous.State
 }
 
 // Overlapping reports whether the previous run continues until TakeOver.
@@ -97,31 +113,38 @@ func OverlapsIsolated(s *Seat) bool { return s.Overlapping() && s.options.Previo
 // run has received meanwhile, because it has not answered or was isolated.
 func (s *Seat) TakeOver() (orderly, cutOff bool) {
 	c := &s.continuity
-	c.takeOver.Do(func() {
-		if !s.Overlapping() {
-			return
-		}
-		last, err := s.options.Predecessor()
-		if errors.Is(err, ErrEnded) {
-			s.Suspend() // so that this run reports no second end
-			s.cancel(nil)
-			return
-		}
-		if err != nil {
-			c.cutOff = true
-			s.log.Warn("the component continues from an earlier state, because its previous node did not hand it over", "error", err)
-			return
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if bytes.Equal(c.state, c.previous.State) {
-			c.state = last.State
-		}
-		c.previous, c.cutOff = last, OverlapsIsolated(s) || last.Isolated
-	})
+	c.takingOver.Lock()
+	defer c.takingOver.Unlock()
+	if !c.tookOver && s.Overlapping() {
+		c.tookOver = true
+		c.endPrevious(s)
+	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.previous.Final, c.cutOff
+}
+
+// endPrevious is called with c.takingOver held.
+func (c *continuity) endPrevious(s *Seat) {
+	last, err := s.options.Predecessor()
+	if errors.Is(err, ErrEnded) {
+		s.Suspend() // so that this run reports no second end
+		s.cancel(nil)
+		return
+	}
+	if err != nil {
+		c.cutOff = true
+		s.log.Warn("the component continues from an earlier state, because its previous node did not hand it over", "error", err)
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if bytes.Equal(c.state, c.previous.State) {
+		c.state = last.State
+	}
+	c.previous, c.cutOff = last, OverlapsIsolated(s) || last.Isolated
 }
 
 // Suspend declares that the end of this run is not the end of the component.
@@ -134,6 +157,10 @@ func (s *Seat) Suspend() {
 // Suspended reports, to a run that ends, whether another run follows: on another node, or after a
 // restart. It then saves its state and closes its files, but reports no end.
 func (s *Seat) Suspended() bool {
+	if s.meeting.hasEnded() { // no run continues it, but the previous one may have reported its end
+		return readMeeting(s.continuity.previousState()).After > s.meeting.after
+	}
+
 	s.continuity.mu.Lock()
 	defer s.continuity.mu.Unlock()
 	return s.continuity.suspended

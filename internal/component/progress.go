@@ -43,8 +43,12 @@ const (
 // report the same stage again.
 type Progress struct {
 	Egress    string // the option's text
-	Component string
+	Component string // OutputName.ID
 	Stage     Stage
+	// Completes is the OutputName.ID of a meeting that has ended. Later reports with it leave the component's stage alone.
+	Completes string
+	// Idle says that the component is between two meetings, and so has nothing to deliver.
+	Idle bool
 	// Began is the time of the first sample of an Active output, in Unix nanoseconds; 0: now.
 	Began int64
 	// Err is why an output has Ended incomplete, or why it is still Ending.
@@ -87,10 +91,12 @@ type Standing struct {
 	Taken func(context.Context) []string
 	// Partial says that a node has not responded.
 	Partial bool
+	// Completed says that the output's meeting has ended, see Progress.Completes.
+	Completed bool
 }
 
-// Standings looks up the output with the text of an EgressOption. With ask, it first asks the other nodes.
-type Standings func(ctx context.Context, egress string, ask bool) Standing
+// Standings looks up the output with the text of an EgressOption and an OutputName.ID. With ask, it first asks the other nodes.
+type Standings func(ctx context.Context, egress, output string, ask bool) Standing
 
 // File is a stored file or playlist of an output. Its JSON is part of the format egress-3.
 type File struct {

@@ -48,6 +48,9 @@ type Seat struct {
 	// Lives tell the room from others with its id: its present life, and then those that have merged into it. The
 	// call does not block, and also works after the room's end. The caller must not change the result.
 	Lives func() []int64
+	// Output is what the files belong to.
+	Output OutputName
+	*membership
 
 	options SeatOptions
 	log     *slog.Logger
@@ -59,14 +62,22 @@ type Seat struct {
 	hangUp sync.Once
 	call   callState
 
+	problem *problemProperty
+	meeting *meetingRun // nil unless ByMeeting has made the Seat
+
+	// guarded by mu
+	joined int64 // when, by Now
+	began  beginning
+}
+
+// membership is what a component's Seat shares with those of its meetings, see ByMeeting.
+type membership struct {
 	continuity continuity
-	problem    problemProperty
 	rules      peerRules
 
 	mu        sync.Mutex
 	member    *sfu.Member
-	joined    int64 // when, by Now
-	began     beginning
+	lastEnd   int64 // see NoteEnd
 	others    map[string]sfu.EndpointInfo
 	clocks    map[clockKey]*sharedClock
 	tracks    []*sfu.Track // of the others, in the order of their coming
@@ -89,10 +100,12 @@ func NewSeat(o SeatOptions) *Seat {
 		o.Lives = func() []int64 { return nil }
 	}
 	s := &Seat{
-		options: o, log: o.Logger, origins: map[string]bool{}, withheld: map[string]bool{}, others: map[string]sfu.EndpointInfo{}, clocks: map[clockKey]*sharedClock{},
-		changed: make(chan struct{}), calls: make(chan Call, 1), hungUp: make(chan struct{}),
-		published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
-		Selector: newSelector(o.Selection, o.Restored), Lives: o.Lives,
+		options: o, log: o.Logger, calls: make(chan Call, 1), hungUp: make(chan struct{}), problem: &problemProperty{},
+		Selector: newSelector(o.Selection, o.Restored), Lives: o.Lives, Output: OutputName{ID: o.ID},
+	}
+	s.membership = &membership{
+		origins: map[string]bool{}, withheld: map[string]bool{}, others: map[string]sfu.EndpointInfo{}, clocks: map[clockKey]*sharedClock{},
+		changed: make(chan struct{}), published: map[sfu.Kind]int{}, continuity: continuity{previous: o.Previous, state: o.Previous.State},
 	}
 	s.Subscribe(o.Previous.Origins)
 	return s
@@ -101,11 +114,9 @@ func NewSeat(o SeatOptions) *Seat {
 // Run has a component take its seat, and returns when it and all it has begun have ended:
 // nil if it finished or was told to end. Its tracks are gone from the room then.
 func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+	ctx = s.begin(ctx)
+	defer s.cancel(nil)
 	defer func() { s.endCalls(context.Cause(ctx)) }()
-	s.cancel = cancel
-	s.group = run.NewGroup(ctx, string(s.options.Type), s.log).OwnedBy(s.Crash)
 	defer s.continuity.end()
 	defer s.TakeOver() // the previous node waits for it
 	if _, overlaps := unwrap(k).(Overlapper); !overlaps && s.Overlapping() {
@@ -114,17 +125,35 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 	if err := room.AddEndpoint(s); err != nil {
 		return err
 	}
-	if problem := o.SecretProblem(); problem != nil { // its files are whole, and are uploaded when the key is back
-		NewProblems(s).Report("secret", DelayError{problem})
-	}
+	showSecretProblem(s, o)
 	if c := s.Selector; c != nil && (c.Participant != "" || c.EndsWithTracks) {
 		s.Go("source", func(ctx context.Context) error { return c.endWithSource(ctx, s) })
 	}
 
+	s.work(ctx, func(ctx context.Context) error { return k.Run(ctx, s, o) })
+	s.Leave()
+	return Failure(ctx)
+}
+
+func showSecretProblem(s *Seat, o Options) {
+	if problem := o.SecretProblem(); problem != nil { // its files are whole, and are uploaded when the key is back
+		NewProblems(s).Report("secret", DelayError{problem})
+	}
+}
+
+// begin returns the context that Crash ends. It precedes Go.
+func (s *Seat) begin(ctx context.Context) context.Context {
+	ctx, s.cancel = context.WithCancelCause(ctx)
+	s.group = run.NewGroup(ctx, string(s.options.Type), s.log).OwnedBy(s.Crash)
+	return ctx
+}
+
+// work returns when a function and all that it has begun have ended.
+func (s *Seat) work(ctx context.Context, do func(context.Context) error) {
 	runKind := func(ctx context.Context) error {
-		err := k.Run(ctx, s, o)
+		err := do(ctx)
 		if err == nil {
-			cancel(nil) // the rest ends with it
+			s.cancel(nil) // the rest ends with it
 		}
 		return err
 	}
@@ -134,8 +163,6 @@ func (s *Seat) Run(ctx context.Context, room Room, k Kind, o Options) error {
 
 	_ = s.group.Wait(context.WithoutCancel(ctx)) // who waits for this decides how long
 	s.group.Stop()
-	s.Leave()
-	return Failure(ctx)
 }
 
 // Failure is the argument of Seat.Crash if that has ended the context of a component, and otherwise nil.
@@ -295,7 +322,7 @@ func (s *Seat) subscribed() (now []*sfu.Track, changed <-chan struct{}) {
 		if s.Selector != nil {
 			_, wanted = s.Selector.lookUp(t)
 		}
-		if wanted && s.rules.allows(t) {
+		if wanted && s.rules.allows(t) && s.meeting.has(t) {
 			now = append(now, t)
 		}
 	}
@@ -361,10 +388,10 @@ func (s *Seat) OriginIDs() []string {
 	return slices.Clone(s.sorted)
 }
 
-// change tells of a change; s.mu is held.
-func (s *Seat) change() {
-	close(s.changed)
-	s.changed = make(chan struct{})
+// change announces one; m.mu is held.
+func (m *membership) change() {
+	close(m.changed)
+	m.changed = make(chan struct{})
 }
 
 // Info implements sfu.Endpoint.
@@ -409,8 +436,8 @@ func (s *Seat) Notify(n sfu.Notice) {
 	s.change()
 }
 
-func (s *Seat) forget(gone []*sfu.Track) {
-	s.tracks = slices.DeleteFunc(s.tracks, func(t *sfu.Track) bool { return slices.Contains(gone, t) })
+func (m *membership) forget(gone []*sfu.Track) {
+	m.tracks = slices.DeleteFunc(m.tracks, func(t *sfu.Track) bool { return slices.Contains(gone, t) })
 }
 
 // Evicted implements sfu.Endpoint: the room is over.

@@ -38,6 +38,7 @@ func (r *roomActor) carryOut(self *actor.Self, e *roomrecord.Edit) error {
 	}
 	gone, err := r.updateMembers(e)
 	r.publishLives()
+	r.passOnEnd(e.Effects.Updates)
 	r.entry.snap.Store(r.snapshot())
 	r.entry.local.waiters.Wake(r.entry.id)
 	for event := range events(e.Effects) {

@@ -110,6 +110,7 @@ func (r *roomActor) addComponent(self *actor.Self, m addComponent) (any, error) 
 	}
 	member := &seated{room: r.entry, id: m.id, kind: m.kind, config: m.config, stopped: make(chan struct{}), properties: m.properties}
 	member.seat = member.newSeat(shown.Config.Webhook(), m)
+	noteEnd(r.record.Attributes(), member)
 	if err := r.startComponent(self, member, m.restored); err != nil {
 		return nil, err
 	}

@@ -49,8 +49,8 @@ func (s *server) newRecordings(ctx context.Context) *recordings.Service {
 		Cluster: s.nodes.cluster.Load, Draining: func() bool { return s.rooms.Draining() }, Publish: s.delivery.Publish,
 		State: s.state, FlushEvents: s.delivery.FlushEvents,
 		Progress: func(p component.Progress) { s.frontend.egress.Report(p) },
-		Standings: func(ctx context.Context, egress string, ask bool) component.Standing {
-			return s.frontend.egress.Standing(ctx, egress, ask)
+		Standings: func(ctx context.Context, egress, output string, ask bool) component.Standing {
+			return s.frontend.egress.Standing(ctx, egress, output, ask)
 		},
 		FlushProgress: func(ctx context.Context) { s.frontend.flushEgress(ctx) },
 		IsProject: func(id project.ID) bool {

@@ -73,7 +73,7 @@ func (r *recording) compose(ctx context.Context) (*composed, error) {
 	if o.usesOpus() {
 		file.Audio = nil
 	}
-	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(r.rejoinWait() + holdMargin)}
+	c := &composed{mediaFile: newMediaFile(r, composedStem, file), maxHold: int64(o.rejoinWait() + holdMargin)}
 	c.unlisted = o.MeetingFile
 	c.drawing = run.NewGroup(ctx, composedStem, r.seat.Log()).OwnedBy(r.seat.Crash)
 	video := roomvideo.Options{

@@ -69,7 +69,7 @@ func (q *sequence) imageName() store.Name {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	began := q.state.Began
-	return store.Name{Key: d.ImagePrefix, Second: d.ImagePrefix + store.Stamp(began) + "_", Origin: d.originOf(q.seat.ID(), began, !d.Options.KeepExisting)}
+	return store.Name{Key: d.ImagePrefix, Second: d.ImagePrefix + store.Stamp(began) + "_", Origin: d.originOf(q.seat.Output.ID, began, !d.Options.KeepExisting)}
 }
 
 // exportKey applies a name to ExportFolder, where a file's time is the end of its recording. own are the

@@ -58,6 +58,23 @@ func (k Kind) newOrder(o Options, room string, began time.Time) (order, error) {
 	return d, nil
 }
 
+// laterOrder is newOrder for a meeting that is not the component's first. Its files replace nothing. A fixed name
+// gets the time at once, because the first meeting's file may still be waiting for its upload.
+func (k Kind) laterOrder(o Options, room string, began time.Time) (order, error) {
+	d, err := k.newOrder(o, room, began)
+	other, _ := k.newOrder(o, room, time.Time{})
+
+	if d.ImagePrefix != "" {
+		d.ImagePrefix += store.Stamp(began) + "_"
+	}
+	if d.Path != "" && d.Path == other.Path {
+		d.Path = store.SecondKey(d.Path, began)
+	} else {
+		d.Options.KeepExisting = true
+	}
+	return d, err
+}
+
 // name is that of the file in its part's directory.
 func (d order) name() string {
 	if d.Options.isOgg() {
@@ -97,7 +114,11 @@ func (q *sequence) prepareMeeting() (err error) {
 		q.state.Began = time.Now()
 	}
 	q.seat.WatchProblem(func(component.ProblemState) { q.progress.report(component.Progress{}) })
-	q.order, err = q.kind.newOrder(q.options, q.seat.Room(), q.state.Began)
+	if q.isLater() {
+		q.order, err = q.kind.laterOrder(q.options, q.seat.Room(), q.seat.Output.Began)
+	} else {
+		q.order, err = q.kind.newOrder(q.options, q.seat.Room(), q.state.Began)
+	}
 	return err
 }
 
@@ -107,7 +128,7 @@ func (q *sequence) expectJoin() (s store.Selection) {
 		return s
 	}
 	text, _ := json.Marshal(q.order) // the options have come from JSON
-	q.kind.Ledger.Expect(q.seat.Room(), q.seat.ID(), q.snapshot().Parts, string(text), q.order.keyIDs(q.kind.Uploads)...)
+	q.kind.Ledger.Expect(q.seat.Room(), q.seat.Output.ID, q.snapshot().Parts, string(text), q.order.keyIDs(q.kind.Uploads)...)
 	if s.Except = ComposedName; q.order.ImagePrefix != "" {
 		s.Rename, s.To = stillStem+"_", q.order.ImagePrefix
 	}

@@ -27,7 +27,7 @@ func (g *progress) report(p component.Progress) {
 	}
 	g.stage, g.began = max(g.stage, p.Stage), cmp.Or(g.began, p.Began)
 	problem := g.seat.Problem()
-	p.Component, p.Stage, p.Began, p.Problem = g.seat.ID(), g.stage, g.began, problem.Past
+	p.Component, p.Stage, p.Began, p.Problem = g.seat.Output.ID, g.stage, g.began, problem.Past
 	if p.Stage < component.Ending {
 		p.Problem, p.Lasting = problem.Current, len(problem.Lasting)
 	}

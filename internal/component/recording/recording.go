@@ -199,7 +199,7 @@ func (r *recording) record(stop context.Context) {
 	recorded, rejoin := r.resumed, resumeWait
 	for {
 		tracks, changed := r.seat.Tracks()
-		switch occupied := len(tracks) > 0 || r.keepsRunning(); {
+		switch occupied := len(tracks) > 0 || r.sequence.options.keepsRunning(r.seat); {
 		case !occupied && recorded && gaveUp == nil && !r.seat.Withheld():
 			gaveUp, emptied = time.After(cmp.Or(r.sequence.kind.rejoinWait, rejoin)), r.seat.Now()
 			r.seat.Set(component.Waiting, true)
@@ -208,13 +208,13 @@ func (r *recording) record(stop context.Context) {
 			r.seat.Set(component.Waiting, nil)
 		}
 		if r.sequence.options.MeetingFile && r.seat.HasPeers() {
-			recorded, rejoin = true, r.rejoinWait()
+			recorded, rejoin = true, r.sequence.options.rejoinWait()
 		}
 		readers.Follow(tracks, r.seat.Permits, func(t *sfu.Track) *sfu.Tap {
 			if !recorded {
 				r.sequence.update(func(s *state) { s.Recorded = true })
 			}
-			recorded, rejoin = true, r.rejoinWait()
+			recorded, rejoin = true, r.sequence.options.rejoinWait()
 			return r.add(ctx, t)
 		})
 		select {
@@ -233,17 +233,16 @@ func (r *recording) record(stop context.Context) {
 	}
 }
 
-func (r *recording) rejoinWait() time.Duration {
-	if r.sequence.options.MeetingFile {
+func (o Options) rejoinWait() time.Duration {
+	if o.MeetingFile {
 		return emptyWait
 	}
 	return rejoinWait
 }
 
 // keepsRunning reports whether the recording continues in a room without tracks.
-func (r *recording) keepsRunning() bool {
-	o := r.sequence.options
-	return o.MeetingFile && (!o.StopWhenEmpty || r.seat.HasPeers())
+func (o Options) keepsRunning(s *component.Seat) bool {
+	return o.MeetingFile && (!o.StopWhenEmpty || s.HasPeers())
 }
 
 // add starts to record a track. It returns nil if only the meeting file has the track.

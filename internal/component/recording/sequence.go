@@ -30,7 +30,7 @@ type state struct {
 	Stills   int           `json:"stills,omitempty"` // the number of images
 }
 
-// sequence is the parts of one run.
+// sequence is the parts of one meeting in one run.
 type sequence struct {
 	kind     Kind
 	seat     *component.Seat
@@ -48,8 +48,25 @@ func (Kind) Overlaps() {}
 // Run implements component.Kind. It ends by itself when no track has been published for rejoinWait.
 func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
 	o := OptionsOf(given)
+	emptyWait := func(resumed bool) time.Duration {
+		switch {
+		case o.keepsRunning(s) || s.Withheld():
+			return 0
+		case resumed:
+			return cmp.Or(k.rejoinWait, resumeWait)
+		}
+		return cmp.Or(k.rejoinWait, o.rejoinWait())
+	}
+	return component.ByMeeting{Write: k.recordMeeting, EmptyWait: emptyWait, Progress: k.Progress}.Run(ctx, s, given)
+}
+
+func (k Kind) recordMeeting(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := OptionsOf(given)
 	q := &sequence{kind: k, seat: s, options: o, progress: progress{seat: s, egress: o.Egress, reporter: k.Progress}}
 	s.Restore(&q.state)
+	if q.isLater() { // a track has begun it
+		q.state.Recorded = true
+	}
 	jumped := time.Duration(q.state.Ending.Wallclock-k.wallclock(time.Now())) >= minJump // back to before the previous part's end
 	q.state.Ending = ending{}
 	if err := q.prepareMeeting(); err != nil {
@@ -96,6 +113,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Option
 	}
 }
 
+// isLater reports whether the component has recorded an earlier meeting.
+func (q *sequence) isLater() bool { return !q.seat.Output.Began.IsZero() }
+
 // takeOver ends the run on the previous node.
 func (q *sequence) takeOver() ending {
 	var last state
@@ -115,7 +135,7 @@ func (q *sequence) update(change func(*state)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	change(&q.state)
-	parts := q.kind.Ledger.Note(q.seat.Room(), q.seat.ID(), q.state.Parts)
+	parts := q.kind.Ledger.Note(q.seat.Room(), q.seat.Output.ID, q.state.Parts)
 	q.state.Parts = parts[max(0, len(parts)-maxSavedParts):]
 	q.seat.Save(q.state)
 }
@@ -181,7 +201,7 @@ func (q *sequence) open(r *recording) {
 	images, headers := q.imageName(), o.Credentials.Headers()
 	headers.Origin = images.Origin
 	upload, err := k.Uploads.Begin(r.folder.path, store.Entry{
-		Room: s.Room(), Component: s.ID(), Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
+		Room: s.Room(), Component: s.Output.ID, Kind: "recording", Webhook: s.Webhook(), Mirror: r.folder.mirrorName,
 		Prefix: path.Join(k.prefixOf(o, s.Room()), s.Room(), r.name), Target: target, Local: target == nil && !k.Environment,
 		Selection: selection, Alternative: images.Second, Headers: headers,
 	})

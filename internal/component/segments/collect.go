@@ -12,7 +12,7 @@ import (
 // collect brings the segments that other runs have left into this run's directory, until ctx is done. After a
 // partition, those may have begun later than this one.
 func (e *egress) collect(ctx context.Context) {
-	c := &spool.Collector{Room: e.seat.Room(), Component: e.seat.ID(), Leftovers: e.Leftovers, Nodes: e.Nodes, Folder: e.upload.Folder(), Stored: true, Log: e.seat.Log()}
+	c := &spool.Collector{Room: e.seat.Room(), Component: e.seat.Output.ID, Leftovers: e.Leftovers, Nodes: e.Nodes, Folder: e.upload.Folder(), Stored: true, Log: e.seat.Log()}
 	c.Run(ctx, func(ctx context.Context, from spool.Source) error {
 		text, err := c.Read(ctx, from, spool.ManifestName)
 		if err != nil {

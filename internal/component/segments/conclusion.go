@@ -67,7 +67,7 @@ func (c *conclusion) attempt(ctx context.Context) (string, error) {
 	c.unsure = true // after a failure
 
 	c.wokeAt = time.Time{}
-	standing := c.runs.standing(ctx, c.tag, true)
+	standing := c.runs.standing(ctx, c.tag, c.component, true)
 	c.receipt = receipt{Egress: c.tag, Term: c.state.Term, OnlyFiles: c.continued || succeeds(standing, c.state.Term)}
 	line, _ := c.arranged()
 	if len(line) == 0 {
@@ -84,7 +84,7 @@ func (c *conclusion) attempt(ctx context.Context) (string, error) {
 
 func (c *conclusion) awaitMembers(ctx context.Context) {
 	for began := time.Now(); c.runs.Members().Down > 0 && time.Since(began) < reconnectTime && ctx.Err() == nil; {
-		if succeeds(c.runs.standing(ctx, c.tag, false), c.state.Term) {
+		if succeeds(c.runs.standing(ctx, c.tag, c.component, false), c.state.Term) {
 			return
 		}
 		time.Sleep(reconnectPoll)

@@ -62,13 +62,13 @@ func (e *egress) leave() {
 	}
 	e.upload.Pause()
 	e.Leftovers.Add(&spool.Leftover{
-		Room: e.seat.Room(), Component: e.seat.ID(), Folder: e.upload.Folder(), IsEgress: true, Egress: e.tag, Upload: e.upload, Release: func() {},
+		Room: e.seat.Room(), Component: e.seat.Output.ID, Folder: e.upload.Folder(), IsEgress: true, Egress: e.tag, Upload: e.upload, Release: func() {},
 	})
 }
 
 // finish leaves the rest to the node's uploads. cause is why the egress has ended, if it has failed.
 func (p *publisher) finish(cause error) {
-	succeeded := p.yielded || succeeds(p.runs.standing(context.Background(), p.tag, false), p.current().Term)
+	succeeded := p.yielded || succeeds(p.runs.standing(context.Background(), p.tag, p.component, false), p.current().Term)
 
 	ending, failure := p.ending(cause)
 	if !succeeded {

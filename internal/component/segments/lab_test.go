@@ -214,7 +214,7 @@ func unstartedLab(t *testing.T, withBucket bool) *egressLab {
 func (l *egressLab) startNode() {
 	runs := Runs{
 		Members: func() Members { return l.members },
-		Standings: func(context.Context, string, bool) component.Standing {
+		Standings: func(context.Context, string, string, bool) component.Standing {
 			standing, _, _ := l.record.Load().get()
 			return standing
 		},

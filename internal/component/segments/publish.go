@@ -193,7 +193,7 @@ func (e *egress) report(changed bool) {
 
 // result describes some segments. e.mu is held.
 func (e *egress) result(stage component.Stage, list entries) component.Progress {
-	p := component.Progress{Component: e.seat.ID(), Stage: stage, Term: e.state.Term}
+	p := component.Progress{Component: e.seat.Output.ID, Stage: stage, Term: e.state.Term}
 	if len(list) > 0 {
 		p.Segments, p.Size, p.Duration, p.Began = len(list), e.state.Size, list.duration(), time.UnixMilli(list[0].begun).UnixNano()
 	} else if stage == component.Ending { // there will be no playlist

@@ -20,7 +20,7 @@ import (
 // flushTime is how long a run that ends may still publish. The video takes the rest of component.Grace.
 const flushTime = 500 * time.Millisecond
 
-// egress is one run of a component that has component.EgressOption.
+// egress is one meeting in one run of a component that has component.EgressOption.
 type egress struct {
 	Kind
 	*catalog
@@ -44,7 +44,7 @@ type egress struct {
 
 func (k Kind) newEgress(s *component.Seat, o Options) *egress {
 	return &egress{
-		Kind: k, catalog: &catalog{runs: k.Runs, component: s.ID(), tag: o.Egress},
+		Kind: k, catalog: &catalog{runs: k.Runs, component: s.Output.ID, tag: o.Egress},
 		seat: s, options: o, problems: component.NewProblems(s), wake: make(chan struct{}, 1), growing: map[int]bool{},
 	}
 }
@@ -70,7 +70,11 @@ func (e *egress) previous() previousRun {
 
 // Run implements component.Kind.
 func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Options) error {
-	o := k.optionsIn(s.Room(), given)
+	return component.ByMeeting{Write: k.writeMeeting, Progress: k.Progress}.Run(ctx, s, given)
+}
+
+func (k Kind) writeMeeting(ctx context.Context, s *component.Seat, given component.Options) error {
+	o := k.optionsIn(s.Room(), given).ofMeeting(s.Output.Began)
 	e := k.newEgress(s, o)
 
 	// The segments begin with the room's first track, as a file does.
@@ -99,7 +103,7 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Option
 		previous = e.previous()
 	}
 	if err := e.open(previous, orderly && !cutOff); err != nil {
-		k.Progress.Report(o.Egress, component.Progress{Component: s.ID(), Stage: component.Ended, Err: err})
+		k.Progress.Report(o.Egress, component.Progress{Component: s.Output.ID, Stage: component.Ended, Err: err})
 		return err
 	}
 	crashIfFatal(s, writer.open(splice))
@@ -127,9 +131,9 @@ func (k Kind) Run(ctx context.Context, s *component.Seat, given component.Option
 func (e *egress) open(previous previousRun, orderly bool) (err error) {
 	s, target := e.seat, e.Uploads.Foreign(e.options.S3)
 	e.local = target == nil && e.Uploads.Environment() == nil
-	parent, name := filepath.Join(e.Resources, spool.Folder, s.Room()), s.ID()+"."+rand.Text()[:8]
+	parent, name := filepath.Join(e.Resources, spool.Folder, s.Room()), s.Output.ID+"."+rand.Text()[:8]
 	e.upload, err = e.Uploads.Begin(filepath.Join(parent, name), store.Entry{
-		Room: s.Room(), Component: s.ID(), Kind: store.KindSegments, Target: target, Local: e.local, Headers: e.options.S3.Headers(),
+		Room: s.Room(), Component: s.Output.ID, Kind: store.KindSegments, Target: target, Local: e.local, Headers: e.options.S3.Headers(),
 		Webhook: receipt{Egress: e.tag, OnlyFiles: true}.text(),
 	})
 	if err != nil {
@@ -139,7 +143,7 @@ func (e *egress) open(previous previousRun, orderly bool) (err error) {
 	e.layout = previous.layout
 	e.restore(previous.egressState)
 	e.earlier, e.awaitUntil = e.state.Problem, time.Now().Add(awaitTime)
-	e.state.Term = nextTerm(max(previous.Term, e.runs.standing(context.Background(), e.tag, false).Term))
+	e.state.Term = nextTerm(max(previous.Term, e.runs.standing(context.Background(), e.tag, e.component, false).Term))
 
 	crashed := previous.found && !orderly
 	if crashed {
@@ -203,5 +207,5 @@ func (e *egress) save() {
 // beginTerm lets this run write in place of those with lower terms.
 func (e *egress) beginTerm(term int64) {
 	e.change(func(st *egressState) { st.Term = term })
-	e.Progress.Report(e.tag, component.Progress{Component: e.seat.ID(), Term: term})
+	e.Progress.Report(e.tag, component.Progress{Component: e.seat.Output.ID, Term: term})
 }

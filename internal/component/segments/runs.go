@@ -70,16 +70,22 @@ type Runs struct {
 	Members   func() Members
 }
 
-func (r Runs) standing(ctx context.Context, tag string, ask bool) component.Standing {
+func (r Runs) standing(ctx context.Context, tag, output string, ask bool) component.Standing {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	return r.Standings(ctx, tag, ask)
+	return r.Standings(ctx, tag, output, ask)
 }
 
 // KnowsOfEnd reports whether an egress has ended whose component this node does not find.
 func (r Runs) KnowsOfEnd(tag string) bool {
-	members, standing := r.Members(), r.standing(context.Background(), tag, false)
+	members, standing := r.Members(), r.standing(context.Background(), tag, "", false)
 	return tag == "" || 2*members.Down < members.Count || standing.Stopped || standing.Stage == component.Ended
+}
+
+// HasCompleted reports whether the playlists of a meeting have ended, although their component may continue.
+func (r Runs) HasCompleted(tag, output string) bool {
+	standing := r.standing(context.Background(), tag, output, false)
+	return standing.Completed && standing.Stage == component.Ended
 }
 
 // succeeds reports whether another run has continued or ended the egress of the run with a term.

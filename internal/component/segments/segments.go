@@ -10,6 +10,7 @@ package segments
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/reason"
 	"github.com/fjord-media/fjord/internal/component"
@@ -62,6 +63,20 @@ func (k Kind) optionsIn(room string, given component.Options) Options {
 			*key = k.Uploads.Key(room, o.S3, *key)
 		}
 	}
+	return o
+}
+
+// ofMeeting adds the time to the names of a meeting that is not the first, see component.OutputName.
+func (o Options) ofMeeting(began time.Time) Options {
+	if began.IsZero() {
+		return o
+	}
+
+	suffix := store.Stamp(began)
+	for _, key := range []*string{&o.Playlist, &o.LivePlaylist, &o.TransportPlaylist, &o.TransportLivePlaylist} {
+		*key = withSuffix(*key, suffix)
+	}
+	o.SegmentPrefix += "_" + suffix
 	return o
 }
 

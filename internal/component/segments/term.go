@@ -49,7 +49,7 @@ func (p *publisher) outlives(ctx context.Context, standing component.Standing) b
 
 // ask returns what the cluster knows, after a request to the other nodes if that is wanted.
 func (c *catalog) ask(ctx context.Context, wanted bool) component.Standing {
-	standing := c.runs.standing(ctx, c.tag, wanted)
+	standing := c.runs.standing(ctx, c.tag, c.component, wanted)
 	isComplete := wanted && !standing.Partial && c.runs.Members().Down == 0
 	if isComplete || time.Since(c.wokeAt) >= reconnectTime {
 		c.wokeAt = time.Time{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/ledger"
@@ -149,7 +150,7 @@ func (s *Service) mayAddSegments(ctx context.Context, x store.Exports) bool {
 
 	r, err := s.opts.Cluster().Service().Get(room.WithAttendingPeers(ctx), room.ID(x.Room))
 	isUnknown := err != nil && !errors.Is(err, room.ErrNotFound)
-	return isUnknown || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == x.Component })
+	return isUnknown || slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component.IDOf(x.Component) })
 }
 
 // lastWrite implements archive.Node.Written.

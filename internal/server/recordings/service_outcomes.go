@@ -3,11 +3,13 @@ package recordings
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/segments"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/component/recording"
 	"github.com/fjord-media/fjord/internal/component/storage/store"
@@ -57,9 +59,14 @@ func (s *Service) RecordingOutcome(o store.Outcome) {
 
 // outcomeEvents returns Fishjam's event for an outcome, if it has one, and then Fjord's.
 func outcomeEvents(o store.Outcome, address string) (events []room.Event) {
+	id := component.IDOf(o.Component)
+	if isLater := id != o.Component; isLater && errors.Is(o.Err, store.ErrNoMedia) { // the earlier meetings have had theirs
+		return nil
+	}
+
 	// Protobuf refuses invalid UTF-8, which a file name or a store's error text may contain.
 	valid := func(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
-	r := room.Recording{ID: room.ID(o.Room), Component: o.Component, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts, Problem: valid(o.Problem)}
+	r := room.Recording{ID: room.ID(o.Room), Component: id, Type: o.Kind, Location: valid(o.Location), NodeAddress: address, PartCount: o.Parts, Problem: valid(o.Problem)}
 	r.StreamID = o.Stream
 	if o.Kind == room.ComponentHLS && o.Uploaded { // also with missing segments
 		events = append(events, room.HLSUploaded{ID: r.ID})

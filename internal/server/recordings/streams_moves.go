@@ -10,6 +10,7 @@ import (
 
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/component/hls"
 	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/room"
@@ -98,10 +99,11 @@ func (s *streams) sweep(ctx context.Context) error {
 			return nil
 		}
 		s.relay.Expire()
-		s.Leftovers.Sweep(sweepTolerance, s.runs.KnowsOfEnd, func(id, component string) bool {
+		s.Leftovers.FinishCompleted(s.runs.HasCompleted)
+		s.Leftovers.Sweep(sweepTolerance, s.runs.KnowsOfEnd, func(id, output string) bool {
 			r, err := s.opts.Cluster().Service().Get(room.WithAttendingPeers(ctx), room.ID(id))
 			known := err == nil || errors.Is(err, room.ErrNotFound)
-			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component })
+			return known && !s.stopping.Load() && !slices.ContainsFunc(r.Components, func(c room.Component) bool { return c.ID == component.IDOf(output) })
 		})
 	}
 }

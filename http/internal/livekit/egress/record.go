@@ -24,7 +24,7 @@ const (
 	lostStreamWait, lostFileWait = 30 * time.Second, time.Hour
 )
 
-// record is an egress, in the format egress-4. Its times are in Unix nanoseconds.
+// record is an egress, in the format egress-5. Its times are in Unix nanoseconds.
 type record struct {
 	Egress string  `json:"id"`
 	Room   room.ID `json:"room"`
@@ -37,7 +37,7 @@ type record struct {
 	// Keys has a hash of the bucket and the key of each requested object. It is new in names-1.
 	Keys []string `json:"keys,omitempty"`
 
-	Outputs map[string]output `json:"outputs"` // by the type of their component
+	Outputs map[string]output `json:"outputs"` // by the type of their component, or by completedKey
 	Stopped int64             `json:"stopped,omitempty"`
 	Told    component.Stage   `json:"told,omitempty"` // by the last webhook
 }
@@ -59,6 +59,7 @@ type output struct {
 	Began     int64           `json:"began,omitempty"`   // to write or send media
 	Left      int64           `json:"left,omitempty"`    // its room
 	Missing   int64           `json:"missing,omitempty"` // when a node last found it gone without a report
+	Idle      bool            `json:"idle,omitempty"`    // see component.Progress; it is new in egress-5
 
 	// See component.Progress. Records that release 0.5.0 has stored lack these fields.
 	Problem      string                  `json:"problem,omitempty"`
@@ -96,8 +97,8 @@ func (r record) Merged(other record) record {
 	if r.Keys == nil {
 		r.Keys = other.Keys
 	}
-	for kind, a := range r.Outputs {
-		b := other.Outputs[kind]
+	for kind, b := range other.Outputs {
+		a := r.Outputs[kind]
 		o := slices.MaxFunc([]output{a, b}, func(x, y output) int {
 			return cmp.Or(cmp.Compare(x.Stage, y.Stage), cmp.Compare(x.Updated, y.Updated), len(x.Problem)-len(y.Problem), len(x.Destinations)-len(y.Destinations),
 				cmp.Compare(x.Reporter, y.Reporter))
@@ -128,12 +129,13 @@ func (r record) Expired(now time.Time) bool {
 func (o output) lost() bool { return o.Missing > o.Updated && o.Stage < component.Ended }
 
 // alerts reports whether a change needs a webhook although the status stays: a problem has become
-// lasting, a file or its delivery has failed, or a destination has failed or recovered.
+// lasting, a file or its delivery has failed, a destination has failed or recovered, or a meeting's file is complete.
 func (r record) alerts(before record) bool {
 	for kind, o := range r.Outputs {
 		was := before.Outputs[kind]
 		fileFails := kind != room.ComponentRTMP && o.Error != "" && o.Error != was.Error && !o.NoMedia
-		if fileFails || o.Lasting > was.Lasting || !slices.Equal(o.failedDestinations(), was.failedDestinations()) {
+		hasNewFile := len(o.Files) > len(was.Files) && r.hasCompleted()
+		if fileFails || hasNewFile || o.Lasting > was.Lasting || !slices.Equal(o.failedDestinations(), was.failedDestinations()) {
 			return true
 		}
 	}
@@ -171,7 +173,8 @@ func (r record) at(kind string, now time.Time) output {
 	if !o.lost() {
 		return o
 	}
-	if kind != room.ComponentRTMP && o.Component != "" { // one that has never started has nothing to deliver
+	hasStarted := o.Component != "" || isCompleted(kind) // otherwise it has nothing to deliver
+	if kind != room.ComponentRTMP && hasStarted {
 		wait = lostFileWait
 	}
 	o.Stage, o.Left, o.Updated, o.Error = component.Ending, cmp.Or(o.Left, o.Missing), o.Missing, "the node that ran the egress has not reported its end"
@@ -219,7 +222,11 @@ func (r record) describe(now time.Time) *lkpb.EgressInfo {
 			failures = append(failures, o.Error)
 		}
 		problems, delivered = append(problems, o.Problem), delivered || o.Location != "" && o.Error == ""
-		cause = mergedCause(cause, o.Cause)
+		if cause = mergedCause(cause, o.Cause); isCompleted(kind) {
+			continue
+		}
+
+		o = r.result(kind, now)
 		for _, f := range o.further() {
 			problems, noMedia, delivered = append(problems, f.Note), false, true
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // Standing is a component.Standings.
-func (t *Tracker) Standing(ctx context.Context, egress string, ask bool) component.Standing {
+func (t *Tracker) Standing(ctx context.Context, egress, id string, ask bool) component.Standing {
 	var given tag
 	if json.Unmarshal([]byte(egress), &given) != nil || given.Record.Egress == "" {
 		return component.Standing{}
@@ -25,13 +25,11 @@ func (t *Tracker) Standing(ctx context.Context, egress string, ask bool) compone
 		isPartial = len(t.records.Refresh(ctx, wanted)) > 0
 	}
 
-	r := given.Record
-	for _, known := range t.records.Local(wanted) {
-		r = known
-	}
-
-	o := r.Outputs[given.Output]
+	r := t.known(given)
+	key := r.keyOf(given.Output, id)
+	o := r.Outputs[key]
 	s := component.Standing{Term: o.Term, Stopped: r.Stopped != 0, Stage: o.Stage, Reporter: o.Reporter, Updated: o.Updated, Location: o.Location, Partial: isPartial}
+	s.Completed = isCompleted(key)
 	mayBeTaken := ask || r.stage(time.Now()) >= component.Ending // before that, a request for its names is refused
 	if mayBeTaken && len(r.Keys) > 0 {
 		s.Taken = func(ctx context.Context) []string { return t.takenKeys(ctx, r, ask) }

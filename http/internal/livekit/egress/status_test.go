@@ -1,6 +1,7 @@
 package egress
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ func (l *statusLab) report(kind string, p component.Progress, webhooks int, want
 	l.t.Helper()
 	time.Sleep(time.Second)
 	text, _ := json.Marshal(tag{l.first, kind})
-	p.Egress, p.Component, l.sent = string(text), kind, 0
+	p.Egress, p.Component, l.sent = string(text), cmp.Or(p.Component, kind), 0
 	l.node.Report(p)
 	l.node.Flush(l.t.Context())
 	list, err := API{Tracker: l.node.cluster.nodes[1].Tracker}.list(l.t.Context(), auth.Claims{}, &lkpb.ListEgressRequest{EgressId: "EG_1"})

@@ -102,7 +102,7 @@ func TestStandingLooksForRivalsOnlyWhenThereMayBeOne(t *testing.T) {
 
 	req := &lkpb.RoomCompositeEgressRequest{RoomName: "talk", AudioOnly: true, FileOutputs: []*lkpb.EncodedFileOutput{{Filepath: "talk.ogg"}}}
 	info, err := api.start(t.Context(), readRequest(req))
-	looks := func(ask bool) bool { return tracker.Standing(t.Context(), service.tag, ask).Taken != nil }
+	looks := func(ask bool) bool { return tracker.Standing(t.Context(), service.tag, "", ask).Taken != nil }
 	if err != nil || looks(false) || !looks(true) {
 		t.Errorf("while it runs: %t, and if it asks the other nodes: %t, %v", looks(false), looks(true), err)
 	}

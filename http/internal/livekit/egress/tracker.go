@@ -87,7 +87,7 @@ func (t *Tracker) Report(p component.Progress) {
 	}
 	now := time.Now()
 	o := output{
-		Component: p.Component, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
+		Component: component.IDOf(p.Component), Idle: p.Idle, Node: t.options.Records.Nodes.Self().Node, Stage: p.Stage, Updated: now.UnixNano(), Error: textOf(p.Err), NoMedia: p.NoMedia,
 		Location: p.Location, Size: p.Size, Duration: int64(p.Duration), Problem: p.Problem, Lasting: p.Lasting, Destinations: p.Destinations,
 		LiveLocation: p.LiveLocation, Segments: p.Segments, Files: p.Files, Term: p.Term, Reporter: p.Term, Cause: cmp.Or(p.Cause, component.CauseOf(p.Err)),
 	}
@@ -105,10 +105,18 @@ func (t *Tracker) Report(p component.Progress) {
 	if p.Stage > component.Active {
 		o.Left = o.Updated
 	}
-	t.tell(given.Record.with(given.Output, o), now)
+	t.tell(given.change(t.known(given), p, o), now)
 	if p.Stage >= component.Ending && given.Record.Subject != "" {
 		t.policies.revisit(given.Record.Room, false) // its participant may have returned just now
 	}
+}
+
+// known is this node's record of a component's egress.
+func (t *Tracker) known(given tag) record {
+	if found := t.records.Local(sharedrecord.Selection{ID: given.Record.Egress}); len(found) > 0 {
+		return found[0]
+	}
+	return given.Record
 }
 
 func textOf(err error) string {
@@ -235,8 +243,8 @@ func (t *Tracker) checkOutputs(r record, components []room.Component, wasTracele
 			runs = hasNode
 		}
 
-		// A node that crashes before it has written a journal returns without anything to report.
-		isTraceless := !runs && o.lost() && o.Began == 0 && hasNode && len(cluster.Silent()) == 0
+		// A node that crashes while it has no journal returns without anything to report.
+		isTraceless := !runs && o.lost() && (o.Began == 0 || o.Idle) && hasNode && len(cluster.Silent()) == 0
 		if isTraceless {
 			t.traceless[o.Component] = cmp.Or(wasTraceless[o.Component], now)
 		}

@@ -154,6 +154,17 @@ func (l *Leftovers) Sweep(tolerance int, knowsOfEnd func(egress string) bool, ab
 	}
 }
 
+// FinishCompleted finishes the leftovers of egresses whose meeting has ended, because no run will collect them.
+func (l *Leftovers) FinishCompleted(hasCompleted func(egress, output string) bool) {
+	for id, o := range l.all() {
+		_ = run.Item("stream of room", o.Room, func() {
+			if o.IsEgress && hasCompleted(o.Egress, o.Component) {
+				l.finish(id, o, false)
+			}
+		})
+	}
+}
+
 // StoreApart finishes the leftovers of some rooms, although their components may continue on another node.
 func (l *Leftovers) StoreApart(match func(room string) bool) {
 	for id, o := range l.all() {
