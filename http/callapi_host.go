@@ -11,10 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/fjord-media/fjord/http/token"
-	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
-	"github.com/fjord-media/fjord/internal/services/hostrec"
 )
 
 // Errors of requests with an invitation; callErrors has their texts.
@@ -219,31 +217,8 @@ func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	}
 }
 
-// endMeeting keeps the room, and so its invitations. The components go first, so that none gets the next
-// meeting, and a host can repeat a request that has failed halfway.
 func (a *callAPI) endMeeting(c *gin.Context, r room.Room) error {
-	ctx := c.Request.Context()
-	for _, listener := range r.Components {
-		var err error
-		switch {
-		case hostrec.Owns(r, listener):
-			err = a.stopHostRecording(ctx, r, listener.ID)
-		case isLiveListener(listener):
-			err = a.Rooms.DeleteComponent(ctx, r.ID, listener.ID)
-		}
-		if err != nil && !errors.Is(err, room.ErrComponentNotFound) {
-			return err
-		}
-	}
-	return a.Rooms.Moderate(ctx, r.ID, room.HostAction{Command: admit.Command{Tool: admit.End}})
-}
-
-// isLiveListener reports whether a component passes the meeting on to viewers or to a phone. Other segments are a recording.
-func isLiveListener(c room.Component) bool {
-	if room.WritesSegments(c) {
-		return c.Properties[component.LiveProperty] == true
-	}
-	return c.Type == room.ComponentHLS || c.Type == room.ComponentRTMP || c.Type == room.ComponentSIP
+	return meetingEnd{a.Rooms, a.Logger}.carryOut(c.Request.Context(), r)
 }
 
 func isRecorded(r room.Room) bool {

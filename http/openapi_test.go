@@ -130,6 +130,8 @@ var described = []struct {
 	{"leave", "POST", "/call/leave", `{"invitation":"{invitation}"}`, 400},
 	{"stop_waiting", "POST", "/call/stop_waiting", `{"invitation":"{invitation}"}`, 400},
 	{"end_meeting_as_host", "POST", "/call/end", `{"invitation":"{invitation}"}`, 403},
+	{"end_meeting", "POST", "/room/x/end", "", 404},
+	{"end_meeting", "POST", "/room/r/end", "", 204},
 	{"create_invitation", "POST", "/room/r/invitation", `{"permanent":true}`, 201},
 	{"revoke_invitations_as_host", "POST", "/call/revoke_invitations", `{"invitation":"{invitation}"}`, 403},
 	{"revoke_invitations", "POST", "/room/r/revoke_invitations", `{"host":true}`, 400},

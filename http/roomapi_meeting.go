@@ -15,6 +15,7 @@ func (a *roomAPI) meetingRoutes(auth gin.IRoutes) {
 	const prefix = "/room/:room_id/"
 	auth.GET(prefix+"meeting", a.showMeeting)
 	auth.PATCH(prefix+"meeting", a.backendTool(admit.Configure))
+	auth.POST(prefix+"end", a.endMeeting)
 	for tool, below := range toolPaths() {
 		auth.POST(prefix+below+string(tool), a.backendTool(tool))
 	}
@@ -32,6 +33,20 @@ func (a *roomAPI) backendTool(tool admit.Tool) gin.HandlerFunc {
 			a.apply(c, actionsOf(command)...)
 		}
 	}
+}
+
+// endMeeting is POST /room/:room_id/end.
+func (a *roomAPI) endMeeting(c *gin.Context) {
+	ctx, id := c.Request.Context(), room.ID(c.Param("room_id"))
+	r, err := a.Rooms.Get(room.WithAttendingPeers(ctx), id)
+	if err == nil {
+		err = meetingEnd{a.Rooms, a.Logger}.carryOut(ctx, r)
+	}
+	if err != nil {
+		a.peerFailed(c, id, "", err)
+		return
+	}
+	noContent(c)
 }
 
 // refuseAbsent responds if an entry of except matches no peer, and reports whether it has. With a misspelled

@@ -38,7 +38,7 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 	projects := routeRule{projects: true}
 	add(projects, "POST", "", "/room", "/hls/:room_id/url", "/recording/:recording_id/url", localRecordingPath+"/:filename/url")
 	add(projects, "POST", inRoom, "/peer", "/message", "/invitation", "/revoke_invitations", "/component", "/component/:id/subscribe",
-		"/mute_all", "/unmute_all", "/admit_all", "/waiting/:id/admit", "/waiting/:id/deny")
+		"/mute_all", "/unmute_all", "/admit_all", "/waiting/:id/admit", "/waiting/:id/deny", "/end")
 	add(projects, "POST", ofPeer, "/stream_key", "/refresh_token", "/message", "/lower_hand", "/promote",
 		"/subscribe_peer", "/subscribe_tracks", "/unsubscribe_peer", "/unsubscribe_tracks")
 	add(projects, "PATCH", "", inRoom+"/meeting", ofPeer, ofPeer+"/track/:track_id")

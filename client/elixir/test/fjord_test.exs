@@ -80,6 +80,19 @@ defmodule FjordTest do
     refute hidden_after.(2)
   end
 
+  @tag :fake
+  test "the end of a meeting removes the peers that are connected", %{room: room} do
+    {:ok, guest} = Fjord.add_peer(room)
+    {:ok, %{id: next}} = Fjord.add_peer(room)
+    Fjord.Fake.connect(guest)
+    :ok = Fjord.subscribe(room)
+
+    assert {:ok, %{room_id: _}} = Fjord.end_meeting(room)
+    assert_received {:fjord, :peer_disconnected, %{reason: :removed}}
+    assert {:ok, %{peers: [%{id: ^next}]}} = Fjord.get_room(room)
+    assert {:error, :room_not_found} = Fjord.end_meeting("absent")
+  end
+
   test "a topic is not a room id" do
     assert {:error, {:invalid, :room_id, _}} = Fjord.create_room(room_id: "room:1")
   end

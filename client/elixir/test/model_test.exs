@@ -131,6 +131,7 @@ defmodule Fjord.ModelTest do
       {6, {:update_peer, [id, peer.id, some(common ++ [hidden: [false, false, true]])]}},
       {3, {:promote_viewer, [id, peer.id]}},
       {3, {:delete_peer, [id, peer.id, some(reason: ["bye"])]}},
+      {1, {:end_meeting, [id]}},
       {1, {:delete_room, [id]}}
     ])
   end

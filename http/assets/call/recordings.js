@@ -13,6 +13,7 @@ import { hasText, locale, sentences, t } from "./texts.js";
 /** @typedef {{files: {name: string, path: string, size: number}[], unavailableParts: number}} Files */
 
 const POLL_MS = 2000;
+const PAGE = 20;
 
 /** @type {Recording[] | undefined} */
 let recordings;
@@ -23,6 +24,8 @@ let outdated = true;
 let oldId = ""; // of the newest recording that had finished when the page was loaded
 let earlierId = ""; // likewise, at the last join
 let dismissed = "";
+let hasEarlier = false; // than those in recordings
+const earlierButton = onPress(make("button", { type: "button" }), loadEarlier);
 let redraw = drawRecordings;
 
 const inCall = () => !byId("call").hidden;
@@ -94,6 +97,9 @@ export function drawRecordings() {
   if (section.parentElement !== place) place.append(section);
   const advice = inCall() ? explainCode(info.recordingAdviceCode) : "";
   section.hidden = !rows.size && !advice && !trouble;
+  if (!earlierButton.parentElement) section.append(earlierButton);
+  setText(earlierButton, t("earlierRecordings"));
+  earlierButton.hidden = !hasEarlier;
   setText(byId("recording-advice"), advice);
   setText(byId("recordings-trouble"), trouble);
   setText(byId("recording-problem"), alertText());
@@ -120,10 +126,42 @@ export const isRecording = () => Boolean(recordings?.some(({ id }) => id in call
 
 const isRecorded = () => (inCall() ? hasComponent("recording") : Boolean(info.recording));
 
+/**
+ * One more than a page shows whether there is another.
+ * @returns {Promise<{page: Recording[], more: boolean}>}
+ */
+async function requestPage(before = "") {
+  /** @type {Recording[]} */
+  const list = await request(`recordings?limit=${PAGE + 1}${before && `&before=${encodeURIComponent(before)}`}`);
+  const page = list.filter(({ startedAt }, i) => i < PAGE || startedAt === list[PAGE - 1]?.startedAt);
+  return { page, more: list.length > PAGE };
+}
+
+/** The loaded recordings that began before those of a page. @param {Recording[]} page */
+const loadedBefore = (page) => (recordings ?? []).filter(({ startedAt }) => Date.parse(startedAt) < Date.parse(page.at(-1)?.startedAt ?? ""));
+
+async function loadEarlier() {
+  try {
+    const { page, more } = await requestPage(recordings?.at(-1)?.startedAt);
+    const known = recordings ?? [];
+    update([...known, ...page.filter(({ id }) => !known.some((other) => other.id === id))]);
+    [trouble, hasEarlier] = ["", more];
+    /** @type {HTMLElement | null | undefined} */ (rows.get(JSON.stringify(page[0]))?.querySelector("button"))?.focus();
+  } catch (error) {
+    trouble = explain(error);
+  }
+  redraw();
+}
+
+/** Loads the newest page. The earlier ones stay, unless more than a page has been recorded since. */
 export async function loadRecordings() {
   try {
-    update(await request("recordings"));
-    [trouble, outdated] = ["", isRecorded() || Boolean(recordings?.some(({ state }) => state !== "finished"))];
+    const { page, more } = await requestPage();
+    const adjoins = more && recordings?.some(({ id }) => id === page.at(-1)?.id);
+    const earlier = adjoins ? loadedBefore(page) : [];
+    if (!earlier.length) hasEarlier = more;
+    update([...page, ...earlier]);
+    [trouble, outdated] = ["", isRecorded() || page.some(({ state }) => state !== "finished")];
   } catch (error) {
     trouble = sentences(t("recordingsOutdated"), explain(error));
     const { status } = /** @type {Error & {status?: number}} */ (error);

@@ -8,7 +8,10 @@ import (
 )
 
 // archiveLibrary implements archive.Library.
-type archiveLibrary struct{ *recording.Library }
+type archiveLibrary struct {
+	*recording.Library
+	deleted func(room, part string) // may be nil
+}
 
 func (l archiveLibrary) Names(room string) ([]archive.Recording, error) {
 	stored, err := l.Library.Names(room)
@@ -45,6 +48,9 @@ func (l archiveLibrary) Delete(room, part string) error {
 	err := l.Library.Delete(room, part)
 	if errors.Is(err, recording.ErrRunning) {
 		return archive.ErrRunning
+	}
+	if err == nil && l.deleted != nil {
+		l.deleted(room, part)
 	}
 	return err
 }

@@ -38,7 +38,7 @@ func nodeWithRecordings(t testing.TB, name string, count int) archive.Node {
 	if err := library.Rescan(); err != nil {
 		t.Fatal(err)
 	}
-	return archive.Node{Name: name, Library: archiveLibrary{library}}
+	return archive.Node{Name: name, Library: archiveLibrary{Library: library}}
 }
 
 func firstPage(t testing.TB, a *archive.Archive, total int) func() {

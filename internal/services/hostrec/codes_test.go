@@ -3,6 +3,7 @@ package hostrec
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -16,7 +17,7 @@ func TestSentencesHaveCodes(t *testing.T) {
 		"stopped-empty": {Location: "a/meeting.mp4"},
 	} {
 		r := room.Room{Attributes: map[string]string{startKey + "a": encode(start{At: 1}), outcomeKey + "a": encode(o)}}
-		got := Index{}.List(t.Context(), r)[0]
+		got := Index{}.List(t.Context(), Within(r, 0, 0), time.Time{}, 1)[0]
 		if got.ProblemCode != code || got.ProblemDetail != o.Failure || !strings.Contains(got.Problem, o.Failure) {
 			t.Errorf("%s: the list has %+v", code, got)
 		}

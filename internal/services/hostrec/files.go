@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/component/recording"
-	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/services/archive"
 )
 
@@ -35,14 +34,18 @@ type File struct {
 
 // Files lists the files of a recording, the meeting's first. unavailable counts the parts whose node is
 // down. fs.ErrNotExist, archive.ErrNodeFailed, ErrBucket.
-func (x Index) Files(ctx context.Context, r room.Room, id string) (files []File, unavailable int, err error) {
-	_, byID := starts(r)
-	s, listed := byID[id]
+func (x Index) Files(ctx context.Context, l Listing, id string) (files []File, unavailable int, err error) {
+	e, listed := l.find(id)
 	if !listed {
 		return nil, 0, fs.ErrNotExist
 	}
-	o := x.outcome(ctx, r, id, s)
-	parts, err := x.parts(ctx, string(r.ID), o)
+	o := x.outcome(ctx, l.room, id, e.start)
+	parts, err := x.findParts(ctx, l.room.ID, o)
+
+	// A failed recording may never have had files, and its entry tells the host why.
+	if wasDeleted := errors.Is(err, fs.ErrNotExist) && o.Location != "" && o.Failure == ""; wasDeleted {
+		_ = x.remove(ctx, l.room.ID, id) // or the next request does
+	}
 	if err != nil {
 		return nil, 0, err
 	}
@@ -116,14 +119,14 @@ func (x Index) parts(ctx context.Context, roomID string, o outcome) ([]archive.P
 func inBucket(location string) bool { return strings.HasPrefix(location, "s3://") }
 
 // Open opens one of the Files. It also returns the errors of archive.Archive.Open.
-func (x Index) Open(ctx context.Context, r room.Room, id, part, name string) (d archive.Download, err error) {
-	files, _, err := x.Files(ctx, r, id)
+func (x Index) Open(ctx context.Context, l Listing, id, part, name string) (d archive.Download, err error) {
+	files, _, err := x.Files(ctx, l, id)
 	i := slices.IndexFunc(files, func(f File) bool { return f.Part == part && f.Name == name })
 	switch {
 	case i < 0:
 		return d, cmp.Or(err, fs.ErrNotExist)
 	case files[i].bucket == "":
-		return x.Archive.Open(ctx, string(r.ID), part, name)
+		return x.Archive.Open(ctx, string(l.room.ID), part, name)
 	}
 	if d.ReadSeekCloser, d.Modified, err = x.Bucket.OpenUploaded(ctx, files[i].bucket, name); err != nil {
 		err = fmt.Errorf("%w: %w", ErrBucket, err)

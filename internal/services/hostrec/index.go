@@ -6,14 +6,12 @@
 package hostrec
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
+	"log/slog"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
@@ -26,9 +24,6 @@ const (
 	stopKey    = "fjord.recording.stop."
 	outcomeKey = "fjord.recording.outcome."
 )
-
-// MaxListed is how many recordings a room lists. The files of older ones stay.
-const MaxListed = 20
 
 // start is the value of a startKey. Fields may be added, but not renamed.
 type start struct {
@@ -53,6 +48,7 @@ type Index struct {
 	Events  Events
 	Archive *archive.Archive
 	Bucket  Bucket
+	Logger  *slog.Logger // for Start
 }
 
 // The states of a Recording.
@@ -85,11 +81,8 @@ func (x Index) Start(ctx context.Context, r room.Room, add func() (room.Componen
 		return room.Component{}, err
 	}
 	s.Plain = added.Properties["meetingFile"] != true
-	changes := map[string]string{startKey + added.ID: encode(s)}
-	ids, _ := starts(r)
-	for _, old := range ids[min(len(ids), MaxListed-1):] {
-		changes[startKey+old], changes[stopKey+old], changes[outcomeKey+old] = "", "", ""
-	}
+	changes := x.makeSpace(r)
+	changes[startKey+added.ID] = encode(s)
 	return added, x.set(ctx, r.ID, changes)
 }
 
@@ -101,20 +94,6 @@ func Owns(r room.Room, c room.Component) bool { return room.IsHosts(c) || lists(
 // Components are the recordings of hosts that run.
 func Components(r room.Room) []room.Component {
 	return slices.DeleteFunc(slices.Clone(r.Components), func(c room.Component) bool { return !Owns(r, c) })
-}
-
-// Within returns a room that lists only the recordings which began after the end of a meeting, and unless
-// until is 0, up to that time in Unix milliseconds.
-func Within(r room.Room, lastEnd, until int64) room.Room {
-	_, byID := starts(r)
-	r.Attributes = maps.Clone(r.Attributes)
-	for id, s := range byID {
-		isEarlier := max(s.Meeting, s.At*1000) < lastEnd // the end has a logical clock, which may be ahead
-		if isEarlier || (until != 0 && s.At > until) {
-			delete(r.Attributes, startKey+id)
-		}
-	}
-	return r
 }
 
 // Stop notes that a host stops a recording. It precedes the deletion of the component.
@@ -132,40 +111,38 @@ func (x Index) set(ctx context.Context, id room.ID, changes map[string]string) e
 	return x.Rooms.Moderate(ctx, id, room.SetAttributes{Changes: changes})
 }
 
-// starts has the ids of a room's recordings, the newest first.
-func starts(r room.Room) (ids []string, byID map[string]start) {
-	byID = map[string]start{}
-	for name, value := range r.Attributes {
-		var s start
-		if id, ok := strings.CutPrefix(name, startKey); ok && json.Unmarshal([]byte(value), &s) == nil {
-			ids, byID[id] = append(ids, id), s
-		}
-	}
-	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(byID[b].At, byID[a].At), cmp.Compare(a, b)) })
-	return ids, byID
-}
-
-// List returns the recordings of a room, the newest first.
-func (x Index) List(ctx context.Context, r room.Room) []Recording {
+// List returns a page of the recordings, the newest first. It has those that began before a time, unless that is zero.
+// It exceeds the limit rather than part two recordings with the same time.
+func (x Index) List(ctx context.Context, l Listing, before time.Time, limit int) []Recording {
 	list := []Recording{}
-	ids, byID := starts(r)
-	for _, id := range ids {
-		entry := Recording{ID: id, StartedAt: time.UnixMilli(byID[id].At).UTC(), State: Running}
-		if i := slices.IndexFunc(r.Components, func(c room.Component) bool { return c.ID == id }); i >= 0 {
-			current, _ := r.Components[i].Properties["problem"].(string)
-			entry.warn("has-problem", "The recording has a problem", current)
-		} else {
-			o := x.outcome(ctx, r, id, byID[id])
-			if entry.State = Processing; o != (outcome{}) {
-				entry.State = Finished
-			}
-			entry.ProblemCode, entry.Problem = problem(o, byID[id], r.Attributes[stopKey+id] != "")
-			entry.ProblemDetail = o.Failure
-			entry.warn("had-problem", "The recording had a problem", o.Problem)
+	for _, e := range l.entries() {
+		at := time.UnixMilli(e.At).UTC()
+		if len(list) >= limit && !at.Equal(list[len(list)-1].StartedAt) {
+			break
 		}
-		list = append(list, entry)
+		if before.IsZero() || at.Before(before) {
+			list = append(list, x.describe(ctx, l.room, e))
+		}
 	}
 	return list
+}
+
+func (x Index) describe(ctx context.Context, r room.Room, e entry) Recording {
+	described := Recording{ID: e.id, StartedAt: time.UnixMilli(e.At).UTC(), State: Running}
+	if i := slices.IndexFunc(r.Components, func(c room.Component) bool { return c.ID == e.id }); i >= 0 {
+		current, _ := r.Components[i].Properties["problem"].(string)
+		described.warn("has-problem", "The recording has a problem", current)
+		return described
+	}
+
+	o := x.outcome(ctx, r, e.id, e.start)
+	if described.State = Processing; o != (outcome{}) {
+		described.State = Finished
+	}
+	described.ProblemCode, described.Problem = problem(o, e.start, r.Attributes[stopKey+e.id] != "")
+	described.ProblemDetail = o.Failure
+	described.warn("had-problem", "The recording had a problem", o.Problem)
+	return described
 }
 
 func (r *Recording) warn(code, lead, cause string) {

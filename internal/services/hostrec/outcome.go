@@ -62,8 +62,9 @@ func Note(ctx context.Context, rooms room.Service, e room.Event) error {
 		return nil
 	}
 	r, err := rooms.Get(room.WithAttendingPeers(ctx), e.Room())
-	if err == nil && r.Attributes[startKey+id] != "" {
-		err = rooms.Moderate(ctx, r.ID, room.SetAttributes{Changes: map[string]string{outcomeKey + id: encode(o)}})
+	if found, listed := Within(r, 0, 0).find(id); err == nil && listed {
+		found.Cursor = "" // it grows with the cluster, and has served its purpose
+		err = rooms.Moderate(ctx, r.ID, room.SetAttributes{Changes: map[string]string{startKey + id: encode(found.start), outcomeKey + id: encode(o)}})
 	}
 	if errors.Is(err, room.ErrNotFound) {
 		return nil
@@ -80,9 +81,14 @@ func (x Index) endOfEvents(ctx context.Context) string {
 	return x.Events.End(ctx).Next.String()
 }
 
-// outcome returns the stored one if that is final, and otherwise continues to read the event log.
-func (x Index) outcome(ctx context.Context, r room.Room, id string, s start) (o outcome) {
+func storedOutcome(r room.Room, id string) (o outcome) {
 	_ = json.Unmarshal([]byte(r.Attributes[outcomeKey+id]), &o) // there may be none yet
+	return o
+}
+
+// outcome returns the stored one if that is final, and otherwise continues to read the event log.
+func (x Index) outcome(ctx context.Context, r room.Room, id string, s start) outcome {
+	o := storedOutcome(r, id)
 	if o != (outcome{}) && !o.Retrying || x.Events == nil {
 		return o
 	}

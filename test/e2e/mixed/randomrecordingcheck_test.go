@@ -154,7 +154,7 @@ func (h *recordedCalls) dueMarks(e *lkpb.EgressInfo, runs []componentRun, found 
 	var followed int64
 	for _, m := range h.traffic.all() {
 		isOfAnotherVisit := e.GetTrack() != nil && h.tracks[e.GetTrack().TrackId].peer != m.peer
-		if len(runs) == 0 || !h.records(e, m.Track) || isOfAnotherVisit || isLate(m) {
+		if len(runs) == 0 || !h.records(e, m.Track) || isOfAnotherVisit || isLate(m) || h.isCutOff(e, m.Mark) {
 			continue
 		}
 		if m.At.Before(runs[0].from) || slices.ContainsFunc(found, m.Matches) || followed == 0 {
@@ -170,6 +170,7 @@ func (h *recordedCalls) dueMarks(e *lkpb.EgressInfo, runs []componentRun, found 
 // marksOf reads all objects that a result names.
 func (v *verdict) marksOf(e *lkpb.EgressInfo) (found []marks.Mark) {
 	add := func(location string, in []marks.Mark, err error) {
+		v.judgeMeetings(e, location, in)
 		if found = append(found, in...); err != nil {
 			v.fail("UNREADABLE: %s of %s: %v", location, e.EgressId, err)
 		}

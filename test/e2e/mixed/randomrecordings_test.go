@@ -109,6 +109,7 @@ type recordedCalls struct {
 	recordLab
 	random   *rand.Rand
 	twists   *rand.Rand // chooses names, disks and moves; nil: the history is plain
+	endings  *rand.Rand // chooses the ends of meetings; nil: there are none
 	kind     s3model.Kind
 	store    *s3model.Store
 	endpoint string
@@ -121,6 +122,7 @@ type recordedCalls struct {
 	tracks   map[string]peerTrack // by sid
 	accepted []string             // ids of the egresses that a request has started
 	stops    map[string]time.Time // the first attempts, by the egress's id or the room's sid
+	ended    []endedMeeting
 	mixes    int
 	visitor  *visitor             // nil: there is none
 	asked    map[string]time.Time // the last request for each name
@@ -196,6 +198,7 @@ func (h *recordedCalls) perform() {
 		h.pass(upTo(h.random, 3*time.Second))
 		h.step(h.rooms[h.random.IntN(3)/2])
 		h.moveVisitor()
+		h.endMeeting(h.rooms[0])
 	}
 	h.dismissVisitor()
 

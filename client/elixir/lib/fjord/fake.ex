@@ -11,9 +11,9 @@ defmodule Fjord.Fake do
 
   Subscribers have a function's events when it returns, so a test can render a LiveView at once.
 
-  `Fjord.update_peer/3` and `Fjord.promote_viewer/2` work too. Other functions raise until you `stub/2`
-  them. Every function validates its arguments as a server does, also if it has a stub, but the
-  texts of errors may differ. No client can use the fake's tokens, and its rooms and peers never time out.
+  `Fjord.update_peer/3`, `Fjord.promote_viewer/2` and `Fjord.end_meeting/1` work too. Other functions raise
+  until you `stub/2` them. Every function validates its arguments as a server does, also if it has a stub,
+  but the texts of errors may differ. No client can use the fake's tokens, and its rooms and peers never time out.
   Asynchronous tests share it, so they need different room ids.
   """
 

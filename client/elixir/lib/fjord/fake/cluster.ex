@@ -7,7 +7,7 @@ defmodule Fjord.Fake.Cluster do
 
   @address "localhost:5002"
   @of_a_peer ~w(delete_peer update_peer promote_viewer connect disconnect)a
-  @of_a_room ~w(get_room delete_room add_peer)a ++ @of_a_peer
+  @of_a_room ~w(get_room delete_room add_peer end_meeting)a ++ @of_a_peer
 
   # A room's `peers` are those of `Peer`. The log has the newest event first.
   defstruct rooms: %{}, log: []
@@ -104,6 +104,16 @@ defmodule Fjord.Fake.Cluster do
 
     cluster = %{cluster | rooms: Map.delete(cluster.rooms, room.id)}
     {:ok, %{id: room.id}, emit(cluster, room.id, events ++ [room_deleted: %{}])}
+  end
+
+  # A peer that is not connected stays, because its removal would revoke its token.
+  defp in_room(cluster, room, :end_meeting, []) do
+    cluster =
+      for %{connection: {_, _}} = peer <- room.peers, reduce: cluster do
+        cluster -> elem(of_peer(cluster, cluster.rooms[room.id], peer, :delete_peer, [%{}]), 2)
+      end
+
+    {:ok, %{room_id: room.id}, cluster}
   end
 
   defp in_room(cluster, room, :add_peer, [options, %{peer_id: id}]) do
