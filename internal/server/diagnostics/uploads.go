@@ -3,6 +3,7 @@ package diagnostics
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -28,7 +29,8 @@ func uploadProblems(_ context.Context, s *Reporter) (list []overview.Problem) {
 			continue
 		}
 		if failing++; failing <= maxUploadProblems {
-			add(up.OwnBucket, fmt.Sprintf("The upload of room %s in %s fails: %v.", up.Room, up.Folder, up.Failure),
+			cause := strings.TrimSuffix(up.Failure.Error(), ".") // a store's message may be a sentence
+			add(up.OwnBucket, fmt.Sprintf("The upload of room %s in %s fails: %s.", up.Room, up.Folder, cause),
 				"The node keeps trying. Keep its disk, and check the store, the credentials and the bucket policy.")
 		} else if up.OwnBucket {
 			ownUnlisted = true

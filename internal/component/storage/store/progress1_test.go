@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
 const (
@@ -142,5 +144,27 @@ func TestLastKeyIsStoredBeforeItIsUsed(t *testing.T) {
 	key := n.uploaded()
 	if !strings.Contains(string(stored), `"lastKey":"`+key+`"`) || !maps.Equal(s.contents(), map[string]string{"talk.ogg": "preliminary", key: "whole"}) {
 		t.Errorf("the location is %s, the progress was %s, and the bucket has %q", key, stored, s.contents())
+	}
+}
+
+func TestLostResponseAtTheLastKeyOfAWriteOnlyStore(t *testing.T) {
+	s, n := newFakeStore(t), startNode(t, Options{})
+	s.objects["talk.ogg"], s.writeOnly = "preliminary", true
+	isLost := false
+	s.fault = func(r *http.Request) (int, string, bool) {
+		if r.Method != http.MethodPut || !strings.Contains(r.URL.Path, "talk_") || isLost {
+			return s.refuseReplacements(r)
+		}
+		isLost = true
+		return http.StatusServiceUnavailable, "SlowDown", true
+	}
+
+	n.record("one", s.meeting(), map[string]string{"meeting.ogg": "whole"})
+	wait.For(t, "it arrives", func() bool { n.Retry(); return n.Waiting() == 0 })
+	if refusal := n.outcome(); !refusal.Retrying {
+		t.Errorf("%+v", refusal)
+	}
+	if key, stored := n.uploaded(), s.contents(); stored[key] != "whole" || stored["talk.ogg"] != "preliminary" {
+		t.Errorf("the location is %s, and the bucket has %q", key, stored)
 	}
 }

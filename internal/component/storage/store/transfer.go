@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/base/durable"
 )
@@ -155,6 +156,7 @@ func (x *transfer) attempt(ctx context.Context) error {
 			x.progress = progress{Apart: true}
 		case err != nil:
 			x.repeated = true
+			x.renewLastKey(err)
 			return fmt.Errorf("upload %s: %w", x.key(f.name), err)
 		default:
 			x.Sent++
@@ -165,6 +167,21 @@ func (x *transfer) attempt(ctx context.Context) error {
 		x.save()
 	}
 	return nil
+}
+
+// renewLastKey follows a failed attempt. A store that allows neither reads nor replacements may refuse the last key
+// because the file is there, and nothing tells that from a store that refuses everything. A new key leaves a duplicate at worst.
+func (x *transfer) renewLastKey(failure error) {
+	hasBegun := x.Second && len(x.Parts.ETags) > 0
+	if x.LastKey == "" || !Refused(failure) || hasBegun {
+		return
+	}
+
+	if x.Second {
+		x.Parts = multipart{}
+	}
+	x.LastKey = SecondKey(x.upload.entry.Selection.To, time.Now())
+	x.save()
 }
 
 func (x *transfer) noteParts() {
