@@ -213,7 +213,7 @@ func (a *callAPI) voidPass(c *gin.Context, r room.Room) error {
 
 func (a *callAPI) muteGuest(muted bool) func(*gin.Context, room.Room) error {
 	return func(c *gin.Context, r room.Room) error {
-		return a.Rooms.Moderate(c.Request.Context(), r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted})
+		return a.Rooms.Moderate(c.Request.Context(), r.ID, room.MuteTrack{Peer: c.Param("id"), Track: c.Param("track_id"), Muted: muted, ByHost: true})
 	}
 }
 
@@ -237,6 +237,7 @@ func (a *callAPI) hostTool(tool admit.Tool) gin.HandlerFunc {
 			return errHostQuery
 		}
 
+		command.ByHost = true
 		command.Lasting = tool == admit.MuteAll // or a guest's second tab would be heard
 		for _, action := range actionsOf(command) {
 			if err := a.Rooms.Moderate(c.Request.Context(), r.ID, action); err != nil {

@@ -51,6 +51,7 @@ func (a *callAPI) joinCall(c *gin.Context) {
 		Life: invited.Life, Edition: invited.Edition, Since: invited.Since, Until: invited.Until.Unix(),
 		Chat: invited.Chat, Host: invited.Host, Viewer: invited.Viewer, Name: fmt.Sprintf("%.60s", strings.TrimSpace(name)),
 	}
+	guest.Muted = paramsOf(c.Request).body["muted"] == "true"
 	cfg := guestConfig(string(room.NewID()), guest, admit.Announce)
 	added, err := a.addresses.addPeerAt(c.Request.Context(), a.Rooms, room.ID(invited.Room), cfg)
 	if err != nil {
@@ -156,7 +157,7 @@ func (a *callAPI) actAsIdentity(c *gin.Context, text string, tool admit.Tool) {
 
 func guestConfig(peer string, guest token.Guest, step admit.Step) room.PeerConfig {
 	cfg := room.PeerConfig{Type: room.PeerWebRTC, EnableSimulcast: true, Invited: true, GuestID: peer, Life: guest.Life, Step: step}
-	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name, Edition: guest.Edition}
+	cfg.Entry = admit.Entry{Exempt: guest.Host, Name: guest.Name, JoinsMuted: guest.Muted, Edition: guest.Edition}
 	if guest.Viewer {
 		cfg.Identity.Hidden, cfg.Permissions = true, room.Publishing(false)
 	}

@@ -14,10 +14,6 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
-// settingRetention is how long a setting makes its room persistent. Otherwise a join token could
-// create the room again without its lock after a restart.
-const settingRetention = 24 * time.Hour
-
 // maxExcept bounds the peers that mute_all leaves out.
 const maxExcept = 1000
 
@@ -33,7 +29,7 @@ func toolPaths() map[admit.Tool]string {
 // actionsOf stores the room first, so that a command which cannot be stored has no effect.
 func actionsOf(command admit.Command) (actions []room.Action) {
 	if command.Enables() {
-		actions = append(actions, room.Retain{Until: time.Now().Add(settingRetention)})
+		actions = append(actions, room.Retain{Until: time.Now().Add(room.SettingRetention)})
 	}
 	return append(actions, room.HostAction{Command: command})
 }
@@ -42,6 +38,9 @@ func readCommand(tool admit.Tool, target string, p params) (c admit.Command, err
 	c = admit.Command{Tool: tool, Target: target}
 	if tool == admit.Configure {
 		c.Settings, err = readSettings(p)
+	}
+	if tool == admit.Configure && err == nil && len(c.Settings) == 0 {
+		err = missing(`{"locked": true, "waitingRoom": false, "joinMuted": true}`)
 	}
 	if tool == admit.MuteAll || tool == admit.UnmuteAll {
 		c.Except, err = readExcept(p)
@@ -78,9 +77,6 @@ func readSettings(p params) (map[string]int, error) {
 			return nil, fmt.Errorf("Expected joinMutedAbove to be a number of peers, or 0 for off, got: %s", inspect(given))
 		}
 		settings[admit.JoinMutedAbove] = size
-	}
-	if len(settings) == 0 {
-		return nil, missing(`{"locked": true, "waitingRoom": false, "joinMuted": true}`)
 	}
 	return settings, nil
 }

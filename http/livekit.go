@@ -82,7 +82,7 @@ func (a *api) liveKitAPI() *twirp.Mux[auth.Claims] {
 	egresses := a.liveKitEgress()
 	all := egresses.Rooms
 	all.Egress = egresses
-	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute})
+	roomservice.Register(mux, all, roomservice.Options{RemoteUnmute: a.LiveKit.RemoteUnmute, Deletions: &a.Admission.Deletions})
 	roomservice.Mover{Rooms: all, Phones: a.Telephony, Clients: a.LiveKit.Sessions, Nodes: a.LiveKit.Nodes, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	phones.API{Service: a.Telephony, AutoCreate: !a.LiveKit.NoAutoCreate}.Register(mux)
 	egresses.Register(mux)

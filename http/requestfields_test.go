@@ -68,7 +68,7 @@ func TestUnreadFieldsAreRefused(t *testing.T) {
 		{"GET /room?roomId=mine", "", "", "unknown field 'roomId'; this request has no fields"},
 		{"POST /room/r/component", jsonContent, `{"type":"hls","options":{"subscribe_mode":"manual"}}`, "'options.subscribeMode'?"},
 		{"POST /room/r/component", jsonContent, `{"type":"hls","options":{"s3":{` + s3 + `,"session_token":"hunter2"}}}`, "'options.s3.sessionToken'?"},
-		{"POST /room", jsonContent, `{"locked":true}`, "unknown field 'locked'"},
+		{"POST /room", jsonContent, `{"lock":true}`, "unknown field 'lock'"},
 		{"POST /room", jsonContent, `{"roomType":"conference","maxPeer":2}`, "'maxPeers'?"},
 		{"POST /room", "multipart/form-data; boundary=x", "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.json\"\r\n\r\n{}\r\n--x--\r\n", "unknown field 'file'"},
 		{"POST /room/r/peer", jsonContent, `{"type":"webrtc","public":true}`, "unknown field 'public'"},

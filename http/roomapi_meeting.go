@@ -74,7 +74,8 @@ func (a *roomAPI) refuseAbsent(c *gin.Context, except []string) bool {
 
 // backendMeetingJSON is the response to GET /room/:room_id/meeting.
 type backendMeetingJSON struct {
-	Away []awayJSON `json:"away"`
+	Away   []awayJSON `json:"away"`
+	Exempt []string   `json:"exempt,omitempty"` // those who are connected
 	meetingJSON
 }
 
@@ -85,5 +86,12 @@ func (a *roomAPI) showMeeting(c *gin.Context) {
 		a.errors.roomFailed(c, id, err)
 		return
 	}
-	writeJSON(c.Writer, http.StatusOK, data{backendMeetingJSON{awayToJSON(r), meetingToJSON(r)}})
+
+	meeting := backendMeetingJSON{Away: awayToJSON(r), meetingJSON: meetingToJSON(r)}
+	for _, p := range r.Peers {
+		if p.Exempt && p.Status == room.Connected {
+			meeting.Exempt = append(meeting.Exempt, p.ID)
+		}
+	}
+	writeJSON(c.Writer, http.StatusOK, data{meeting})
 }

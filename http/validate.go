@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // roomFields are the checks of POST /room in the original's order.
@@ -40,6 +41,12 @@ func roomConfig(p params, serverID bool) (room.Config, error) {
 			return room.Config{}, roomFieldError{err, f.name}
 		}
 	}
+
+	settings, err := readSettings(p)
+	if err != nil {
+		return room.Config{}, err
+	}
+	cfg.Meeting = admit.SetupOf(settings)
 	return cfg, nil
 }
 

@@ -34,6 +34,8 @@ func TestJSONWebhooks(t *testing.T) {
 	const who = `"attributes":{"name":"<Ana>","n":12345678901234567890},"identity":"ana",`
 	track := room.Track{ID: "t", Type: "video", Metadata: json.RawMessage("{\"a\":\"\xff\"}"), MutedBy: "server"}
 	recording := room.Recording{ID: "r", Component: "c", Type: "hls", Location: "s3://b/p", NodeAddress: "n:1"}
+	stream := recording
+	stream.StreamID = "0a"
 	d, seen := readDescription(t), map[string]bool{}
 	for _, c := range []struct {
 		event room.Event
@@ -60,6 +62,8 @@ func TestJSONWebhooks(t *testing.T) {
 		{room.HLSUploadCrashed{ID: "r"}, `"type":"hls_upload_crashed"`},
 		{room.RecordingFinished{Recording: recording}, `"location":"s3://b/p"`},
 		{room.RecordingFinished{Recording: recording, Duration: time.Minute, Size: 5 << 30}, `"durationMs":60000,"location":"s3://b/p","nodeAddress":"n:1","roomId":"r","size":5368709120`},
+		{room.RecordingFinished{Recording: stream}, `"streamId":"0a"`},
+		{room.RecordingFailed{Recording: stream, Reason: "full"}, `"streamId":"0a"`},
 		{room.RecordingFailed{Recording: recording, Reason: "full"}, `"retrying":false`},
 		{room.CallStateChanged{ID: "r", Component: "c", State: "ended", SIPStatus: 486}, `"sipStatus":486`},
 		{measuredConnection(), `"audio":{"playedMs":9000,"concealedMs":30}`},

@@ -44,11 +44,11 @@ class Browser {
     this.storage = new Storage(stored);
   }
 
-  respond(path, { name, token }) {
+  respond(path, { name, token, muted }) {
     if (this.refusals[path]) return Response.json({}, { status: this.refusals[path] });
     if (path === "/call/leave") this.voided.add(token);
     if (path !== "/call/join") return Response.json({ data: this.info });
-    return Response.json({ data: { token: `${name} ${++this.issued}`, peer: { id: String(this.issued) } } });
+    return Response.json({ data: { token: `${name} ${++this.issued}${muted ? " muted" : ""}`, peer: { id: String(this.issued) } } });
   }
 
   globalsOf(sessionStorage, link) {
@@ -237,8 +237,8 @@ test("a mute holds for the next visit, whose token has lost its pass and its ear
   assert.deepEqual([await next.enter("Ben"), next.hasBorrowedToken()], ["Ben 2", false]);
 });
 
-test("in a waiting room, a muted token waits only under its own name", async () => {
-  for (const [name, token] of Object.entries({ Ana: "Ana 1", Ben: "Ben 2" })) {
+test("in a waiting room, a muted token waits only under its own name, and another name joins muted", async () => {
+  for (const [name, token] of Object.entries({ Ana: "Ana 1", Ben: "Ben 2 muted" })) {
     const browser = new Browser({ waitingRoom: true });
     const muted = await browser.withAna();
     muted.noteMute(true);

@@ -6,7 +6,7 @@ import (
 	"github.com/fjord-media/fjord/node/etf"
 )
 
-// guestKey has {Life, Flags, Name, Edition, Since, Until} in the payload of a guest's token, which may lack all
+// guestKey has {Life, Flags, Name, Edition, Since, Until, Muted} in the payload of a guest's token, which may lack all
 // after Flags. The rest is an ordinary peer token.
 const guestKey = etf.Atom("guest")
 
@@ -19,6 +19,7 @@ type Guest struct {
 	Chat    bool
 	Host    bool
 	Viewer  bool
+	Muted   bool   // see admit.Entry.JoinsMuted
 	Name    string // for the waiting room
 	Issued  time.Time
 	Edition int64 // as in Invitation
@@ -34,6 +35,9 @@ func (s *Signer) SignGuest(c Claims, g Guest) string {
 		key = viewerGuestKey
 	}
 	fields := etf.Tuple{g.Life, flags, []byte(g.Name), g.Edition, g.Since, g.Until}
+	if g.Muted {
+		fields = append(fields, int64(1))
+	}
 	return s.current().sign(encodeAs(key, c, g.Issued.UnixMilli(), etf.MapEntry{Key: guestKey, Value: fields}))
 }
 
@@ -57,6 +61,6 @@ func readGuest(claims etf.Map, signedAt int64) *Guest {
 	flags := number(1)
 	return &Guest{
 		Life: number(0), Chat: flags&flagChat != 0, Host: flags&flagHost != 0, Viewer: flags&flagViewer != 0, Name: string(name),
-		Edition: number(3), Since: number(4), Until: number(5), Issued: time.UnixMilli(signedAt),
+		Edition: number(3), Since: number(4), Until: number(5), Muted: number(6) != 0, Issued: time.UnixMilli(signedAt),
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -92,14 +93,14 @@ func (a streamKeyArgs) run(c call, server restClient, r openedRoom) error {
 	servers += "RTMP server: " + cmp.Or(s.RTMPURL, "off; to turn it on, set FJ_RTMP_PORT on the server") + "\n"
 	use := "In OBS, choose the service WHIP, and enter the key as the bearer token."
 	if a.play {
-		servers, use = "WHEP server: "+s.WHEPURL+"\n", "In the player, enter the key as the bearer token."
+		servers, use = "WHEP server: "+s.WHEPURL+"\n", "In the player, enter the key as the bearer token. It meets the room's lock and waiting room."
 	}
 
 	_, err = fmt.Fprintf(c.stdout, "%sStream key:  %s\n\n%s\nTo revoke the key: fjord api DELETE %s/peer/%s\n", servers, s.StreamKey, use, r.path(), s.PeerID)
 	return err
 }
 
-// permissions give a key one purpose, because it is exempt from the lock, and RTMP sends it in clear text.
+// permissions give a key one purpose, because an encoder's is exempt from the lock, and RTMP sends it in clear text.
 func (a streamKeyArgs) permissions() map[string]bool {
 	return map[string]bool{"subscribe": a.play, "publishAudio": !a.play, "publishVideo": !a.play, "publishScreen": !a.play}
 }
@@ -119,9 +120,26 @@ func (a streamKeyArgs) checkIdentity(r openedRoom) error {
 	return nil
 }
 
-func (a streamKeyArgs) peerFields() map[string]any {
-	// An encoder or a player cannot wait for a host, or unmute itself.
-	fields := map[string]any{"type": "webrtc", "exempt": true, "permissions": a.permissions()}
+// exempts is true for an encoder, which cannot wait for a host or unmute itself. A player listens, so only the
+// backend can exempt it, and the request for its peer must not undo that.
+func (a streamKeyArgs) exempts(server restClient, r openedRoom) (bool, error) {
+	i := slices.IndexFunc(r.Peers, func(p keyedPeer) bool { return a.identity != "" && p.Identity == a.identity })
+	if !a.play || i < 0 {
+		return !a.play, nil
+	}
+
+	type absentee struct{ ID, Pass string }
+	var meeting struct {
+		Exempt []string
+		Away   []absentee
+	}
+	err := server.ask(http.MethodGet, r.path()+"/meeting", nil, &meeting)
+	id := r.Peers[i].ID
+	return slices.Contains(meeting.Exempt, id) || slices.Contains(meeting.Away, absentee{id, "exempt"}), err
+}
+
+func (a streamKeyArgs) peerFields(exempt bool) map[string]any {
+	fields := map[string]any{"type": "webrtc", "exempt": exempt, "permissions": a.permissions()}
 
 	switch {
 	case a.identity != "":
@@ -144,6 +162,11 @@ func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettin
 		return s, err
 	}
 
+	exempt, err := a.exempts(server, r)
+	if err != nil {
+		return s, err
+	}
+
 	var ports httpapi.PortReport
 	err = server.ask(http.MethodGet, "/cluster/ports", nil, &ports)
 	if err != nil {
@@ -154,7 +177,7 @@ func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettin
 		Peer   keyedPeer
 		Socket string `json:"peer_websocket_url"`
 	}
-	err = server.ask(http.MethodPost, r.path()+"/peer", a.peerFields(), &added)
+	err = server.ask(http.MethodPost, r.path()+"/peer", a.peerFields(exempt), &added)
 	if err != nil {
 		return s, err
 	}

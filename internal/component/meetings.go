@@ -49,7 +49,7 @@ func (m *membership) latestEnd() int64 {
 
 // ByMeeting gives each meeting of a room its own files.
 //
-// Write gets a Seat for each meeting, with its own OutputName, saved state and problems. To Write, the end of that
+// Write gets an endpoint for each meeting, with its own OutputName, saved state and problems. To Write, the end of that
 // meeting looks like the deletion of the component. The next meeting begins when media arrive.
 type ByMeeting struct {
 	Write func(context.Context, *Seat, Options) error

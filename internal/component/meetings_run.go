@@ -114,7 +114,7 @@ func (m *meetingRun) end(at time.Time) {
 	m.seat.cancel(nil)
 }
 
-// hasEnded and has also take nil, for the Seat of a component.
+// hasEnded and has also take nil, for the endpoint of a whole component.
 func (m *meetingRun) hasEnded() bool { return m != nil && m.endedAt.Load() != nil }
 
 // has keeps the next meeting's tracks from one that completes its files.

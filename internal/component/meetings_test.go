@@ -15,7 +15,7 @@ import (
 	"github.com/fjord-media/fjord/internal/testkit/wait"
 )
 
-// meetingLog is a kind that passes on the Seat of each meeting. It learns of an end before it begins.
+// meetingLog is a kind that passes on the endpoint of each meeting. It learns of an end before it begins.
 type meetingLog struct {
 	end   int64
 	seats chan *component.Seat

@@ -63,14 +63,14 @@ type Seat struct {
 	call   callState
 
 	problem *problemProperty
-	meeting *meetingRun // nil unless ByMeeting has made the Seat
+	meeting *meetingRun // nil unless ByMeeting has made it
 
 	// guarded by mu
 	joined int64 // when, by Now
 	began  beginning
 }
 
-// membership is what a component's Seat shares with those of its meetings, see ByMeeting.
+// membership is what a component's endpoint shares with those of its meetings, see ByMeeting.
 type membership struct {
 	continuity continuity
 	rules      peerRules

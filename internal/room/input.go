@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/fjord-media/fjord/internal/base/jsonvalue"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // The rules of this file and of componentoptions.go apply to every request, whether it arrives over
@@ -78,6 +79,8 @@ func (c Config) Validate() error {
 		return Invalid("peerlessPurgeTimeout", "a positive integer", *c.PeerlessPurgeTimeout)
 	case c.PeerDisconnectedTimeout != nil && *c.PeerDisconnectedTimeout <= 0:
 		return Invalid("peerDisconnectedTimeout", "a positive integer", *c.PeerDisconnectedTimeout)
+	case c.Meeting.JoinMutedAbove < 0:
+		return Invalid(admit.JoinMutedAbove, "an integer, 0 or more", c.Meeting.JoinMutedAbove)
 	}
 	return nil
 }

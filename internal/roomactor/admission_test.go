@@ -9,6 +9,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 )
 
 // lobby is a stored room on simulated time.
@@ -335,7 +336,7 @@ func TestViewersDoNotCountForJoinMutedAbove(t *testing.T) {
 		l.adds(room.PeerConfig{Identity: room.Identity{Hidden: true}}, nil)
 		for _, want := range []bool{false, true} {
 			found, err := l.ask(l.t.Context(), "r", findPeer{id: l.adds(room.PeerConfig{}, nil).ID})
-			if must(l.t, err); slices.Contains(found.(*member).currentRules().Muted, admit.MarkMuted) != want {
+			if must(l.t, err); slices.Contains(found.(*member).currentRules().Muted, mutes.AllAudio) != want {
 				l.t.Errorf("peer %d: want muted = %t", len(l.peers()), want)
 			}
 		}

@@ -211,7 +211,7 @@ func (l *Local) create(ctx context.Context, cfg room.Config, isPart bool) (room.
 		return room.Created{}, fmt.Errorf("create room %s: %w", e.id, err)
 	}
 	started = true
-	if cfg.Persistent {
+	if cfg.NeedsDisk() {
 		if err := l.acknowledge(ctx, e.id, nil); err != nil {
 			_ = l.delete(context.WithoutCancel(ctx), e.id) // so that a retry can succeed
 			return room.Created{}, fmt.Errorf("create room %s: %w", e.id, err)
@@ -274,6 +274,7 @@ func (l *Local) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	}
 
 	found := e.withSpeech(r.view(ctx))
+	found.Meeting = found.Meeting.AsOf(found.Vacancy, time.Now())
 	if name, wanted := room.AwayNamed(ctx); wanted {
 		away, err := l.ask(ctx, id, listAway{name})
 		if err != nil {

@@ -32,6 +32,7 @@ func TestRoomFromCreationToDeletion(t *testing.T) {
 	if diff := cmp.Diff([]room.Event{room.RoomCreated{ID: "r-1"}}, n.seen("r-1")); diff != "" {
 		t.Error("before Create returned:", diff)
 	}
+	want.Vacancy.Vacant = true
 	got, err := n.Get(timeout(t), "r-1")
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Error(diff, err)

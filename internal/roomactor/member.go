@@ -73,7 +73,7 @@ func newMember(room *entry, p *roomrecord.Peer) *member {
 func rulesOf(p *roomrecord.Peer, attributes map[string]string) sfu.Rules {
 	cfg := p.Config()
 	return sfu.Rules{
-		Permissions: cfg.Permissions.Effective(), Muted: p.Muted.Value, Identity: cfg.Identity, Subscriptions: cfg.Subscriptions,
+		Permissions: cfg.Permissions.Effective(), Muted: p.Muted(), Identity: cfg.Identity, Subscriptions: cfg.Subscriptions,
 		Grants: cfg.Entry.Grants, HandLowered: cfg.HandLowered, RoomAttributes: attributes,
 	}
 }

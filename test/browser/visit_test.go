@@ -39,7 +39,7 @@ func (v *visitor) switchWaitingRoom(on bool) {
 	v.until("the room has the setting", fmt.Sprintf(`fjordPage.request("meeting").then((m) => m.waitingRoom === %t)`, on))
 }
 
-// admits fails unless the guest waits under its own name. The guest's chat then has only the greeting.
+// admits fails unless the guest waits under its own name. The guest's chat then has only the first message.
 func (v *visitor) admits(guest *visitor) {
 	v.t.Helper()
 	guest.says("#trouble", "Waiting for the host")
@@ -122,7 +122,7 @@ func muteStaysWithTheBrowser(host, device *visitor) {
 	device.listens().says("#status", "has muted you")
 	host.greets(device)
 
-	// The page has not heard of the waiting room yet, so it tries the muted token first.
+	// The page does not know of the waiting room yet, so it tries the muted token first.
 	host.switchWaitingRoom(true)
 	device.reopen().says("#offer", "Continue as Dan")
 	device.name = "Eve"
@@ -132,6 +132,7 @@ func muteStaysWithTheBrowser(host, device *visitor) {
 		document.querySelector("#name").value = "Eve";
 		document.querySelector("#listen").click();`)
 	host.admits(device)
+	device.says("#status", "has muted you")
 }
 
 // A tab in the background asks nothing, so it learns of the end only after its next join.

@@ -54,7 +54,23 @@ func (c Client) Moderate(ctx context.Context, id room.ID, action room.Action) er
 		return fmt.Errorf("action %T is not registered: %w", action, room.ErrUnsupported)
 	}
 	_, err := send[none](ctx, c, actionPrefix+kind.Name, id, action)
+	if plain, differs := withoutByHost(action); differs && errors.Is(err, room.ErrUnsupported) {
+		return c.Moderate(ctx, id, plain)
+	}
 	return err
+}
+
+// withoutByHost is the form of an action that release 0.10.0 takes. Its mutes and admissions count as the backend's.
+func withoutByHost(action room.Action) (_ room.Action, differs bool) {
+	switch a := action.(type) {
+	case room.MuteTrack:
+		differs, a.ByHost = a.ByHost, false
+		return a, differs
+	case room.HostAction:
+		differs, a.Command.ByHost = a.Command.ByHost, false
+		return a, differs
+	}
+	return action, false
 }
 
 func send[R any](ctx context.Context, c Client, name string, id room.ID, args any) (result R, err error) {

@@ -159,6 +159,16 @@ func roomConfig(t etf.Term) (room.Config, error) {
 			return check(key)
 		}
 	}
+	flag := func(field *bool) func(etf.Atom, etf.Term) error {
+		return func(key etf.Atom, value etf.Term) error {
+			given, _ := word(value)
+			on, ok := room.ReadBoolean(given)
+			if *field = on; !ok {
+				return invalid(key, "true or false")
+			}
+			return nil
+		}
+	}
 	err := setters{
 		keyRoomID:                   text(func(id string) { cfg.RoomID = room.ID(id) }),
 		"webhook_url":               text(func(url string) { cfg.WebhookURL = &url }),
@@ -166,14 +176,17 @@ func roomConfig(t etf.Term) (room.Config, error) {
 		"peerless_purge_timeout":    number(&cfg.PeerlessPurgeTimeout),
 		"peer_disconnected_timeout": number(&cfg.PeerDisconnectedTimeout),
 		"region":                    regionInto(&cfg.Region),
-		"persistent": func(key etf.Atom, value etf.Term) error {
-			flag, _ := word(value)
-			var ok bool
-			cfg.Persistent, ok = room.ReadBoolean(flag)
-			if !ok {
-				return invalid(key, "true or false")
+		"persistent":                flag(&cfg.Persistent),
+		"locked":                    flag(&cfg.Meeting.Locked),
+		"waiting_room":              flag(&cfg.Meeting.WaitingRoom),
+		"join_muted":                flag(&cfg.Meeting.JoinMuted),
+		"join_muted_above": func(key etf.Atom, value etf.Term) error {
+			var size *int
+			if err := number(&size)(key, value); err != nil {
+				return err
 			}
-			return nil
+			cfg.Meeting.JoinMutedAbove = *size
+			return check(key)
 		},
 		"video_codec": func(key etf.Atom, value etf.Term) error {
 			codec, _ := word(value)

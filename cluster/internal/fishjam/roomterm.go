@@ -2,17 +2,22 @@ package fishjam
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
 // keyCustom marks, between Fjord nodes, a room whose id the client chose.
 const keyCustom = etf.Atom("fjord_custom")
+
+// keyMeeting has the JSON of room.Config.Meeting. A node that applies it also returns it.
+const keyMeeting = etf.Atom("fjord_meeting")
 
 // configTerm is a Room.Config struct with all six keys, which the original
 // insists on.
@@ -32,6 +37,10 @@ func configTerm(product string, c room.Config) etf.Map {
 	}
 	if c.Persistent {
 		m = append(m, etf.MapEntry{Key: keyPersistent, Value: etf.Bool(true)})
+	}
+	if c.Meeting != (admit.Setup{}) {
+		text, _ := json.Marshal(c.Meeting) // only numbers and booleans
+		m = append(m, etf.MapEntry{Key: keyMeeting, Value: text})
 	}
 	return withAttributes(c.Attributes, m)
 }
@@ -69,6 +78,9 @@ func parseConfig(t etf.Term) (c room.Config, custom bool, err error) {
 	}
 	if c.PeerDisconnectedTimeout, err = parseInt(m, "peer_disconnected_timeout"); err != nil {
 		return fail(err)
+	}
+	if text, isGiven := field(m, keyMeeting).([]byte); isGiven && json.Unmarshal(text, &c.Meeting) != nil {
+		return fail(fmt.Errorf("%w: %s", ErrTerm, keyMeeting))
 	}
 	c.Attributes = attributesOf(m)
 	c.Persistent = isAtom(field(m, keyPersistent), "true")

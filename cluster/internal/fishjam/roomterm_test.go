@@ -47,6 +47,10 @@ func fillOption(t *testing.T, v reflect.Value, number int) {
 		v.SetBool(true)
 	case v.CanInt():
 		v.SetInt(int64(number))
+	case v.Kind() == reflect.Struct:
+		for _, field := range v.Fields() {
+			fillOption(t, field, number)
+		}
 	default:
 		t.Fatalf("fillOption needs a case for %s", v.Type())
 	}

@@ -166,7 +166,7 @@ func (n *simNode) has(path string) bool {
 	if field := p.Permissions.Value.ByName()[parts[2]]; field != nil {
 		return *field != nil && !**field
 	}
-	return slices.Contains(p.Muted.Value, parts[2])
+	return slices.Contains(p.Muted(), parts[2])
 }
 
 func (h *history) check(when string, nodes ...*simNode) {

@@ -110,7 +110,8 @@ func (s *sim) checkAgreement(removed map[*simNode][]string) {
 	var rooms []room.Room
 	var sockets []string
 	same := func(what string, want, got any) {
-		if diff := cmp.Diff(want, got, cmpopts.IgnoreUnexported(room.Peer{})); diff != "" {
+		// For two minutes after its start, a node dates a vacancy by its own disk.
+		if diff := cmp.Diff(want, got, cmpopts.IgnoreUnexported(room.Peer{}), cmpopts.IgnoreFields(room.Room{}, "Vacancy.Since")); diff != "" {
 			s.t.Fatalf("%s:\n%s", what, diff)
 		}
 	}

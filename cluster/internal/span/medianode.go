@@ -249,7 +249,7 @@ func putAttributes(ctx context.Context, local *roomactor.Local, id room.ID, want
 
 // putPeer gives the local room a peer, or its changed rules. p.work is held.
 func (s *mediaNode) putPeer(ctx context.Context, p *part, peer plannedPeer) error {
-	want := rules{peer.Config(), peer.Muted.Value, peer.revision}
+	want := rules{peer.Config(), peer.Muted(), peer.revision}
 	have, known := p.peers[peer.ID]
 	p.peers[peer.ID], have.revision = want, want.revision
 	if known && reflect.DeepEqual(have, want) {

@@ -78,11 +78,12 @@ function requestInfo(retries = 10) {
 }
 
 /** It is retried only once, because a failed request may have added a peer. */
-export function requestPeer(name = "") {
-  return request("join", { name }).catch(async (error) => {
+export function requestPeer(name = "", muted = false) {
+  const fields = { name, muted: muted ? "true" : undefined };
+  return request("join", fields).catch(async (error) => {
     if (error.status !== 503) throw error;
     await requestInfo();
-    return request("join", { name });
+    return request("join", fields);
   });
 }
 

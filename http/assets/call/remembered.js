@@ -17,7 +17,8 @@ import { browserStorage, tabStorage } from "./storage.js";
  */
 
 /**
- * @typedef {object} Visit One person's stay, as visit.js describes it.
+ * @typedef {object} Visit One user's stay, as visit.js describes it.
+ * @property {boolean} [joinsMuted] until it has entered, because a host has muted the browser's last guest
  * @property {string} name
  * @property {number} since
  * @property {number} [lastEnd] names the meeting that it has entered
@@ -167,7 +168,7 @@ function withVisit(store, entry) {
 }
 
 /**
- * A closed tab's visit ends with its token at the latest, also if nobody opens its link again.
+ * A closed tab's visit ends with its token at the latest, also if its link is never opened again.
  * @param {Store} store
  * @param {Entry} entry
  * @returns {Entry}

@@ -1,5 +1,5 @@
 // @ts-check
-// A visit is one person's stay under one name. It owns a token, that name and the tab's chat, and only endVisit ends it.
+// A visit is one user's stay under one name. It owns a token, that name and the tab's chat, and only endVisit ends it.
 // A reload, a closed tab and a lost connection interrupt it. A link with a join token has only the chat.
 //
 // Three kinds of token outlast their visit, because the server knows a browser by nothing else:
@@ -137,13 +137,14 @@ export const visitBegan = () => own().visit?.since ?? 0;
 
 /**
  * @param {string} name
+ * @param {boolean} [muted] It joins muted.
  * @returns {Promise<Peer>}
  */
-const newPeer = async (name) => ({ ...(await requestPeer(name)), name, issued: Date.now() });
+const newPeer = async (name, muted) => ({ ...(await requestPeer(name, muted)), name, muted, issued: Date.now() });
 
 /**
  * A new visit takes over the browser's token only to keep a role, a denial or a mute, or under that token's own name.
- * A muted token would wait under the last guest's name, so in a waiting room the host decides about a new one.
+ * A muted token would wait under the last guest's name, so in a waiting room a new one joins muted instead.
  * @param {string} name
  * @param {Peer} [earlier]
  */
@@ -152,7 +153,7 @@ async function peerOfNewVisit(name, earlier) {
   if (info.host) return earlier;
 
   const isTakenOver = earlier.denied || earlier.name === name || (earlier.muted && !info.waitingRoom);
-  if (!isTakenOver) return newPeer(name);
+  if (!isTakenOver) return newPeer(name, earlier.muted);
 
   // The token must have lost its pass first, and with it the server's copy of the chat.
   try {
@@ -178,15 +179,15 @@ async function use(visit, peer) {
 /** @param {string} name */
 async function continueOrBegin(name) {
   const { visit, peer } = await findEarlier();
-  if (visit?.name === name) return use(visit, peer ?? (await newPeer(name)));
+  if (visit?.name === name) return use(visit, peer ?? (await newPeer(name, visit.joinsMuted)));
 
-  // The last visit ends only once the next has a token, so that a changed name costs nobody their place in a locked call.
+  // The last visit ends only once the next has a token, so that a changed name costs no guest a place in a locked call.
   const isCopy = await isInOtherTab(peer);
   const next = await peerOfNewVisit(name, isCopy ? undefined : peer);
   if (visit) endVisit(isCopy ? "copied" : "replaced", { visit, peer });
 
   await leaving; // or it could void the pass of this join
-  return use({ name, since: Date.now() }, next);
+  return use({ name, since: Date.now(), joinsMuted: next.muted }, next);
 }
 
 /**
@@ -211,7 +212,7 @@ export async function credentials(name) {
  */
 export async function renewCredentials() {
   const { visit } = own();
-  const peer = visit && (await newPeer(visit.name));
+  const peer = visit && (await newPeer(visit.name, visit.joinsMuted));
   return peer && own().visit?.since === visit.since ? use(own().visit, peer) : null;
 }
 
@@ -224,7 +225,7 @@ export function hasBorrowedToken() {
 /** The visit is in the room's present meeting, and ends with that. */
 export function noteEntry() {
   const { visit, peer } = own();
-  if (visit && peer) save({ visit: { ...visit, lastEnd: info.lastEnd }, peer: { ...peer, denied: undefined } });
+  if (visit && peer) save({ visit: { ...visit, lastEnd: info.lastEnd, joinsMuted: undefined }, peer: { ...peer, denied: undefined } });
 }
 
 /** @param {boolean} muted by a host. It is stored at once, because a tab can close without notice. */

@@ -37,7 +37,6 @@ func (p *PeerState) hold(cfg room.PeerConfig, now time.Time) {
 	}
 }
 
-// mergeSession also restores the fields that a record of release 0.3.0 or earlier lacks.
 func (p *Peer) mergeSession(o Peer) bool {
 	later := o.DisconnectedAt > p.DisconnectedAt
 	p.DisconnectedAt = max(p.DisconnectedAt, o.DisconnectedAt)
@@ -50,18 +49,14 @@ func (p *Peer) MayJoin(agent bool, t admit.Ticket, now time.Time) error {
 	if agent != (p.Identity.Value.Agent || p.Options != nil && p.Options.SampleRate != 0) {
 		return room.ErrPeerType
 	}
-	if p.Marked(admit.MarkWaiting) {
+	if p.is(roleWaiting) {
 		return admit.ErrWaiting
-	}
-	latest := p.Session.Value
-	if p.Session.At == (Stamp{}) { // a stored record of release 0.3.0 or earlier has none
-		latest = t.Session
 	}
 	var lostAt time.Time
 	if !p.Presence.Reason.IsLeave() {
 		lostAt = time.UnixMilli(p.DisconnectedAt)
 	}
-	return t.Check(latest, p.Presence.Connected, lostAt, now)
+	return t.Check(p.Session.Value, p.Presence.Connected, lostAt, now)
 }
 
 // SetSession records the session of a connection that this node has accepted as its signaling node.

@@ -40,7 +40,7 @@ func (s Passes) hostedEarlier(p *PeerState) bool {
 	}
 
 	// A restart keeps a peer for longer than its pass, so also one that the end has removed may have lost that.
-	hadLostPass := p.Marked(admit.MarkRevoked) && end.Sub(time.UnixMilli(p.awaySince())) >= admit.Grace
+	hadLostPass := p.is(roleRevoked) && end.Sub(time.UnixMilli(p.awaySince())) >= admit.Grace
 	return hasEnded && !hadLostPass
 }
 
@@ -51,7 +51,7 @@ func (s Passes) hasMovedOut(p *PeerState) bool {
 
 // remembersRestriction reports whether a guest must get its mutes and permissions back if it returns.
 func (s Passes) remembersRestriction(p *PeerState) bool {
-	return p.isGuest() && p.canReturn() && s.inMeeting(p) && (len(p.mutes()) > 0 || p.Permissions.At != Stamp{})
+	return p.isGuest() && p.canReturn() && s.inMeeting(p) && (p.hasLastingMutes() || p.Permissions.At != Stamp{})
 }
 
 // awayUntil is the time for which a tombstone stays for the sake of its holder, or zero.
@@ -72,20 +72,20 @@ func (s Passes) awayUntil(p *PeerState) time.Time {
 
 // absentee reports false for a peer that is connected, or has no more rights than a newcomer.
 func (s Passes) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
-	if p == nil || p.Connected() || p.Marked(admit.MarkWaiting) {
+	if p == nil || p.Connected() || p.is(roleWaiting) {
 		return admit.Absentee{}, false
 	}
 
 	a := admit.Absentee{
 		ID: p.ID, Standing: s.standing(p, now), LeftAt: p.leftAt(), Host: p.isHost(), Moved: s.hasMovedOut(p),
-		Exempt: p.Visible() && p.needsNoPass() && !p.Marked(admit.MarkRevoked), // a revoked host needs its pass
+		Exempt: p.Visible() && p.needsNoPass() && !p.is(roleRevoked), // a revoked host needs its pass
 	}
 	a.Ended = s.hostedEarlier(p) && now.Sub(time.UnixMilli(a.LeftAt)) < admit.ReturnTime
 	if a.Standing == admit.NoPass && !a.Moved && !a.Exempt && !a.Ended {
 		return a, false
 	}
 
-	a.Name = p.name()
+	a.Name, a.Absence = p.name(), s.absence(p, a.Standing, now)
 	if !admit.IsConcealed(p.class.subject) {
 		a.Identity = p.class.subject
 	}
@@ -95,6 +95,10 @@ func (s Passes) absentee(p *PeerState, now time.Time) (admit.Absentee, bool) {
 // Away lists those who may return, the latest first. With an id or an identity, it has only that one,
 // who may also be a host of an earlier meeting.
 func (s Passes) Away(name string, now time.Time) (list []admit.Absentee) {
+	shown := *s.Record // a read stores no end
+	shown.meeting.State = s.meeting.State.AsOf(attendance(s).vacancy(), now)
+	s = shown.Passes()
+
 	if name != "" {
 		if a, isAway := s.absentee(s.holderOf(name, name), now); isAway {
 			list = append(list, a)

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/fjord-media/fjord/internal/component"
 	"github.com/fjord-media/fjord/internal/room"
 )
 
@@ -31,11 +32,37 @@ func (c Components) Has(id string) bool {
 	return slices.ContainsFunc(c.List, func(o Component) bool { return o.ID == id })
 }
 
+// withSecretsOf takes the options of each component that another copy has whole. A node without the key
+// of its disk has only the ciphertext, which must not replace the secret on other nodes.
+func (c Components) withSecretsOf(o Components) Components {
+	lacksSecret := func(one Component) bool { return component.Options(one.Config.Options).LacksSecret() }
+	for i, own := range c.List {
+		j := slices.IndexFunc(o.List, func(other Component) bool { return other.ID == own.ID })
+		if j >= 0 && lacksSecret(own) && !lacksSecret(o.List[j]) {
+			c.List = slices.Clone(c.List)
+			c.List[i].Config = o.List[j].Config
+		}
+	}
+	return c
+}
+
+// mergeComponents reports whether they were newer.
+func mergeComponents(own *Register[Components], in Register[Components]) bool {
+	older := own.Value
+	isNewer := own.merge(in)
+	if !isNewer {
+		older = in.Value
+	}
+
+	own.Value = own.Value.withSecretsOf(older)
+	return isNewer
+}
+
 // SetComponents records the components that run on this node. edited says that a request has added or
 // deleted one.
 func (e *Edit) SetComponents(list []Component, from Node, edited bool) {
 	known := e.Running()
-	record := Components{Life: e.Life.At, Node: e.Clock.Node, List: list, From: from, Continues: true, Edited: known.Edited}
+	record := Components{Life: e.Life.At, Node: e.Clock.Node, List: list, From: from, Continues: true, Edited: known.Edited}.withSecretsOf(known)
 	if !edited && (len(list)+len(known.List) == 0 && known.From == from || reflect.DeepEqual(known, record)) {
 		return
 	}

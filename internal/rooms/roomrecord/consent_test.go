@@ -25,6 +25,7 @@ type modelGuest struct {
 	revoked   bool
 	// It may enter a restricted meeting until mayUntil, and must be let in until mustUntil.
 	mayUntil, mustUntil time.Time
+	leftAt              time.Time // zero once it is admitted
 }
 
 // appointments is one room with a host who holds one meeting after another.
@@ -76,7 +77,7 @@ func (a *appointments) step(g *modelGuest) {
 		a.disconnect(g, room.NodeLost)
 	case 6, 7:
 		if g.id != "" && a.meeting.State.Knows(g.id, a.now.UnixMicro()) && a.command(admit.Command{Tool: admit.Admit, Target: g.id}) {
-			g.mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
+			a.admit(g)
 		}
 	case 8:
 		a.configure()
@@ -99,12 +100,27 @@ func (a *appointments) step(g *modelGuest) {
 	}
 }
 
+func (a *appointments) admit(g *modelGuest) {
+	g.mayUntil, g.leftAt = a.now.Add(admit.VisitorMemory+time.Second), time.Time{}
+	a.overtake()
+}
+
+// overtake leaves only their two minutes to those who are away.
+func (a *appointments) overtake() {
+	for i := range a.guests {
+		g := &a.guests[i]
+		if end := g.leftAt.Add(admit.Grace); !g.leftAt.IsZero() && g.leftAt.Before(a.now) && end.Before(g.mustUntil) {
+			g.mustUntil, g.mayUntil = end, end.Add(time.Second)
+		}
+	}
+}
+
 func (a *appointments) configure() {
 	name, value := []string{admit.Locked, admit.WaitingRoom}[a.random.IntN(2)], a.random.IntN(2)
 	for i, g := range a.guests {
 		waits := slices.Contains(a.meeting.State.Waiting(a.now.UnixMicro()), g.id)
 		if name == admit.WaitingRoom && value == 0 && waits { // that admits all who wait
-			a.guests[i].mayUntil = a.now.Add(admit.VisitorMemory + time.Second)
+			a.admit(&a.guests[i])
 		}
 	}
 
@@ -122,7 +138,7 @@ func (a *appointments) disconnect(g *modelGuest, reason room.Disconnect) {
 	presence.Reason = reason
 	a.edit().TakeReport(g.peer, presence)
 	g.connected, g.mustUntil, g.mayUntil = false, a.now.Add(admit.ReturnTime), a.now.Add(admit.ReturnTime+time.Second) // no host is connected
-	if g.revoked {
+	if g.leftAt = a.now; g.revoked {
 		g.mustUntil, g.mayUntil = a.now.Add(admit.Grace), a.now.Add(admit.Grace+time.Second)
 	}
 }
@@ -149,8 +165,11 @@ func (a *appointments) openLink(g *modelGuest) {
 	if isRestricted := a.settings[admit.Locked]+a.settings[admit.WaitingRoom] > 0; isRestricted && !a.now.Before(g.mayUntil) {
 		a.fail(g.id + " has entered without consent")
 	}
+	if a.now.Sub(g.leftAt) >= admit.ReturnTime {
+		a.overtake()
+	}
 	a.report(g.peer, nil)
-	g.connected = true
+	g.connected, g.leftAt = true, time.Time{}
 }
 
 // enter asks as the peer websocket does: only a new token adds its peer.

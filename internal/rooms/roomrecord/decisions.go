@@ -2,10 +2,8 @@ package roomrecord
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/fjord-media/fjord/internal/room"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )
 
@@ -17,33 +15,8 @@ func (p *Peer) decisions() grant.Decisions { return p.Tokens.Set }
 
 func (p *Peer) note(change grant.Decisions) { p.Tokens.Merge(room.TokenTimes{Set: change}) }
 
-// outdated is the time up to which all tokens are refused when the peer is gone. Release 0.4.0
-// has stored only Tokens.Changed, without saying what it has restricted.
-func (p *Peer) outdated() int64 {
-	s := p.decisions().Summary()
-	if p.Tokens.Changed > s.Until {
-		return max(s.Outdated, p.Tokens.Changed)
-	}
-	return s.Outdated
-}
-
-// explained are the decisions with those that release 0.4.0 has stored, as far as the times of the permissions and
-// attributes tell them. What they do not tell stays outdated.
-func (p Peer) explained() grant.Decisions {
-	if t := p.Tokens; p.outdated() > p.decisions().Summary().Outdated {
-		for g, name := range grant.Five.Each() {
-			p.note(p.decisions().Withdraw(g.If(t.Set[name] != 0), min(t.Set[name], t.Changed)))
-		}
-		p.note(p.decisions().Restore(p.held()&grant.Five, t.Changed))
-		attributes := t.AttributesSet()
-		if attributes == t.Issued { // the latest token has them
-			attributes--
-		}
-		p.note(grant.Outdate(min(attributes, t.Changed)))
-	}
-	p.note(grant.Outdate(p.outdated()))
-	return p.decisions().Own()
-}
+// outdated is the time up to which all tokens are refused when the peer is gone.
+func (p *Peer) outdated() int64 { return p.decisions().Summary().Outdated }
 
 // refused is the time up to which a peer that is gone refuses all tokens of its identity, or 0.
 func (p *Peer) refused() int64 {
@@ -52,7 +25,7 @@ func (p *Peer) refused() int64 {
 		return 0
 	case p.removedByRequest():
 		return p.revoked()
-	case p.Marked(mergedMark):
+	case p.is(roleMerged):
 		return 0
 	}
 	return p.outdated()
@@ -84,20 +57,15 @@ func (s *Record) refusesNewPeer(cfg room.PeerConfig, d grant.Decisions) bool {
 	return wasRemoved || cfg.IssuedUntil(d.Summary().Outdated) || excess != 0 && !returns
 }
 
-// evictedMark is an entry of Muted, which names no track. It marks the tombstone of a restricted peer that
-// has lost its place in a full room. The next peer of its identity continues with its restrictions.
-const evictedMark = "\x00evicted"
-
 func (e *Edit) evict(p Peer) {
-	p.note(p.explained())
 	if p.Identity.Value.Subject != "" && p.holdsDecision() {
-		e.mark(&p, evictedMark, true)
+		e.assign(&p, roleEvicted, true)
 	}
 	e.expire(p)
 }
 
 // evicted is false for nil.
-func (p *PeerState) evicted() bool { return p != nil && p.Marked(evictedMark) }
+func (p *PeerState) evicted() bool { return p != nil && p.is(roleEvicted) }
 
 // revealed reports whether the backend has made the peer of a hidden LiveKit token visible since.
 func revealed(cfg room.PeerConfig, d grant.Decisions) bool {
@@ -107,7 +75,6 @@ func revealed(cfg room.PeerConfig, d grant.Decisions) bool {
 // decide notes what a peer has lost or is denied, and what it holds again.
 func (p *Peer) decide(before *Peer, denied grant.Set, at int64) {
 	lost := before.held() &^ p.held()
-	p.note(before.explained())
 	if room.RestrictsAttributes(before.Identity.Value, p.Identity.Value) {
 		p.note(grant.Outdate(at))
 		p.Tokens.Changed = max(p.Tokens.Changed, at)
@@ -165,8 +132,9 @@ func (e *Edit) inherit(p *Peer, cfg room.PeerConfig, d grant.Decisions) {
 	}
 	if cfg.Issued != 0 {
 		e.limit(p, withdrawnFrom(cfg, d)&p.held())
-		if former != nil && p.Mutes.merge(e.enable(former.mutes()), true) {
-			p.summarize()
+		if former != nil && !former.removedByRequest() {
+			p.mergeMutes(former.lastingMutes())
+			p.Aliases.merge(former.Aliases, true)
 		}
 		before = *p
 	}
@@ -188,25 +156,14 @@ func (e *Edit) noteAdmission(before, p *Peer, cfg room.PeerConfig) {
 // lastOf is the newest tombstone of an identity, or nil.
 func (s *Record) lastOf(subject string) (last *PeerState) {
 	for _, p := range s.ofSubject(subject) {
-		if !p.Visible() && !p.Marked(mergedMark) && (last == nil || byAge(p, last) > 0) {
+		if !p.Visible() && !p.is(roleMerged) && (last == nil || byAge(p, last) > 0) {
 			last = p
 		}
 	}
 	return last
 }
 
-// mutes are the entries of Muted that the next peer of its identity gets.
-func (p *Peer) mutes() []string {
-	if p.removedByRequest() {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(p.Muted.Value), func(name string) bool {
-		return name == hiddenMark || name == evictedMark || name == mergedMark ||
-			name == admit.MarkWaiting || name == admit.MarkPromoted || name == admit.MarkHost || name == admit.MarkRevoked
-	})
-}
-
 // holdsDecision reports whether a peer that follows this one would inherit anything from it.
 func (p *Peer) holdsDecision() bool {
-	return p.decisions().Summary() != grant.Summary{} || len(p.mutes()) > 0
+	return p.decisions().Summary() != grant.Summary{} || p.hasLastingMutes() || (p.Aliases.anyOn() && !p.removedByRequest())
 }

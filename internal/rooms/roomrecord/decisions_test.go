@@ -11,6 +11,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/grant"
+	"github.com/fjord-media/fjord/internal/rules/mutes"
 	"github.com/fjord-media/fjord/internal/testkit/seed"
 )
 
@@ -180,7 +181,7 @@ func TestRestrictionsInAMixedCluster(t *testing.T) {
 	l.Now = l.Now.Add(time.Second)
 	unexplained := l.ana().Peer
 	unexplained.Tokens.Changed = l.Now.UnixMilli()
-	l.Merge(Update{Header: l.Header, Peers: []Peer{unexplained}})
+	l.Merge(Update{Header: l.Header, Peers: []Peer{decoded(t, encode(unexplained))}})
 
 	l.Now = l.Now.Add(time.Second)
 	between, request := l.sign(grant.All), l.sign(grant.Recorder)
@@ -208,7 +209,7 @@ func TestGuestOfALockedRoomStaysMuted(t *testing.T) {
 	l.age()
 	guest.Step, guest.Entry.Returning = admit.Find, true
 	_, err = l.AddPeer("g", guest)
-	if l.must(err); !l.Entry("g").Marked(admit.MarkMuted) {
+	if l.must(err); !l.Entry("g").isMuted(mutes.AllAudio) {
 		t.Error("it is heard again")
 	}
 }
@@ -228,7 +229,7 @@ func TestRestrictionOfAnEarlierReleaseOutlastsAPlace(t *testing.T) {
 			p.Tokens.Request(l.Now, silent, c.attributes)
 			p.Tokens.Restrict(l.Now, p.Snapshot(), silent, p.Identity.Value)
 			l.permit(&p, silent)
-			l.commit(l.Header, p)
+			l.commit(l.Header, decoded(t, encode(p)))
 			if c.attendsFirst {
 				l.must(l.join(link))
 			}

@@ -47,7 +47,7 @@ type storedHeader struct {
 
 // storedPeer has no Presence, which no restart of all nodes outlasts and any running node replaces.
 type storedPeer struct {
-	Peer
+	peerForm
 	Connected bool  `json:",omitzero"`
 	Ended     int64 `json:",omitzero"`
 	AwaySince int64 `json:",omitzero"` // like PeerlessSince
@@ -148,26 +148,31 @@ func (s *Record) records(self Node, peers []string) map[string][]byte {
 }
 
 func stored(s *Record, p *PeerState) storedPeer {
-	record := storedPeer{Peer: p.afterRestart(), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason.IsLeave()}
+	if !p.Visible() {
+		return storedPeer{peerForm: formOf(storedTombstone(s, p)), Ended: p.Since.UnixMilli()}
+	}
+
+	record := storedPeer{peerForm: formOf(p.afterRestart()), Connected: p.Connected() || p.suspended, Left: p.Presence.Reason.IsLeave()}
+	record.Presence = Presence{}
 	if shown := p.Presence.Metadata; p.Presence.Generation == (Stamp{}) && shown.shown() != nil && !shown.equal(p.givenMetadata()) {
 		record.Shown = shown
 	}
-	if record.Presence = (Presence{}); !p.Visible() {
-		record = storedPeer{Peer: p.strip(p.revoked() != 0 || p.class.subject != "" && (p.Expired.Value || p.holdsDecision()))}
-		if !s.Passes().awayUntil(p).IsZero() {
-			record.Peer = p.withPass(record.Peer)
-		}
-		if !s.meeting.State.Restricted() { // anyone may enter, so no host needs to know who this was
-			record.Name = ""
-		}
-		record.Identity.Value.Subject = admit.Conceal(string(s.ID), record.Identity.Value.Subject)
-	}
-	if !p.Visible() {
-		record.Ended = p.Since.UnixMilli()
-	} else if !record.Connected {
+	if !record.Connected {
 		record.AwaySince = p.Since.UnixMilli()
 	}
 	return record
+}
+
+func storedTombstone(s *Record, p *PeerState) Peer {
+	bare := p.strip(p.revoked() != 0 || p.class.subject != "" && (p.Expired.Value || p.holdsDecision()))
+	if !s.Passes().awayUntil(p).IsZero() {
+		bare = p.withPass(bare)
+	}
+	if !s.meeting.State.Restricted() { // anyone may enter, so no host needs to know who this was
+		bare.Name = ""
+	}
+	bare.Identity.Value.Subject = admit.Conceal(string(s.ID), bare.Identity.Value.Subject)
+	return bare
 }
 
 func encode(record any) []byte {

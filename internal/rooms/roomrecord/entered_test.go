@@ -37,7 +37,7 @@ func TestFirstEntryLastsUntilThePeerIsGone(t *testing.T) {
 		expect("while it is away", first)
 	}
 	stored := stored(&d.Record, d.Entry("ana"))
-	if got := stored.EnteredAt(); !got.Equal(first) {
+	if got := new(stored.peer()).EnteredAt(); !got.Equal(first) {
 		t.Errorf("the disk has %v, want %v", got, first)
 	}
 
@@ -55,7 +55,7 @@ func TestStoredPeerHasItsFirstEntry(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
 	}
-	if got := stored.EnteredAt(); err != nil || !got.Equal(time.Unix(1e9+60, 0)) {
+	if got := new(stored.peer()).EnteredAt(); err != nil || !got.Equal(time.Unix(1e9+60, 0)) {
 		t.Errorf("entered at %v: %v", got, err)
 	}
 }

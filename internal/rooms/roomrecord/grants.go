@@ -27,10 +27,10 @@ func (e *Edit) setFurther(p *Peer, s grant.Set) {
 	if !s.Has(grant.Known) {
 		s = grant.Default
 	}
-	change := Settings{Values: map[string]Register[bool]{}}
+	change := Settings{Values: map[string]Switch{}}
 	for g, name := range grant.Further.Each() {
 		if _, ok := p.Grants.Values[name]; ok || s.Has(g) != grant.Default.Has(g) {
-			change.Values[name] = write(e, s.Has(g))
+			change.Values[name] = turn(e, s.Has(g))
 		}
 	}
 	if p.Grants.merge(change, false) {
@@ -46,7 +46,7 @@ func (e *Edit) permit(p *Peer, permissions room.Permissions) {
 }
 
 // held is all that the peer may do. A join token's peer does not hold grant.Hidden, which its
-// admit.MarkPromoted decides.
+// rolePromoted decides.
 func (p *Peer) held() grant.Set {
 	further := p.further()
 	return grant.Effective(p.Permissions.Value.Effective(), further) | grant.Hidden.If(further != 0 && p.identity().Hidden)

@@ -10,7 +10,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/grant"
 )
 
-// mergeIdentity also restores the fields that a stored record of release 0.2.0 lacks.
+// mergeIdentity also restores what a stripped tombstone lacks.
 func (p *Peer) mergeIdentity(o Peer) bool {
 	identity, tokens, signed := p.Identity.merge(o.Identity), p.Tokens.Merge(o.Tokens), o.Signed && !p.Signed
 	p.Signed = p.Signed || o.Signed
@@ -35,8 +35,8 @@ func (p *Peer) revoked() int64 {
 	case p.Identity.Value.Subject == "" || p.Visible():
 		return 0
 	case p.removedByRequest():
-		return p.Tokens.Removed(time.UnixMilli(cmp.Or(p.Removed.Value.At, p.Removed.At.Time/1000)))
-	case p.Marked(mergedMark):
+		return p.Tokens.Removed(time.UnixMilli(p.Removed.Value.At))
+	case p.is(roleMerged):
 		return 0
 	}
 	return p.Tokens.Changed
@@ -99,7 +99,7 @@ func (e *Edit) readmit(cfg room.PeerConfig, a admit.Arrival, d grant.Decisions) 
 		e.expire(p)
 		return room.Peer{}, false, nil
 	}
-	if p.Marked(admit.MarkPromoted) {
+	if p.is(rolePromoted) {
 		cfg = cfg.Promoted()
 	}
 	if cfg.Conflicts(p.Config()) {
@@ -122,7 +122,7 @@ func (e *Edit) readmit(cfg room.PeerConfig, a admit.Arrival, d grant.Decisions) 
 
 // reenter takes a request for a peer that exists. A token changes the exemption only of a peer that tokens have made.
 func (e *Edit) reenter(found *PeerState, cfg room.PeerConfig, a admit.Arrival) error {
-	if cfg.Step == admit.Find || found.Marked(admit.MarkWaiting) {
+	if cfg.Step == admit.Find || found.is(roleWaiting) {
 		return nil
 	}
 

@@ -23,13 +23,13 @@ func (e *Edit) Import(stored *room.StoredRoom) {
 	}
 	for id, at := range stored.Removals.Peers {
 		removed := Register[*Removal]{Stamp{at.UnixMicro(), Local}, &Removal{}}
-		peers = append(peers, storedPeer{Peer: Peer{ID: id, Life: life, Added: life, Removed: removed}})
+		peers = append(peers, storedPeer{peerForm: formOf(Peer{ID: id, Life: life, Added: life, Removed: removed})})
 	}
 	for subject, until := range stored.Removals.Identities {
-		peers = append(peers, storedPeer{Peer: Peer{
+		peers = append(peers, storedPeer{peerForm: formOf(Peer{
 			ID: "as " + admit.Conceal(string(h.ID), subject)[1:], Life: life, Added: life, Tokens: room.TokenTimes{Changed: until},
 			Identity: Register[room.Identity]{life, room.Identity{Subject: subject}}, Expired: Register[bool]{life, true},
-		}})
+		})})
 	}
 	u := e.withAttributes(h, stored.Attributes)
 	u.Meeting = Meeting{Life: life, State: stored.Meeting}
@@ -53,8 +53,8 @@ func (e *Edit) importPeer(stored *room.StoredPeer, life Stamp) storedPeer {
 	p.Tokens = stored.Tokens
 	p.Session = write(e, stored.Session)
 	p.DisconnectedAt = max(0, stored.LostAt.UnixMilli())
-	p.Mutes.merge(e.enable(stored.Muted), true)
+	p.Mutes.merge(e.enable(stored.Muted), true) // with its roles, as in a peerForm
 	p.Subscriptions.merge(e.enable(stored.Subscribed), true)
 	p.summarize()
-	return storedPeer{Peer: p, Shown: MetadataOf(stored.Shown), Connected: stored.AwaySince.IsZero(), AwaySince: max(0, stored.AwaySince.UnixMilli())}
+	return storedPeer{peerForm: formOf(p), Shown: MetadataOf(stored.Shown), Connected: stored.AwaySince.IsZero(), AwaySince: max(0, stored.AwaySince.UnixMilli())}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
 
@@ -18,6 +17,8 @@ type index struct {
 	waiting   peerList // away, and in the waiting room
 	connected peerList
 	aliased   peerList // present, and another peer has merged into it
+	cut       peerList // away since a stop has closed its connection
+	movedOut  peerList // away or gone, in another room
 	gone      map[*PeerState]struct{}
 	// unchecked are the tombstones that Forget has to look at. The others wait in kept, or are stripped
 	// revocations, which stay until a peer of their identity changes.
@@ -32,7 +33,7 @@ type index struct {
 	participants int // present, and not hidden
 	keyed        int // present, with a stream key
 	hosts        int // connected
-	movedOut     int // away or gone, in another room
+	persons      int // connected
 }
 
 // class is what the index has of a peer. The zero value is a peer that it lacks.
@@ -40,7 +41,7 @@ type class struct {
 	present, away, yielding, gone        bool
 	placed, occupant, participant, keyed bool
 	invited, waiting, connected, aliased bool
-	host, movedOut                       bool
+	host, person, cut, movedOut          bool
 	subject                              string
 }
 
@@ -49,8 +50,9 @@ func (s *Record) classify(p *PeerState) class {
 	if c.present {
 		c.away, c.placed, c.participant, c.keyed = !p.Connected(), !s.Auxiliary(&p.Peer), !p.identity().Hidden, p.Keyed
 		c.yielding, c.occupant = c.away && (p.Invited || p.Signed), c.placed && !c.away
-		c.invited, c.waiting = c.away && p.Invited, c.away && p.Marked(admit.MarkWaiting)
-		c.connected, c.aliased, c.host = !c.away, p.hasAlias(), !c.away && p.isHost()
+		c.invited, c.waiting = c.away && p.Invited, c.away && p.is(roleWaiting)
+		c.connected, c.aliased, c.host = !c.away, p.Aliases.anyOn(), !c.away && p.isHost()
+		c.person, c.cut = !c.away && p.isPerson(), p.awaitsReconnect()
 	}
 	c.movedOut = p.Pass.Value.Moved && !c.connected && p.canReturn()
 	return c
@@ -90,12 +92,14 @@ func (x *index) move(p *PeerState, to class) {
 	x.waiting.update(p, from.waiting, to.waiting)
 	x.connected.update(p, from.connected, to.connected)
 	x.aliased.update(p, from.aliased, to.aliased)
+	x.cut.update(p, from.cut, to.cut)
+	x.movedOut.update(p, from.movedOut, to.movedOut)
 	x.placed += change(from.placed, to.placed)
 	x.occupants += change(from.occupant, to.occupant)
 	x.participants += change(from.participant, to.participant)
 	x.keyed += change(from.keyed, to.keyed)
 	x.hosts += change(from.host, to.host)
-	x.movedOut += change(from.movedOut, to.movedOut)
+	x.persons += change(from.person, to.person)
 	if from.away && !to.away {
 		x.timeouts.remove(p)
 	} else if from.gone && !to.gone {

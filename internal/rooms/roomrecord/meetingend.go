@@ -1,8 +1,7 @@
 package roomrecord
 
 import (
-	"slices"
-	"strings"
+	"math"
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -11,7 +10,7 @@ import (
 // ending has the edits that end a meeting or its invitations.
 type ending struct{ *Edit }
 
-// endMeeting ends what was given for the present meeting: connections that can listen, passes, and mutes.
+// endMeeting ends what was given for the present meeting: connections that can listen, passes, and the hosts' mutes.
 func (e ending) endMeeting(change admit.Meeting) {
 	var changed []Peer
 	for _, found := range e.sorted() {
@@ -27,17 +26,14 @@ func (e ending) endMeeting(change admit.Meeting) {
 // afterMeeting is a peer at the end of its meeting. The passes of those who are away need no write; see inMeeting.
 func (e ending) afterMeeting(found *PeerState) (p Peer, differs bool) {
 	p = found.Peer
+	wasMuted := p.liftHostMutes(math.MaxInt64)
 	if p.Keyed && p.Connected() && p.Presence.onlyPublishes() {
 		return voided(e.Edit, p), true
 	}
 
-	muted := slices.DeleteFunc(p.mutes(), func(name string) bool { return strings.HasPrefix(name, aliasMark) })
-	for _, name := range muted {
-		e.mark(&p, name, false)
-	}
-
-	// A removal would revoke the stream key, or a peer token that is not in use.
-	stays := p.Keyed || p.Marked(admit.MarkWaiting) || (!p.Connected() && !p.Invited && !p.Signed)
+	// A removal would revoke the stream key, a peer token that is not in use, or the token with which a guest waits.
+	waits := p.is(roleWaiting) || (!p.Connected() && e.meeting.State.Waits(p.ID, e.Now.UnixMicro()))
+	stays := p.Keyed || waits || (!p.Connected() && !p.Invited && !p.Signed)
 	switch {
 	case p.Visible() && !stays:
 		p.Removed = write(e.Edit, &Removal{Ended: true, Reason: admit.MeetingEnded, At: e.Now.UnixMilli()})
@@ -46,15 +42,46 @@ func (e ending) afterMeeting(found *PeerState) (p Peer, differs bool) {
 		p.DisconnectedAt = e.Now.UnixMilli()
 		p = voided(e.Edit, p)
 	case !p.canReturn(): // an earlier end has removed it, and a host keeps that meeting's recordings
-		return p, len(muted) > 0
+		return p, wasMuted
 	case p.Pass.Value.Moved:
 		p = voided(e.Edit, p)
 	case found.awaitsReconnect(): // the disks may have it as connected, so a further start would date its absence later
 		p.DisconnectedAt = found.leftAt()
 	default:
-		return p, len(muted) > 0
+		return p, wasMuted
 	}
 	return p, true
+}
+
+// timeOutMeeting ends a meeting whose participants have gone. It precedes every entry and request, and disconnects no peer.
+func (e ending) timeOutMeeting() {
+	change := e.meeting.State.TimeOut(attendance{e.Record}.vacancy(), e.Now) // not the ExpiryTime, because the first guest after a long stop decides
+	if change.IsZero() {
+		return
+	}
+
+	var changed []Peer
+	for _, found := range e.sorted() {
+		p := found.Peer
+		mayBeCutOff := p.Presence.Doubts%2 == 1 // then its meeting continues beyond a network partition
+		if !mayBeCutOff && p.liftHostMutes(math.MaxInt64) {
+			changed = append(changed, p)
+		}
+	}
+
+	e.Clock.Witness(change.LastEnd())
+	e.commitMeeting(change, changed...)
+}
+
+// reach lifts the hosts' mutes of a peer that reconnects, if the end of its meeting has spared or missed it. It takes nil.
+func (e ending) reach(found *PeerState) {
+	if found == nil || e.Passes().inMeeting(found) {
+		return
+	}
+
+	if p := found.Peer; p.liftHostMutes(e.meeting.State.LastEnd()) {
+		e.commit(e.Header, p)
+	}
 }
 
 // onlyPublishes reports whether a connection is an encoder's. A player has no tracks.
@@ -64,7 +91,7 @@ func (p Presence) onlyPublishes() bool {
 
 // endMissedMeeting removes those who were connected to a node that the end of their meeting did not know of.
 func (e ending) endMissedMeeting() {
-	if e.meeting.State.LastEnd() == 0 {
+	if e.meeting.State.LastRequestedEnd() == 0 {
 		return
 	}
 
@@ -95,7 +122,7 @@ func (e ending) revokeInvitations(change admit.Meeting) {
 			e.spareVisitor(&change, p.ID)
 			continue
 		case p.Connected(), p.Visible() && found.awaitsReconnect():
-			e.mark(&p, admit.MarkRevoked, true)
+			e.assign(&p, roleRevoked, true)
 		case p.Visible():
 			p.Removed = write(e.Edit, &Removal{At: e.Now.UnixMilli()})
 		case e.Passes().awayUntil(found).IsZero():

@@ -47,24 +47,29 @@ func (e *Edit) merge(u Update, authored bool) {
 		news.Peers = slices.Grow(news.Peers, len(u.Peers))
 	}
 	firstChanged := len(e.Effects.Peers)
+	var departures []departure
 	for _, p := range u.Peers {
-		tellPeerChange := tellChange
-		if known := e.peers[p.ID]; known != nil && (known.retracts(p, e.Clock.Node) || wasHome && p.deletesUnknown()) && goesOn {
-			tellPeerChange = e.notifier(audience(true, isHome))
+		tellPeerChange, was := tellChange, class{}
+		if known := e.peers[p.ID]; known != nil {
+			was = known.class
+			if (known.retracts(p, e.Clock.Node) || wasHome && p.deletesUnknown()) && goesOn {
+				tellPeerChange = e.notifier(audience(true, isHome))
+			}
 		}
 		if e.mergePeer(p, now, tellPeerChange) {
 			news.Peers, changed = append(news.Peers, e.peers[p.ID].Peer), true
+			departures = appendDeparture(departures, e.peers[p.ID], was)
 			e.changed(p.ID)
 		}
 	}
 	changedPeers := e.Effects.Peers[firstChanged:]
-	news.Meeting = e.mergeMeeting(u.Meeting, now.UnixMicro())
+	news.Meeting = e.followDepartures(e.mergeMeeting(u.Meeting, now.UnixMicro()), departures, authored)
 	changed = changed || !news.Meeting.State.IsZero()
 	if len(u.Attributes) > 0 || before.Deleted != after.Deleted {
 		news.Attributes = e.mergeAttributes(u.Attributes)
 		changed = changed || len(news.Attributes) > 0
 	}
-	if e.components.merge(u.Components) {
+	if mergeComponents(&e.components, u.Components) {
 		news.Components, changed = e.components, true
 	}
 	tellComponents(tellChange, e.ID, components, e.Running())

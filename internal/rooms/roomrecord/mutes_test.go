@@ -2,9 +2,11 @@ package roomrecord
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -60,12 +62,12 @@ func TestMuteOfASourceCoversEachOfItsTracks(t *testing.T) {
 	d.must(t, room.MuteTrack{Peer: "ben", Track: "film", Muted: true})
 	d.must(t, sourceTool(admit.Mute, "ben", mutes.Microphone))
 
-	if p := d.Entry("ben"); !p.Marked("first") || !p.Marked("second") {
-		t.Errorf("only %q are muted", p.Muted.Value)
+	if p := d.Entry("ben"); !p.isMuted("first") || !p.isMuted("second") {
+		t.Errorf("only %q are muted", p.Muted())
 	}
 
 	d.must(t, sourceTool(admit.Unmute, "ben", mutes.Microphone))
-	if left := d.Entry("ben").Muted.Value; !slices.Equal(left, []string{mutes.Entry("audio", mutes.Screen), "film"}) {
+	if left := d.Entry("ben").Muted(); !slices.Equal(left, []string{mutes.Entry("audio", mutes.Screen), "film"}) {
 		t.Errorf("%q are muted, want only the screen", left)
 	}
 }
@@ -87,8 +89,8 @@ func TestUnmuteMicrophonesLiftsSingleMutesToo(t *testing.T) {
 
 	d.must(t, sourceTool(admit.UnmuteMicrophones, "", ""))
 	d.wantMuted(t, "ben", "camera")
-	if gone := d.peers["gone"]; d.Entry("ben").Marked("voice") || mutes.Affected(gone.Muted.Value) != nil {
-		t.Errorf("%q and %q are left", d.Entry("ben").Muted.Value, gone.Muted.Value)
+	if gone := d.peers["gone"]; d.Entry("ben").isMuted("voice") || mutes.Affected(gone.Muted()) != nil {
+		t.Errorf("%q and %q are left", d.Entry("ben").Muted(), gone.Muted())
 	}
 }
 
@@ -98,9 +100,27 @@ func TestRepeatedMuteWinsOverAnEarlierUnmute(t *testing.T) {
 	d.connect(t, "ben", invited("ben", false))
 	d.must(t, sourceTool(admit.Mute, "ben", mutes.Camera))
 	elsewhere := d.Entry("ben").Peer
-	elsewhere.muteSource(mutes.Camera, write(d.edit(), false))
+	elsewhere.muteSource(mutes.Camera, turn(d.edit(), false))
 
 	d.must(t, sourceTool(admit.Mute, "ben", mutes.Camera))
 	d.Entry("ben").Merge(elsewhere)
 	d.wantMuted(t, "ben", "camera")
+}
+
+func TestUnmuteAllReachesAGuestWithoutAPass(t *testing.T) {
+	d := newDesk(room.Config{})
+	d.connect(t, "gone", invited("gone", false))
+	d.command(t, admit.MuteAll, "")
+	d.drop("gone")
+	d.command(t, admit.Leave, "gone")
+	d.wait(5 * time.Minute)
+
+	d.command(t, admit.UnmuteAll, "")
+	d.wantMuted(t, "gone", "")
+
+	e := d.edit()
+	_ = e.Do(sourceTool(admit.UnmuteAll, "", ""))
+	if p := d.Entry("gone").Peer; len(e.Effects.Peers) > 0 || p.liftHostMutes(math.MaxInt64) {
+		t.Errorf("a repetition changes %q, or the end would", e.Effects.Peers)
+	}
 }

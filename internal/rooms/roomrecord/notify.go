@@ -108,7 +108,7 @@ func tellPeer(tell func(room.Event), id room.ID, before, after Peer) {
 	switch {
 	case !after.Visible():
 		revoked := after.revoked()
-		if after.Marked(evictedMark) { // its latest token stays valid
+		if after.is(roleEvicted) { // its latest token stays valid
 			revoked = after.refused()
 		}
 		if before.Visible() {

@@ -6,8 +6,10 @@ import "github.com/fjord-media/fjord/internal/room"
 // The peer begins without metadata, so that those of each connection are reported.
 func (e *Edit) Put(id string, cfg room.PeerConfig, muted []string) {
 	p := Peer{ID: id, Life: e.Life.At, Added: e.Stamp(), Simulcast: cfg.EnableSimulcast, Options: optionsOf(cfg), HandLowered: cfg.HandLowered}
-	p.Identity, p.Permissions, p.Muted = write(e, cfg.Identity), write(e, cfg.Permissions), write(e, muted)
-	if p.Expand(); cfg.Subscriptions != nil {
+	p.Identity, p.Permissions = write(e, cfg.Identity), write(e, cfg.Permissions)
+	p.Grants, p.Mutes = grantsOf(p.Permissions), e.enable(muted)
+	p.Grants.Floor, p.Mutes.Floor = p.Added, p.Added
+	if cfg.Subscriptions != nil {
 		p.Subscriptions = e.enable(room.KeysOf(*cfg.Subscriptions))
 		p.Subscriptions.Floor = p.Added
 	}

@@ -20,7 +20,7 @@ import (
 
 func (d *desk) command(t *testing.T, tool admit.Tool, target string) {
 	t.Helper()
-	if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: tool, Target: target, Source: mutes.Microphone}}); err != nil {
+	if err := d.edit().Do(room.HostAction{Command: admit.Command{Tool: tool, Target: target, Source: mutes.Microphone, ByHost: true}}); err != nil {
 		t.Fatal(tool, err)
 	}
 }
@@ -193,7 +193,7 @@ func TestHostDecidesAboutALapsedPass(t *testing.T) {
 			if !errors.Is(err, want) {
 				t.Fatalf("%s, %s: %v", name, tool, err)
 			}
-			if err == nil && (d.edit().Enter(peer, admit.Ticket{}) != nil || len(d.Entry(peer).mutes()) == 0) {
+			if err == nil && (d.edit().Enter(peer, admit.Ticket{}) != nil || len(d.Entry(peer).Muted()) == 0) {
 				t.Errorf("%s cannot connect after its admission, or has lost its mute", name)
 			}
 		}
@@ -229,6 +229,7 @@ func TestMuteLastsUntilTheMeetingEnds(t *testing.T) {
 		d := newDesk(room.Config{})
 		d.connect(t, "first", way.first)
 		d.command(t, admit.Mute, "first")
+		d.connect(t, "other", room.PeerConfig{}) // or the meeting would end by itself
 
 		peer := "first"
 		for _, ends := range []bool{false, true} {
@@ -240,7 +241,7 @@ func TestMuteLastsUntilTheMeetingEnds(t *testing.T) {
 			}
 
 			var err error
-			if peer, err = way.again(d); err != nil || (len(d.Entry(peer).mutes()) == 0) != ends {
+			if peer, err = way.again(d); err != nil || (len(d.Entry(peer).Muted()) == 0) != ends {
 				t.Fatalf("%s, end %t: %v, %+v", name, ends, err, d.Entry(peer))
 			}
 			d.report(peer, nil)

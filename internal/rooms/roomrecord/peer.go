@@ -7,7 +7,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
-// Peer is a peer of a room.
+// Peer is a peer of a room. Its JSON is a peerForm.
 type Peer struct {
 	ID        string
 	Life      Stamp // of the room when it was added
@@ -35,12 +35,12 @@ type Peer struct {
 
 	HandLowered int64 `json:",omitzero"` // the time of the clock at which a host last did that
 
-	Grants Settings `json:",omitzero"` // by the names of package grant
-	Mutes  Settings `json:",omitzero"` // by track id or source
+	Roles   Roles    `json:"-"`
+	Aliases Settings `json:"-"`         // by the ids of the peers that have merged into it
+	Grants  Settings `json:",omitzero"` // by the names of package grant
+	Mutes   Settings `json:",omitzero"` // by track id, or by an entry of package mutes
 
-	// Permissions and Muted summarize Grants and Mutes. Stored records of release 0.2.0 have only the summaries.
-	Permissions Register[room.Permissions] `json:",omitzero"`
-	Muted       Register[[]string]         `json:",omitzero"`
+	Permissions Register[room.Permissions] `json:",omitzero"` // summarizes Grants
 	Removed     Register[*Removal]         `json:",omitzero"` // for good
 	Expired     Register[bool]             `json:",omitzero"` // by a timer, which a connection takes back
 	Presence    Presence                   `json:",omitzero"`
@@ -53,21 +53,23 @@ type Removal struct {
 	Reason     string
 	Crashed    bool
 	// At is the time of day in Unix milliseconds, because the logical clock follows any node that was ever
-	// ahead. Stored records of release 0.4.0 lack it.
+	// ahead.
 	At int64 `json:",omitzero"`
 }
 
 // Merge takes over what is newer in o, and reports whether anything was.
 func (p *Peer) Merge(o Peer) bool {
-	permissions, muted := p.Grants.merge(o.Grants, false), p.Mutes.merge(o.Mutes, true)
-	if permissions || muted {
+	permissions := p.Grants.merge(o.Grants, false)
+	if permissions {
 		p.summarize()
 	}
+	roles, aliases := p.Roles.merge(o.Roles), p.Aliases.merge(o.Aliases, true)
 	removed, expired := p.Removed.merge(o.Removed), p.Expired.merge(o.Expired)
 	presence := o.Presence.Compare(p.Presence) > 0
 	if presence {
 		p.Presence = o.Presence
 	}
+	muted := p.mergeMutes(o.Mutes) // it needs the present tracks
 	identity, options := p.mergeIdentity(o), p.mergeOptions(o)
 	session := p.mergeSession(o)
 	region, entered := p.Region.merge(o.Region), p.Entered.merge(o.Entered)
@@ -76,7 +78,7 @@ func (p *Peer) Merge(o Peer) bool {
 	p.Keyed = p.Keyed || o.Keyed
 	hand := o.HandLowered > p.HandLowered
 	p.HandLowered = max(p.HandLowered, o.HandLowered)
-	return pass || exempt || entered || hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
+	return roles || aliases || pass || exempt || entered || hand || region || keyed || session || permissions || muted || removed || expired || presence || identity || options
 }
 
 // Visible is false for a tombstone.

@@ -9,7 +9,7 @@ type PeerOptions struct {
 	Metadata   Metadata `json:",omitzero"` // from the backend
 }
 
-// mergeOptions restores the fields that a stored record of release 0.2.0 lacks.
+// mergeOptions also restores those that a stripped tombstone lacks.
 func (p *Peer) mergeOptions(o Peer) bool {
 	restored := p.Options == nil && o.Options != nil
 	if restored {
@@ -54,9 +54,9 @@ func (e *Edit) subscribe(a room.Subscribe) error {
 		if err != nil {
 			return err
 		}
-		added := Settings{Values: map[string]Register[bool]{}}
+		added := Settings{Values: map[string]Switch{}}
 		for _, c := range changes {
-			added.Values[c.Key] = write(e, c.Set)
+			added.Values[c.Key] = turn(e, c.Set)
 		}
 		p.Subscriptions.merge(added, true)
 		return nil

@@ -14,7 +14,7 @@ func TestOptionsSurviveAnOlderNode(t *testing.T) {
 	full := stripped
 	full.Identity = Register[room.Identity]{at, room.Identity{Agent: true}}
 	full.Options = optionsOf(room.PeerConfig{SampleRate: 24000, Metadata: "m", Subscriptions: room.SubscriptionsOf(nil)})
-	full.Subscriptions.Values = map[string]Register[bool]{"peer q": {at, true}}
+	full.Subscriptions.Values = map[string]Switch{"peer q": {At: at, Value: true}}
 	want := room.PeerConfig{
 		Type: room.PeerAgent, Identity: full.Identity.Value, SampleRate: 24000, Metadata: json.RawMessage(`"m"`),
 		Subscriptions: &room.Subscriptions{Peers: []string{"q"}, Tracks: []string{}},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // Lost is a media node's next record of a connection that has ended through no fault of its client.
@@ -23,6 +24,11 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 	if p.Removed.Value != nil || presence.Compare(p.Presence) < 0 {
 		return
 	}
+	var trace admit.Meeting
+	if presence.Generation != p.Presence.Generation && !e.Part && e.peers[peer].isNewcomer(e.Now) {
+		trace = e.meeting.State.Leave(trace, admit.LastNewcomer, e.Now.UnixMilli(), e.Now)
+	}
+
 	wasConnected := p.Presence.Connected || presence.Generation != p.Presence.Generation // a short one may have had no report
 	if wasConnected && !presence.Connected {
 		p.DisconnectedAt = max(e.Now.UnixMilli(), p.Pass.Value.Since) // another node's clock may be ahead
@@ -43,7 +49,7 @@ func (e *Edit) TakeReport(peer string, presence Presence) {
 	if p.Presence.Connected && h.Purged.Value && !e.Auxiliary(&p) {
 		h.Purged = write(e, false)
 	}
-	e.commit(h, p)
+	e.Commit(Update{Header: h, Peers: []Peer{p}, Meeting: h.meetingOf(trace)})
 	e.noteOccupation(&p)
 }
 

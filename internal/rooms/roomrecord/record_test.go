@@ -103,7 +103,7 @@ func recount(s *Record) *index {
 			}
 		}
 		for list, has := range map[*peerList]bool{
-			&x.connected: p.Connected(), &x.aliased: p.hasAlias(),
+			&x.connected: p.Connected(), &x.aliased: p.Aliases.anyOn(),
 			&x.invited: !p.Connected() && p.Invited, &x.waiting: !p.Connected() && p.Snapshot().Waiting,
 		} {
 			if has {
@@ -114,6 +114,7 @@ func recount(s *Record) *index {
 		count(&x.occupants, !s.Auxiliary(&p.Peer) && p.Connected())
 		count(&x.participants, !p.Snapshot().Identity.Hidden)
 		count(&x.keyed, p.Keyed)
+		count(&x.persons, p.Connected() && p.isPerson())
 	}
 	return x
 }
@@ -130,7 +131,7 @@ func describeIndex(x *index) string {
 		subjects[subject] = slices.Sorted(slices.Values(ids(list)))
 	}
 	return fmt.Sprint(ids(x.present), ids(x.away), ids(x.yielding), ids(x.connected), ids(x.aliased), ids(x.invited), ids(x.waiting),
-		len(x.gone), subjects, x.placed, x.occupants, x.participants, x.keyed)
+		len(x.gone), subjects, x.placed, x.occupants, x.participants, x.keyed, x.persons)
 }
 
 type mapDisk map[string][]byte

@@ -12,6 +12,7 @@ import (
 func (e *Edit) Restore(stored *Stored) {
 	e.Clock.Witness(stored.Clock)
 	e.Merge(stored.Update)
+	e.restoredAt = e.Now
 	for id, p := range stored.times {
 		state := e.peers[id]
 		if state != nil {
@@ -19,6 +20,7 @@ func (e *Edit) Restore(stored *Stored) {
 		}
 		if state != nil && p.connected {
 			state.restoredAt, e.cutUntil = e.Now, e.Now.Add(admit.Grace)
+			e.reindex(state)
 		}
 	}
 	e.absorbed, e.transient = stored.header.Absorbed, stored.header.Transient

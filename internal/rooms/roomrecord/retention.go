@@ -2,7 +2,6 @@ package roomrecord
 
 import (
 	"cmp"
-	"log/slog"
 	"math"
 	"time"
 
@@ -36,6 +35,15 @@ func (h *Header) mergeRetention(o Header) bool {
 func (h *Header) retain(until int64) {
 	h.Retention = Retention{h.Life.At, max(h.Retention.Until, until)}
 	h.OnDisks = max(h.OnDisks, until)
+}
+
+// retainFor makes a room as persistent as the options of its creation do.
+func (h *Header) retainFor(cfg room.Config, now time.Time) {
+	if cfg.Persistent {
+		h.retain(forever)
+	} else if cfg.NeedsDisk() {
+		h.retain(now.Add(room.SettingRetention).UnixMilli())
+	}
 }
 
 // Config has the options of the present life.
@@ -76,52 +84,4 @@ func (e *Edit) retainRoom(a room.Retain) error {
 	h.OnDisks = forever
 	e.commit(h, p)
 	return nil
-}
-
-// recreate is as room.Recreate says. A room counts as restored if it is older than the cluster.
-func (e *Edit) recreate(a room.Recreate) error {
-	if e.Part {
-		return nil
-	}
-	cfg := a.Config
-	if max(e.Life.At.Time, e.Recreated.At.Time) >= e.Since || e.Config().Persistent || !e.Persistent(e.ExpiryTime()) {
-		return room.ErrExists
-	}
-
-	usable := withUsableCodec(e, cfg)
-	if cfg.VideoCodec != nil && codecName(usable.VideoCodec) != *cfg.VideoCodec { // any codec serves a request for none
-		return room.ErrExists
-	}
-
-	usable.RoomID = e.ID
-	h := e.Header
-	h.Recreated = write(e, usable)
-	if cfg.Persistent {
-		h.retain(forever)
-	}
-	e.commit(h)
-	return nil
-}
-
-// withUsableCodec keeps the video codec of a room in use, because its peers and components have negotiated it.
-func withUsableCodec(e *Edit, cfg room.Config) room.Config {
-	current := e.Config().VideoCodec
-	if e.InUse() && codecName(cfg.VideoCodec) != codecName(current) {
-		e.log(slog.LevelWarn, "", "The room keeps its videoCodec (%s) instead of the requested one (%s), because it is in use", codecName(current), codecName(cfg.VideoCodec))
-		cfg.VideoCodec = current
-	}
-	return cfg
-}
-
-func codecName(codec *string) string {
-	if codec == nil {
-		return "any"
-	}
-	return *codec
-}
-
-// leftOver reports whether a peer has not connected since its room was recreated. Options with the
-// time of the life are those of an older room; see KeepOlderOptions.
-func (s *Record) leftOver(p *PeerState) bool {
-	return s.Recreated.At.Time != s.Life.At.Time && max(p.Added.Time, p.Presence.Generation.Time, p.DisconnectedAt*1000) < s.Recreated.At.Time
 }

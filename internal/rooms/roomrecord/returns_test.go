@@ -136,3 +136,30 @@ func TestSecondStartDoesNotRenewAPass(t *testing.T) {
 		t.Errorf("the member may return: %+v", d.Passes().Away("", d.now))
 	}
 }
+
+// Its peer outlasts its "Leave" by half a minute.
+func TestGuestWhoWaitsAgainIsListedOnlyWhileItsTokenWorks(t *testing.T) {
+	for _, isRemoved := range []bool{false, true} {
+		d, way := newDesk(room.Config{}), waysIn(time.Unix(1e9, 0))["guest"]
+		d.connect(t, "first", way.first)
+		d.set(t, admit.WaitingRoom, 1)
+		d.drop("first")
+		d.command(t, admit.Leave, "first")
+		if _, err := way.again(d); !errors.Is(err, admit.ErrWaiting) {
+			t.Fatal(err)
+		}
+
+		if isRemoved {
+			if err := d.edit().RemovePeer("first", ""); err != nil || d.meeting.State.Knows("first", d.now.UnixMicro()) {
+				t.Errorf("a removed guest waits: %v", err)
+			}
+			continue
+		}
+
+		d.command(t, admit.End, "")
+		d.admitFirstWaiting(t)
+		if peer, err := way.again(d); peer != "first" || err != nil {
+			t.Errorf("after its admission to the next meeting, it comes as %s: %v", peer, err)
+		}
+	}
+}

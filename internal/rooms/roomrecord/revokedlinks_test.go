@@ -60,7 +60,7 @@ func TestRevocationSparesOnlyThoseInTheCall(t *testing.T) {
 	d.connect(t, "new", cfg)
 
 	d.revoke(t, edition)
-	if d.meeting.State.Revokes(edition) || d.Entry("new").Marked(admit.MarkRevoked) {
+	if d.meeting.State.Revokes(edition) || d.Entry("new").is(roleRevoked) {
 		t.Error("a repeated request has revoked its own links")
 	}
 	d.revoke(t, edition-1)

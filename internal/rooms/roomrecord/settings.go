@@ -8,33 +8,53 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 )
 
-// maxSettings bounds the mutes of a peer, and its subscriptions. The oldest are dropped.
+// maxSettings bounds the mutes of a peer, and its subscriptions.
 const maxSettings = room.MaxSubscriptions
 
 // Settings are switches with one register each, so that a change to one never undoes a concurrent
 // change to another. Values is never changed in place.
 type Settings struct {
-	// Floor is the time of the last write that replaced all switches; see Expand.
-	Floor  Stamp                     `json:",omitzero"`
-	Values map[string]Register[bool] `json:",omitzero"`
+	// Floor is the time of the last write that replaced all switches.
+	Floor  Stamp             `json:",omitzero"`
+	Values map[string]Switch `json:",omitzero"`
 }
 
-// merge reports whether o had anything newer. restrictive is the value that wins a tie.
+// Switch is the register of one setting.
+type Switch struct {
+	At    Stamp
+	Value bool
+	// ByHost marks a mute that ends with its meeting, unlike one of the backend. New in attendance-1.
+	ByHost bool `json:",omitzero"`
+}
+
+// replaces reports whether a switch wins over another. restrictive is the value that wins a tie.
+func (s Switch) replaces(o Switch, restrictive bool) bool {
+	return cmp.Or(s.At.Compare(o.At), change(o.Value == restrictive, s.Value == restrictive), change(o.ByHost, s.ByHost)) > 0
+}
+
+// merge reports whether o had anything newer. Beyond maxSettings, the oldest switches are dropped.
 func (s *Settings) merge(o Settings, restrictive bool) bool {
+	return s.mergeRanked(o, restrictive, func(string, Switch) int { return 0 })
+}
+
+// mergeRanked is merge that drops the switches of the lowest rank first.
+func (s *Settings) mergeRanked(o Settings, restrictive bool, rank func(name string, v Switch) int) bool {
 	if len(o.Values) == 0 && o.Floor.Compare(s.Floor) <= 0 {
 		return false
 	}
-	merged := Settings{Floor: slices.MaxFunc([]Stamp{s.Floor, o.Floor}, Stamp.Compare), Values: map[string]Register[bool]{}}
-	for _, values := range []map[string]Register[bool]{s.Values, o.Values} {
+	merged := Settings{Floor: latest(s.Floor, o.Floor), Values: map[string]Switch{}}
+	for _, values := range []map[string]Switch{s.Values, o.Values} {
 		for name, v := range values {
 			known, ok := merged.Values[name]
-			if order := v.At.Compare(known.At); v.At.Compare(merged.Floor) >= 0 && (!ok || order > 0 || order == 0 && v.Value == restrictive) {
+			if v.At.Compare(merged.Floor) >= 0 && (!ok || v.replaces(known, restrictive)) {
 				merged.Values[name] = v
 			}
 		}
 	}
 	if excess := len(merged.Values) - maxSettings; excess > 0 {
-		for _, name := range merged.names()[:excess] {
+		names := merged.names()
+		slices.SortStableFunc(names, func(a, b string) int { return rank(a, merged.Values[a]) - rank(b, merged.Values[b]) })
+		for _, name := range names[:excess] {
 			delete(merged.Values, name)
 		}
 	}
@@ -52,9 +72,21 @@ func (s *Settings) names() []string {
 	})
 }
 
-// enabled are the names of the switches that are on.
+// enabled are the names of the switches that are on, or nil.
 func (s *Settings) enabled() []string {
+	if !s.anyOn() { // as for most peers of a large room
+		return nil
+	}
 	return slices.DeleteFunc(s.names(), func(name string) bool { return !s.Values[name].Value })
+}
+
+func (s *Settings) anyOn() bool {
+	for _, v := range s.Values {
+		if v.Value {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *Settings) latest() Stamp {
@@ -74,34 +106,16 @@ func grantsOf(p Register[room.Permissions]) (s Settings) {
 	if !p.Value.IsSet() {
 		return s
 	}
-	s.Values = map[string]Register[bool]{}
+	s.Values = map[string]Switch{}
 	for name, field := range p.Value.ByName() {
 		if *field != nil {
-			s.Values[name] = Register[bool]{p.At, **field}
+			s.Values[name] = Switch{At: p.At, Value: **field}
 		}
 	}
 	return s
 }
 
-// Expand derives the switches of a record that has only summaries: one of a new peer, or a stored one
-// that release 0.2.0 has written or passed on.
-func (p *Peer) Expand() {
-	if p.Grants.empty() {
-		p.Grants = grantsOf(p.Permissions)
-		p.Grants.Floor = p.Permissions.At
-	}
-	if p.Mutes.empty() {
-		p.Mutes = Settings{Floor: p.Muted.At}
-		if len(p.Muted.Value) > 0 {
-			p.Mutes.Values = map[string]Register[bool]{}
-		}
-		for _, name := range p.Muted.Value {
-			p.Mutes.Values[name] = Register[bool]{p.Muted.At, true}
-		}
-	}
-}
-
-// summarize is the inverse of expand.
+// summarize is the inverse of grantsOf.
 func (p *Peer) summarize() {
 	p.Permissions = Register[room.Permissions]{At: p.Grants.latest()}
 	for name, field := range p.Permissions.Value.ByName() {
@@ -109,14 +123,15 @@ func (p *Peer) summarize() {
 			*field = &v.Value
 		}
 	}
-	p.Muted = Register[[]string]{p.Mutes.latest(), p.Mutes.enabled()}
 }
 
 // enable has switches that are on, the first of them the oldest.
 func (e *Edit) enable(names []string) Settings {
-	s := Settings{Values: map[string]Register[bool]{}}
+	s := Settings{Values: map[string]Switch{}}
 	for _, name := range names {
-		s.Values[name] = write(e, true)
+		s.Values[name] = turn(e, true)
 	}
 	return s
 }
+
+func turn(e *Edit, on bool) Switch { return Switch{At: e.Stamp(), Value: on} }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fjord-media/fjord/internal/room"
-	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/rules/mutes"
 )
 
@@ -28,7 +27,8 @@ func snapshots(tracks []Track) (list []room.Track) {
 func (p *Peer) Snapshot() room.Peer {
 	s := room.Peer{ID: p.ID, Type: room.PeerType(p.Identity.Value), Status: room.Disconnected, Metadata: p.Presence.Metadata.shown(), Permissions: p.Permissions.Value, Identity: p.identity()}
 	s.Subscriptions = p.subscriptions()
-	s.Waiting, s.Host, s.Muted = p.Marked(admit.MarkWaiting), p.Marked(admit.MarkHost), mutes.Affected(p.Muted.Value)
+	s.Waiting, s.Host, s.Muted = p.is(roleWaiting), p.is(roleHost), mutes.Affected(p.Muted())
+	s.Exempt = p.Exempt.Value && !s.Host
 	if p.Presence.Connected {
 		s.Status, s.Tracks = room.Connected, snapshots(p.Presence.Tracks)
 	}
@@ -84,7 +84,7 @@ func (s *Record) snapshotOf(peers []*PeerState) room.Room {
 
 // WithoutPeers is the rest of Snapshot.
 func (s *Record) WithoutPeers() room.Room {
-	r := room.Room{ID: s.ID, Config: s.Config(), Meeting: s.meeting.State, Attributes: s.attributes.values}
+	r := room.Room{ID: s.ID, Config: s.Config(), Meeting: s.meeting.State, Vacancy: attendance{s}.vacancy(), Attributes: s.attributes.values}
 	for _, c := range s.Running().List {
 		r.Components = append(r.Components, room.Component{ID: c.ID, Type: c.Config.Type, Properties: c.Properties, Tracks: snapshots(c.Tracks)})
 	}

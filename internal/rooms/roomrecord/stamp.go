@@ -32,6 +32,9 @@ func (s Stamp) Compare(o Stamp) int {
 	return cmp.Or(cmp.Compare(s.Time, o.Time), cmp.Compare(s.Node, o.Node))
 }
 
+// next is later than a stamp, and earlier than any that a clock has issued after it.
+func (s Stamp) next() Stamp { return Stamp{s.Time, s.Node + "+"} }
+
 // Register is a value of which the last write wins.
 type Register[T any] struct {
 	At    Stamp

@@ -85,11 +85,11 @@ func (s *Stored) addPeer(p *storedPeer) {
 }
 
 func (p *storedPeer) restored() Peer {
-	peer := p.Peer
+	peer := p.peer()
 	if peer.Options != nil {
 		peer.Options.Metadata.decode()
 	}
-	if peer.Presence.Metadata = p.givenMetadata(); p.Shown.shown() != nil {
+	if peer.Presence.Metadata = peer.givenMetadata(); p.Shown.shown() != nil {
 		peer.Presence.Metadata = p.Shown
 		peer.Presence.Metadata.decode()
 	}

@@ -20,12 +20,15 @@ const visitorSeconds = 30 * 24 * 60 * 60
 // Tick removes the peers whose time is up, and reports whether that of the room is. Only the owner calls it.
 func (e *Edit) Tick() (roomIsDue bool) {
 	e.mergeDuplicates()
-	if roomattr.OnConnect(e.attributes.values, room.Identity{}) != nil { // a room that release 0.3.0 has stored may lack that
+	if roomattr.OnConnect(e.attributes.values, room.Identity{}) != nil { // it may have got its timeout after its peers
 		for _, p := range e.sorted() {
 			e.noteOccupation(&p.Peer)
 		}
 	}
 	ending{e}.endMissedMeeting()
+	if traces := (attendance{e.Record}).cutTraces(e.Now); !traces.IsZero() {
+		e.commitMeeting(traces)
+	}
 	StoreCutPeers(e)
 
 	for p := range e.index.timeouts.takeDue(e.Now) {
@@ -138,7 +141,7 @@ func (s *Record) peerlessLimit() *int {
 	}
 
 	// A token would create the room again without its lock, and a move back would find no room.
-	isNeeded := s.meeting.State.Restricted() || s.index.movedOut > 0
+	isNeeded := s.meeting.State.Restricted() || len(s.index.movedOut) > 0
 	seconds, isDefault := roomattr.PeerlessTimeout(s.attributes.values, s.Config().PeerlessPurgeTimeout)
 	if isDefault && isNeeded {
 		return new(int(admit.ReturnTime.Seconds()))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 )
 
 // OutlastsDisks reports whether a peer's tombstone must stay. A guest or a join token's peer that has
@@ -24,7 +25,7 @@ func (s *Record) Tombstones() iter.Seq[*PeerState] { return maps.Keys(s.index.go
 // Forget drops the tombstones of peers, except the revocations, those of Away and those that another copy needs.
 // It strips the ones that stay, unless their peer may still be connected elsewhere and so return.
 func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
-	movedOut := e.index.movedOut
+	movedOut, movedUntil := len(e.index.movedOut), attendance{e.Record}.movedUntil()
 	e.forgetVisitors()
 	for p := range e.index.kept.takeDue(e.Now) {
 		e.index.check(p)
@@ -52,8 +53,9 @@ func (e *Edit) Forget(needed, mayReturn func(*PeerState) bool) {
 	e.wakeFor(e.index.kept)
 
 	// Only then, because every copy forgets, and a timeout that is due stays so until the owner acts.
-	if e.index.movedOut < movedOut {
+	if len(e.index.movedOut) < movedOut {
 		e.planTimers(nil)
+		e.commitMeeting(e.meeting.State.Leave(admit.Meeting{}, admit.LastPerson, min(movedUntil, e.Now.UnixMilli()), e.Now))
 	}
 }
 
@@ -89,7 +91,7 @@ func (e *Edit) replaceTombstone(p *PeerState, bare Peer) {
 // withPass adds to a result of strip what Away and the return of its holder need.
 func (p *PeerState) withPass(bare Peer) Peer {
 	bare.Pass, bare.DisconnectedAt, bare.Name = p.Pass, p.leftAt(), p.name()
-	bare.Mutes, bare.Muted = p.Mutes, p.Muted
+	bare.Mutes, bare.Roles, bare.Aliases = p.Mutes, p.Roles, p.Aliases
 	if subject := p.class.subject; subject != "" {
 		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: subject}}
 	}
@@ -103,10 +105,10 @@ func (p *Peer) strip(revocation bool) Peer {
 	if why := p.Removed.Value; why != nil {
 		bare.Removed = Register[*Removal]{p.Removed.At, &Removal{Superseded: why.Superseded, Ended: why.Ended, Crashed: why.Crashed, At: why.At}}
 	} else {
-		bare.Grants, bare.Mutes, bare.Permissions, bare.Muted, bare.Tokens = p.Grants, p.Mutes, p.Permissions, p.Muted, p.Tokens
+		bare.Grants, bare.Permissions = p.Grants, p.Permissions
 	}
-	if revocation && !p.removedByRequest() { // for the next peer of its identity
-		bare.Mutes, bare.Muted, bare.Tokens = p.Mutes, p.Muted, p.Tokens
+	if p.Removed.Value == nil || (revocation && !p.removedByRequest()) { // for its return, or the next peer of its identity
+		bare.Mutes, bare.Roles, bare.Aliases, bare.Tokens = p.Mutes, p.Roles, p.Aliases, p.Tokens
 	}
 	if revocation {
 		bare.Identity = Register[room.Identity]{Stamp{Time: UnknownTime}, room.Identity{Subject: p.Identity.Value.Subject}}

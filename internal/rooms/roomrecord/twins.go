@@ -77,7 +77,7 @@ func EndAbsorbed(e *Edit, before int64) {
 		if !h.Over(p.Life) {
 			continue
 		}
-		if p.Visible() && p.hasAlias() && !p.named() {
+		if p.Visible() && p.Aliases.anyOn() && !p.named() {
 			p.Life = e.Life.At
 		}
 		e.changed(p.ID)
@@ -106,7 +106,7 @@ func (e *Edit) KeepOlderOptions(a, b Update) {
 	}
 	h, cfg := e.Header, withUsableCodec(e, older.Config())
 	// The stamp is the next after the life, so every request of the backend is later.
-	h.Recreated = Register[room.Config]{Stamp{h.Life.At.Time, h.Life.At.Node + "+"}, cfg}
+	h.Recreated = Register[room.Config]{h.Life.At.next(), cfg}
 	changes := map[string]string{}
 	for name, v := range e.attributes.records {
 		if v.At == e.attributes.records[roomattr.Implicit].At {

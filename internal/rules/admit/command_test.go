@@ -33,7 +33,7 @@ func TestWhichCommandsANodeAccepts(t *testing.T) {
 func TestCommandsAffectOnlyTheirTargets(t *testing.T) {
 	type statuses = map[string]Status
 	peers := []Attendee{{ID: "in"}, {ID: "held", Identity: "eve", Waiting: true}, {ID: "viewer", Hidden: true}, {ID: "agent", Agent: true}}
-	all := Plan{Mark: MarkWaiting, Peers: []string{"held"}}
+	all := Plan{Admit: []string{"held"}, LetsIn: true}
 	for _, c := range []struct {
 		command  Command
 		want     *Plan // without its Change; nil: the target is not found
@@ -52,8 +52,8 @@ func TestCommandsAffectOnlyTheirTargets(t *testing.T) {
 		{Command{Tool: Deny, Target: "entered"}, nil, nil},
 		{Command{Tool: Admit, Target: "viewer"}, &Plan{}, statuses{}},
 		{Command{Tool: LowerHand, Target: "held"}, &Plan{LowerHand: "held"}, statuses{}},
-		{Command{Tool: MuteAll}, &Plan{Mark: MarkMuted, Set: true, Peers: []string{"in", "held"}}, statuses{}},
-		{Command{Tool: Promote, Target: "viewer"}, &Plan{Mark: MarkPromoted, Set: true, Peers: []string{"viewer"}, Promote: "viewer"}, statuses{}},
+		{Command{Tool: MuteAll}, &Plan{Audio: []string{"in", "held"}}, statuses{}},
+		{Command{Tool: Promote, Target: "viewer"}, &Plan{Promote: "viewer"}, statuses{}},
 		{Command{Tool: Promote, Target: "in"}, &Plan{}, statuses{}},
 		{Command{Tool: Promote, Target: "waiting"}, nil, nil},
 	} {

@@ -5,22 +5,14 @@ import (
 	"encoding/hex"
 
 	"github.com/fjord-media/fjord/internal/rules/grant"
-	"github.com/fjord-media/fjord/internal/rules/mutes"
-)
-
-// Marks are entries among a peer's muted tracks that name no track. Stored rooms have them.
-const (
-	MarkMuted    = mutes.AllAudio // all its audio is muted
-	MarkWaiting  = "\x00waiting"  // the backend has added it, and it cannot connect until it is admitted
-	MarkPromoted = "\x00promoted" // its tokens still say that it is hidden
-	MarkHost     = "\x00host"     // it has joined with a host's invitation
-	MarkRevoked  = "\x00revoked"  // its invitation was revoked during its call, so it returns only with a Valid pass
 )
 
 // Entry is what a request for a peer says to a Meeting.
 type Entry struct {
 	Exempt bool   // from the lock, the waiting room and JoinMuted
 	Name   string // that a guest has chosen
+	// JoinsMuted is JoinMuted for one guest, whose browser has had a host's mute.
+	JoinsMuted bool `json:",omitzero"`
 	// Edition is that of a guest's invitation. See Meeting.Edition.
 	Edition int64
 	// Returning turns Find into Connect for a guest that the room remembers. A node without
@@ -42,7 +34,7 @@ type Entry struct {
 	// Decided is what Deletions has about the identity.
 	Decided grant.Summary
 	// MovedOut is set while the backend moves a participant back, to when it has moved it out of this room, in
-	// Unix milliseconds. It passes the lock and the waiting room, unless a host has ended the meeting since.
+	// Unix milliseconds. It passes the lock and the waiting room, unless the meeting has ended since.
 	MovedOut int64 `json:",omitzero"`
 }
 
@@ -62,7 +54,7 @@ type Arrival struct {
 	ByBackend      bool
 	Hidden         bool
 	Standing       Standing
-	HostPresent    bool
+	Absence        Absence
 }
 
 // VisitorID is the same for all tokens of an identity, and safe in a URL.
@@ -77,28 +69,35 @@ func VisitorID(peer, identity string) string {
 // Decision is the result of Meeting.Enter.
 type Decision struct {
 	Err      error
-	Deferred bool     // the guest gets its token but no peer
-	Change   Meeting  // applies with Err, or when the peer enters
-	Marks    []string // for the peer
+	Deferred bool    // the guest gets its token but no peer
+	Change   Meeting // applies with Err, or when the peer enters
+	Waits    bool    // the backend gets its peer, which cannot connect until it is admitted
+	Muted    bool    // it joins with all its audio muted
+	Returns  bool    // it has needed no decision, because it was in this meeting before
 }
 
 // Enter decides about an arrival. participants counts the peers that are not hidden.
 func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decision) {
-	if m.IsZero() {
+	isMovedBack := a.MovedOut*1000 > m.LastEnd()
+	d.Returns = a.Standing != NoPass || isMovedBack
+	if m.IsZero() && !a.JoinsMuted {
 		return d
 	}
+
 	id := VisitorID(a.Peer, a.Identity)
 	status := m.status(id, now)
+	mayAsk := a.Absence.HadHost || (status == waiting && m.On(WaitingRoom))
 	switch {
-	case a.Exempt || !m.Restricted() || status == admitted:
+	case status == admitted:
+		d.Returns = false
+	case a.Exempt || !m.Restricted():
 	case status == denied:
 		return Decision{Err: ErrDenied}
-	case a.Standing == Valid || a.MovedOut*1000 > m.LastEnd():
-	case a.Standing == Lapsed && !a.HostPresent:
-	case a.Standing == NoPass && m.On(Locked) && (status != waiting || !m.On(WaitingRoom)):
+	case a.Standing == Valid, a.Standing == Lapsed && !a.Absence.Overtaken, isMovedBack:
+	case m.On(Locked) && !mayAsk:
 		return Decision{Err: ErrLocked}
 	case a.ByBackend:
-		d.Marks = append(d.Marks, MarkWaiting)
+		d.Waits = true
 	case a.Step == Announce:
 		return Decision{Deferred: true}
 	default:
@@ -109,10 +108,12 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 	}
 
 	isNewcomer := !a.Exempt && !a.Hidden && a.Standing == NoPass
-	if isNewcomer && (m.On(JoinMuted) || m.MutedAll() || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)) {
-		d.Marks = append(d.Marks, MarkMuted)
-	}
+	d.Muted = isNewcomer && (a.JoinsMuted || m.mutesNewcomers(participants))
 	return d
+}
+
+func (m Meeting) mutesNewcomers(participants func() int) bool {
+	return m.On(JoinMuted) || m.MutedAll() || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)
 }
 
 func (m Meeting) wait(id string, a Arrival, now int64) Decision {

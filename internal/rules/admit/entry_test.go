@@ -22,7 +22,7 @@ func meetingWith(settings string) Meeting {
 }
 
 func TestWhoEnters(t *testing.T) {
-	exempt := Entry{Exempt: true}
+	exempt, hosted, unhosted := Entry{Exempt: true}, Absence{Overtaken: true, HadHost: true}, Absence{Overtaken: true}
 	for _, c := range []struct {
 		settings string
 		arrival  Arrival
@@ -41,21 +41,32 @@ func TestWhoEnters(t *testing.T) {
 		{WaitingRoom, Arrival{Peer: "waiting"}, ErrWaiting, nil, ""},
 		{WaitingRoom, Arrival{Peer: "entered"}, ErrWaiting, nil, waiting},
 		{WaitingRoom, Arrival{Peer: "denied"}, ErrDenied, nil, ""},
-		{WaitingRoom, Arrival{Peer: "new", ByBackend: true}, nil, []string{MarkWaiting}, ""},
+		{WaitingRoom, Arrival{Peer: "new", ByBackend: true}, nil, []string{"waits"}, ""},
 		{WaitingRoom, Arrival{Peer: "new", Entry: exempt}, nil, nil, ""},
-		{Locked, Arrival{Peer: "new", Standing: Valid, HostPresent: true}, nil, nil, ""},
+		{Locked, Arrival{Peer: "new", Standing: Valid}, nil, nil, ""},
 		{Locked, Arrival{Peer: "new", Standing: Lapsed}, nil, nil, ""},
-		{Locked, Arrival{Peer: "new", Standing: Lapsed, HostPresent: true}, ErrWaiting, nil, waiting},
+		{Locked, Arrival{Peer: "new", Standing: Lapsed, Absence: Absence{HadHost: true}}, nil, nil, ""},
+		{Locked, Arrival{Peer: "new", Standing: Lapsed, Absence: hosted}, ErrWaiting, nil, waiting},
+		{Locked, Arrival{Peer: "new", Standing: Lapsed, Absence: unhosted}, ErrLocked, nil, ""},
+		{Locked + " " + WaitingRoom, Arrival{Peer: "new", Standing: Lapsed, Absence: unhosted}, ErrLocked, nil, ""},
+		{Locked + " " + WaitingRoom, Arrival{Peer: "waiting", Standing: Lapsed, Absence: unhosted}, ErrWaiting, nil, ""},
+		{WaitingRoom, Arrival{Peer: "new", Standing: Lapsed, Absence: unhosted}, ErrWaiting, nil, waiting},
+		{JoinMuted, Arrival{Peer: "new", Standing: Lapsed, Absence: hosted}, nil, nil, ""},
 		{Locked, Arrival{Peer: "waiting", Standing: Lapsed}, nil, nil, entered},
 		{Locked, Arrival{Peer: "denied", Standing: Lapsed}, ErrDenied, nil, ""},
 		{JoinMuted, Arrival{Peer: "new", Standing: Valid}, nil, nil, ""},
-		{JoinMuted, Arrival{Peer: "new"}, nil, []string{MarkMuted}, ""},
+		{JoinMuted, Arrival{Peer: "new"}, nil, []string{"muted"}, ""},
 		{JoinMuted, Arrival{Peer: "new", Entry: exempt}, nil, nil, ""},
 		{JoinMuted, Arrival{Peer: "new", Hidden: true}, nil, nil, ""},
 	} {
 		d := meetingWith(c.settings).Enter(c.arrival, nil, 20)
-		if !errors.Is(d.Err, c.err) || !slices.Equal(d.Marks, c.marks) || d.Change.Visitors[c.arrival.Peer].Status != c.status || d.Deferred {
+		if !errors.Is(d.Err, c.err) || d.Waits != slices.Contains(c.marks, "waits") || d.Muted != slices.Contains(c.marks, "muted") || d.Change.Visitors[c.arrival.Peer].Status != c.status || d.Deferred {
 			t.Errorf("%s, %+v: %+v", c.settings, c.arrival, d)
+		}
+	}
+	for standing, want := range map[Standing]bool{NoPass: true, Valid: false} {
+		if d := (Meeting{}).Enter(Arrival{JoinsMuted: true, Standing: standing}, nil, 20); d.Muted != want {
+			t.Errorf("a guest who asks to join muted, with the pass %q: %+v", standing, d)
 		}
 	}
 	if d := meetingWith(WaitingRoom).Enter(Arrival{Peer: "new", Step: Announce}, nil, 20); !reflect.DeepEqual(d, Decision{Deferred: true}) {

@@ -11,7 +11,7 @@ import (
 func TestJoinMutedAboveASize(t *testing.T) {
 	m := Meeting{Settings: map[string]Setting{JoinMutedAbove: {Value: 5}}}
 	for present, want := range map[int]bool{4: false, 5: true} {
-		if d := m.Enter(Arrival{Peer: "a"}, func() int { return present }, 1); slices.Contains(d.Marks, MarkMuted) != want {
+		if d := m.Enter(Arrival{Peer: "a"}, func() int { return present }, 1); d.Muted != want {
 			t.Errorf("with %d peers: %+v", present, d)
 		}
 	}
@@ -62,7 +62,7 @@ func TestStoredMeetingOpens(t *testing.T) {
 
 func TestExceptTakesIDsAndIdentities(t *testing.T) {
 	peers := []Attendee{{ID: "a", Identity: "ana"}, {ID: "b", Identity: "ben"}, {ID: "c"}}
-	if plan, _ := (Meeting{}).Plan(Command{Tool: MuteAll, Except: []string{"ana", "b", ""}}, peers, 1); !slices.Equal(plan.Peers, []string{"c"}) {
-		t.Errorf("muted: %v", plan.Peers)
+	if plan, _ := (Meeting{}).Plan(Command{Tool: MuteAll, Except: []string{"ana", "b", ""}}, peers, 1); !slices.Equal(plan.Audio, []string{"c"}) {
+		t.Errorf("muted: %v", plan.Audio)
 	}
 }

@@ -14,7 +14,7 @@ type Standing string
 const (
 	NoPass Standing = ""
 	Valid  Standing = "valid"
-	// Lapsed enters while no host is connected, because only a host could admit it. Otherwise it waits, even under a lock.
+	// Lapsed enters unless it is overtaken. Then it waits for a decision, also under a lock if the meeting has had a host.
 	Lapsed Standing = "lapsed"
 )
 
@@ -40,13 +40,22 @@ func (h Holder) Standing(now time.Time) Standing {
 	return NoPass
 }
 
+// Absence is what has happened without the holder of a Lapsed pass. It goes between nodes.
+type Absence struct {
+	// Overtaken says that a newcomer has been let in since it left, or that a host has been connected since its
+	// Grace ended. Neither is ever undone within a meeting.
+	Overtaken bool
+	HadHost   bool // the present meeting
+}
+
 // Absentee is someone who is not connected, and has more rights than a newcomer. It goes between nodes.
 type Absentee struct {
 	ID       string // of its peer, also of a former one, or of an admitted Visitor
 	Identity string
 	Name     string
 	Standing Standing
-	LeftAt   int64 // in Unix milliseconds; 0: it has not connected
+	Absence  Absence // with a Lapsed pass
+	LeftAt   int64   // in Unix milliseconds; 0: it has not connected
 	Host     bool
 	Exempt   bool
 	Moved    bool // to another room, from which the backend can move it back

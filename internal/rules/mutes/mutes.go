@@ -42,7 +42,7 @@ func Entries(source string) []string {
 	return nil
 }
 
-// SourceOf is the source that a host sees in an entry, or "" for a track's id or a mark.
+// SourceOf is the source that a host sees in an entry, or "" for a track's id.
 func SourceOf(entry string) string {
 	kind, source, _ := strings.Cut(entry, " ")
 	isAudio := kind == AllAudio

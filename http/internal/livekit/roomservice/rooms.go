@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/livekit/rooms"
 	"github.com/fjord-media/fjord/http/internal/livekit/twirp"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/admit"
 	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
@@ -28,6 +29,8 @@ const (
 type Options struct {
 	// RemoteUnmute lets MutePublishedTrack unmute the track of a LiveKit client.
 	RemoteUnmute bool
+	// Deletions takes the revocations of those who have left.
+	Deletions *admit.Deletions
 }
 
 type service struct {

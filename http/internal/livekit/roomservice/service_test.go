@@ -87,7 +87,7 @@ func examples() []example {
 		{"UpdateRoomMetadata", `"metadata":"` + strings.Repeat("x", livekit.MaxRoomMetadata+1) + `"`, 400, ""},
 		{"GetParticipant", `"identity":"camera"`, 200, ""},
 		{"GetParticipant", `"identity":"stream"`, 404, ""},
-		{"RemoveParticipant", `"identity":"away"`, 404, ""},
+		{"RemoveParticipant", `"identity":"away"`, 404, `"Tool":"leave","Target":"away"`},
 		{"UpdateParticipant", `"identity":"camera"`, 412, ""},
 		{"UpdateParticipant", `"identity":"ana","name":"unconfirmed"`, 503, `"To":["ana"],"Reliable":true,"Control":true`},
 		{"UpdateParticipant", `"identity":"ana","permission":{},"name":"` + strings.Repeat("x", 257) + `"`, 400, ""},

@@ -193,10 +193,9 @@ func (a Admission) checkPlace(ctx context.Context, j *join) error {
 
 	arrival, connected := j.peer.Arrival(""), 0
 	if len(r.Away) > 0 {
-		arrival.Standing = r.Away[0].Standing
+		arrival.Standing, arrival.Absence = r.Away[0].Standing, r.Away[0].Absence
 	}
 	for _, p := range r.Peers {
-		arrival.HostPresent = arrival.HostPresent || (p.Host && p.Status == room.Connected)
 		if p.Status == room.Connected && !roomattr.IsAuxiliary(r.Attributes, p.Identity) {
 			connected++
 		}

@@ -158,8 +158,8 @@ func TestMuteAllLeavesAgentsOut(t *testing.T) {
 	r, err := l.Get(l.ctx, "r")
 	l.must(err)
 	plan, err := room.HostAction{Command: admit.Command{Tool: admit.MuteAll}}.Plan(r, 1)
-	if err != nil || len(plan.Peers) != 1 || plan.Peers[0] != r.Peers[0].ID {
-		t.Errorf("it mutes %v of %+v: %v", plan.Peers, r.Peers, err)
+	if err != nil || len(plan.Audio) != 1 || plan.Audio[0] != r.Peers[0].ID {
+		t.Errorf("it mutes %v of %+v: %v", plan.Audio, r.Peers, err)
 	}
 }
 
