@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -37,6 +38,7 @@ type meetingsLab struct {
 	*serviceLab
 	meetingModel
 	random  *rand.Rand
+	extra   *rand.Rand // chooses the steps of actExtra; nil: there are none
 	began   time.Time
 	history []string
 	tasks   sync.WaitGroup
@@ -53,12 +55,16 @@ type meetingsLab struct {
 	hasIdled    bool      // the node has run for most of an hour
 }
 
+func newMeetingsLab(services *serviceLab, seed uint64) *meetingsLab {
+	return &meetingsLab{serviceLab: services, random: rand.New(rand.NewPCG(seed, 143)), began: time.Now(), probes: []int{0}}
+}
+
 var meetingsEnv = map[string]string{
 	"FJ_SIP_DIAL_IN": "true", "FJ_LIVEKIT_AUTO_CREATE": "false", "FJ_LIVEKIT_WEBHOOK_URL": "", "FJ_MIN_FREE_DISK": "1", "FJ_DRAIN_TIMEOUT": "2s",
 }
 
 // No client gets media, chat or a file of a meeting that it was not let into, none with a pass is refused,
-// and the backend sees everyone who may return.
+// the backend sees everyone who may return, and a host's mute lasts exactly as long as its meeting.
 func TestRandomMeetingsInOneRoom(t *testing.T) {
 	layouts := []struct {
 		mode  string
@@ -69,27 +75,32 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 	}
 
 	pinned := []uint64{
-		32,     // A host whose link is revoked presses "Leave", and keeps its session.
-		37,     // Two nodes stop together, and the one with a websocket exits before that with the room.
-		290,    // A peer that a stop has cut stays away, and a second start renews its pass.
-		70154,  // a restart has given back the pass of a meeting that had ended
-		70824,  // a player has chosen its own lost tracks
-		70986,  // the end of a meeting has given a revoked host its downloads back
-		91029,  // a deleted room has kept its peers while its recording ended, and they got the next room's chat
-		92264,  // the end of a later meeting has taken a host's downloads away
-		101650, // so has the end of its own, after a restart
-		101117, // an admitted visitor with a lapsed pass stays listed after its removal
-		111792, // and so does one who was moved out
-		121405, // a player has the tracks of the encoder that it replaced, and outlasts the meeting
-		131440, // a phone that was moved out of a deleted room passes the lock of the next one
-		141289, // a revoked host's pass lapses while the nodes are down, and the end gives it the downloads back
-		151465, // a guest leaves just before a stop, and its peer outlasts the downtime
+		32,      // A host whose link is revoked presses "Leave", and keeps its session.
+		37,      // Two nodes stop together, and the one with a websocket exits before that with the room.
+		290,     // A peer that a stop has cut stays away, and a second start renews its pass.
+		70154,   // a restart has given back the pass of a meeting that had ended
+		70824,   // a player has chosen its own lost tracks
+		70986,   // the end of a meeting has given a revoked host its downloads back
+		91029,   // a deleted room has kept its peers while its recording ended, and they got the next room's chat
+		92264,   // the end of a later meeting has taken a host's downloads away
+		101650,  // so has the end of its own, after a restart
+		101117,  // an admitted visitor with a lapsed pass stays listed after its removal
+		111792,  // and so does one who was moved out
+		121405,  // a player has the tracks of the encoder that it replaced, and outlasts the meeting
+		131440,  // a phone that was moved out of a deleted room passes the lock of the next one
+		141289,  // a revoked host's pass lapses while the nodes are down, and the end gives it the downloads back
+		151465,  // a guest leaves just before a stop, and its peer outlasts the downtime
+		6600242, // the end of a meeting has revoked the token of a guest who was waiting
 	}
+	withoutExtras := slices.Clone(pinned) // further steps would change what they show
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			withServices(t, layout.nodes, layout.mode, meetingsEnv, func(t *testing.T, services *serviceLab) {
-				l := &meetingsLab{serviceLab: services, random: rand.New(rand.NewPCG(number, 143)), began: time.Now(), probes: []int{0}}
+				l := newMeetingsLab(services, number)
+				if !slices.Contains(withoutExtras, number) {
+					l.extra = rand.New(rand.NewPCG(number, 156))
+				}
 				t.Cleanup(func() {
 					l.tasks.Wait()
 					if t.Failed() {
@@ -99,7 +110,9 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 
 				l.prepare()
 				for range meetingSteps {
-					l.act()
+					if !l.actExtra() {
+						l.act()
+					}
 					time.Sleep(settleTime)
 					l.check()
 				}
@@ -116,7 +129,7 @@ func TestPlayerThatReplacesAnEncoderEndsWithTheMeeting(t *testing.T) {
 	}{"one node": {standalone, 1, 0}, "same node": {"spanning", 2, 0}, "another node": {"spanning", 2, 1}} {
 		t.Run(name, func(t *testing.T) {
 			withServices(t, c.nodes, c.mode, meetingsEnv, func(t *testing.T, services *serviceLab) {
-				l := &meetingsLab{serviceLab: services, random: rand.New(rand.NewPCG(1, 143)), began: time.Now(), probes: []int{0}}
+				l := newMeetingsLab(services, 1)
 				t.Cleanup(l.tasks.Wait)
 				l.prepare()
 				l.startStudio()
@@ -150,7 +163,11 @@ func (l *meetingsLab) prepare() {
 
 	kinds := []attendeeKind{invitedHost, invitedGuest, tokenUser, liveKitUser, liveKitUser, phoneCaller, restMember, restCamera, keyedEncoder, keyedPlayer, keyedPlayer}
 	l.random.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+	hasNoHost := l.extra != nil && l.extra.IntN(3) == 0
 	for i, kind := range append(kinds[:4], invitedHost, invitedGuest) {
+		if kind == invitedHost && hasNoHost {
+			kind = tokenUser
+		}
 		p := &attendee{name: fmt.Sprint(kind, i), kind: kind, letInto: map[int]bool{}}
 		p.exempt = (p.isAdded() || kind == tokenUser) && l.random.IntN(5) == 0
 		if kind == phoneCaller {
@@ -240,6 +257,7 @@ type listedRoom struct {
 type listedMeeting struct {
 	Locked, WaitingRoom bool
 	Away, Waiting       []rosterEntry
+	Exempt              []string
 }
 
 func (l *meetingsLab) showRoom() (r listedRoom) {

@@ -126,7 +126,8 @@ func (l *meetingsLab) changeSettings() {
 	name, on := pickFrom(l.random, "locked", "waitingRoom"), l.random.IntN(4) > 0
 	l.note("%s is set to %t", name, on)
 	waiting := l.showMeeting().Waiting
-	if l.random.IntN(2) == 0 {
+	byHost := l.random.IntN(2) == 0
+	if byHost {
 		l.asHost(fmt.Sprintf("/settings?%s=%t", name, on))
 	} else {
 		l.backend(http.MethodPatch, "/meeting", fmt.Sprintf(`{%q:%t}`, name, on), nil)
@@ -140,7 +141,9 @@ func (l *meetingsLab) changeSettings() {
 	l.waitingRoom = on
 	for _, e := range waiting {
 		if p := l.attendeeOf(e); p != nil && !on {
-			l.admit(p)
+			l.admit(p, byHost)
+		} else if !on { // the former token of a guest
+			l.newcomer.extend(time.Time{}, time.Now())
 		}
 	}
 }
@@ -153,14 +156,15 @@ func (l *meetingsLab) decide() bool {
 
 	decision := pickFrom(l.random, "admit", "admit", "admit", "deny")
 	l.note("%s: %s", decision, p.name)
-	if l.random.IntN(2) == 0 {
+	byHost := l.random.IntN(2) == 0
+	if byHost {
 		l.asHost("/waiting/" + id + "/" + decision)
 	} else {
 		l.backend(http.MethodPost, "/waiting/"+id+"/"+decision, "", nil)
 	}
 
 	if decision == "admit" {
-		l.admit(p)
+		l.admit(p, byHost)
 	} else {
 		l.deny(p)
 	}
@@ -184,7 +188,9 @@ func (l *meetingsLab) revokeLinks() {
 	}
 
 	l.revoke()
-	host.link = &meetingLink{renewed.HostInvitation, host.link.until, l.life, l.edition, host.link.meeting}
+	link := *host.link
+	link.text, link.edition = renewed.HostInvitation, l.edition
+	host.link = &link
 }
 
 func (l *meetingsLab) endMeeting() {
@@ -264,7 +270,7 @@ func (l *meetingsLab) startStudio() {
 func (l *meetingsLab) quieten() {
 	l.stopRecording()
 	for _, p := range l.people {
-		if p.client != nil && (p.client.way == byWHIP || p.client.way == byWHEP) {
+		if p.client != nil && (p.client.way.publishes() || p.client.way == byWHEP) {
 			l.hangUp(p)
 		}
 	}
@@ -315,6 +321,11 @@ func (l *meetingsLab) wait() bool {
 		}
 	}
 
+	l.idle(long)
+	return true
+}
+
+func (l *meetingsLab) idle(long time.Duration) {
 	for _, p := range l.people {
 		if p.isConnected() && p.client.way == byLiveKit {
 			l.loseConnection(p)
@@ -322,7 +333,6 @@ func (l *meetingsLab) wait() bool {
 	}
 	l.note("%s pass", long)
 	testkit.Idle(long)
-	return true
 }
 
 // mayRestart counts a restart.

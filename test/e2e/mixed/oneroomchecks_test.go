@@ -16,6 +16,7 @@ type downloadPath struct {
 }
 
 func (l *meetingsLab) check() {
+	l.followTimeout()
 	for _, p := range l.people {
 		if p.client != nil && p.client.way == byLiveKit && time.Since(p.client.since) > 14*time.Second {
 			l.rejoinLiveKit(p)
@@ -66,11 +67,11 @@ func (l *meetingsLab) probe() {
 	}
 	for _, p := range l.people {
 		if p.client != nil && p.client.send != nil {
-			p.client.send(tag)
+			p.client.send(map[bool]string{false: tag, true: hushedTag}[p.muted() == surelyMuted])
 		}
 
 		// A player has one track. That may be a silent phone's, and it waits a while for a publisher who has left.
-		if p != l.studio && p.isConnected() && (p.client.way == byWHIP || p.client.way == byPhone) {
+		if p != l.studio && p.isConnected() && (p.client.way.publishes() || p.client.way == byPhone) {
 			l.silentUntil = time.Now().Add(2 * resumeSlack)
 		}
 	}
@@ -83,6 +84,7 @@ func (l *meetingsLab) probe() {
 }
 
 func (l *meetingsLab) checkClient(c *meetingClient, probe int) {
+	l.checkMutes(c)
 	got := l.checkProbes(c)
 	cause, hasEnded := c.ended()
 	isCurrent, hasSocket := c.who.client == c, c.way == byWebsocket || c.way == byLiveKit
@@ -135,6 +137,10 @@ func (l *meetingsLab) checkLists() {
 	for _, p := range l.people {
 		if p.id == "" && p.isConnected() { // a room that a disk has restored lists no former identities
 			p.id = l.connectedPeer(p)
+		}
+
+		if p.isConnected() && slices.Contains(m.Exempt, p.id) != p.exempt {
+			l.t.Fatalf("%s is exempt: %t, but the meeting lists %q", p.name, p.exempt, m.Exempt)
 		}
 
 		is := func(e rosterEntry) bool { return e.is(p) }

@@ -3,17 +3,23 @@ package mixed
 // The clients of TestRandomMeetingsInOneRoom. Only those of WHIP and WHEP use Pion.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/bluenviron/gortmplib"
+	rtmpcodecs "github.com/bluenviron/gortmplib/pkg/codecs"
 	"github.com/coder/websocket"
 	"github.com/pion/interceptor"
 	"github.com/pion/rtp"
@@ -36,7 +42,10 @@ const (
 	byPhone     entryWay = "SIP"
 	byWHIP      entryWay = "WHIP"
 	byWHEP      entryWay = "WHEP"
+	byRTMP      entryWay = "RTMP"
 )
+
+func (w entryWay) publishes() bool { return w == byWHIP || w == byRTMP }
 
 // probeTag is in each chat message, RTP packet and change of the room's metadata.
 var probeTag = regexp.MustCompile(`probe-(\d+)-`)
@@ -45,7 +54,7 @@ var probeTag = regexp.MustCompile(`probe-(\d+)-`)
 type meetingClient struct {
 	way   entryWay
 	who   *attendee
-	since time.Time // set for LiveKit and phones
+	since time.Time // set for websockets and phones
 	// lastProbe is the last one that it may get, or 0 while it may get all.
 	lastProbe int
 	// oldProbe is the last one before it has entered. LiveKit's clients may get that in the room's metadata, which outlast a meeting.
@@ -54,6 +63,7 @@ type meetingClient struct {
 	noticedIn time.Duration
 
 	hangUp, drop func() // with and without telling the server
+	silence      func() // nil: it cannot fall silent
 	send         func(tag string)
 	caller       *telephone.Caller
 
@@ -62,11 +72,17 @@ type meetingClient struct {
 	closedAt time.Time
 	cause    string
 	refresh  string // LiveKit's latest token
+
+	isMuted, hearsHushed bool
 }
 
 func (c *meetingClient) receive(data []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.hearsHushed = c.hearsHushed || (c.way == byWHEP && bytes.Contains(data, []byte(hushedTag)))
+	if bytes.Contains(data, []byte(`"type":"connected"`)) || bytes.Contains(data, []byte(`"type":"sourcesMuted"`)) {
+		c.isMuted = bytes.Contains(data, []byte(`"mutedSources":["microphone"`))
+	}
 	for _, match := range probeTag.FindAllSubmatch(data, -1) {
 		number, _ := strconv.Atoi(string(match[1])) // it has only digits
 		c.probes = append(c.probes, number)
@@ -123,11 +139,39 @@ func (l *meetingsLab) useSocket(c *meetingClient, ws *websocket.Conn, take func(
 	})
 }
 
+// fallingConn can stop sending, without telling the other end.
+type fallingConn struct {
+	net.Conn
+	isSilent atomic.Bool
+}
+
+func (c *fallingConn) Write(b []byte) (int, error) {
+	if c.isSilent.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+// clientOf is for one request.
+func (c *fallingConn) clientOf(n *spanlab.Node) *http.Client {
+	dial := n.Client().Transport.(*http.Transport).DialContext
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+		c.Conn, err = dial(ctx, network, address)
+		return c, err
+	}}
+	return &http.Client{Transport: transport, Timeout: n.Client().Timeout}
+}
+
 // dialWebsocket claims to have been in the room for days, and so asks for all the chat that the server has.
 func (l *meetingsLab) dialWebsocket(n *spanlab.Node, p *attendee) attempt {
 	ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
 	defer cancel()
-	ws, _, err := websocket.Dial(ctx, "ws://"+n.Address+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: n.Client()})
+	conn := &fallingConn{}
+	ws, _, err := websocket.Dial(ctx, "ws://"+n.Address+"/socket/peer/websocket", &websocket.DialOptions{HTTPClient: conn.clientOf(n)})
 	if err != nil {
 		return attempt{detail: err.Error()}
 	}
@@ -142,7 +186,7 @@ func (l *meetingsLab) dialWebsocket(n *spanlab.Node, p *attendee) attempt {
 		return attempt{outcome: outcomeOfClose(err), detail: err.Error()}
 	}
 
-	c, resumes := &meetingClient{way: byWebsocket}, l.random.IntN(4) == 0
+	c, resumes := &meetingClient{way: byWebsocket, since: time.Now(), silence: func() { conn.isSilent.Store(true) }}, l.random.IntN(4) == 0
 	if resumes {
 		c.noticedIn = resumeSlack
 	}
@@ -265,6 +309,39 @@ func (l *meetingsLab) dialPhone(n *spanlab.Node, p *attendee) attempt {
 	if l.connectedPeer(p) == "" {
 		c.hangUp()
 		return attempt{outcome: mustWait}
+	}
+	return attempt{outcome: getsIn, client: c}
+}
+
+// streamRTMP sends keyframes until it hangs up. The server does not decode them.
+func (l *meetingsLab) streamRTMP(n *spanlab.Node, p *attendee) attempt {
+	to := &url.URL{Scheme: "rtmp", Host: n.Host.Addr() + ":1935", Path: "/live/" + p.key}
+	encoder := &gortmplib.Client{URL: to, Publish: true, DialContext: l.Clients.Dial}
+	if err := encoder.Initialize(l.t.Context()); err != nil {
+		return attempt{detail: err.Error()}
+	}
+	l.t.Cleanup(encoder.Close)
+
+	sps := []byte("\x67\x42\xc0\x28\xd9\x00\x78\x02\x27\xe5\x84\x00\x00\x03\x00\x04\x00\x00\x03\x00\xf0\x3c\x60\xc9\x20")
+	track := &gortmplib.Track{Codec: &rtmpcodecs.H264{SPS: sps, PPS: []byte("\x68\xce\x38\x80")}}
+	w := &gortmplib.Writer{Conn: encoder, Tracks: []*gortmplib.Track{track}}
+	l.must(w.Initialize())
+
+	c := &meetingClient{way: byRTMP, noticedIn: clockSlack, hangUp: encoder.Close, drop: encoder.Close}
+	l.tasks.Go(func() {
+		for at := time.Duration(0); l.t.Context().Err() == nil; at += settleTime {
+			if err := w.WriteH264(track, at, at, [][]byte{[]byte("\x65\x88\x84\x00")}); err != nil {
+				c.noteEnd(err)
+				return
+			}
+			time.Sleep(settleTime)
+		}
+	})
+
+	time.Sleep(6 * settleTime) // the server looks for further tracks
+	if l.connectedPeer(p) == "" {
+		encoder.Close()
+		return attempt{detail: "the stream has no peer"}
 	}
 	return attempt{outcome: getsIn, client: c}
 }

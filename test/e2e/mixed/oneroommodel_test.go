@@ -5,7 +5,6 @@ package mixed
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -69,6 +68,9 @@ type meetingLink struct {
 	text                   string
 	until                  time.Time
 	life, edition, meeting int
+	made                   time.Time
+	// It was made for an empty room, and so lists only later recordings.
+	isForLater, mayBeForLater bool
 }
 
 // attendee is one user or device, through all meetings and lives of the room.
@@ -89,20 +91,25 @@ type attendee struct {
 	// The server may keep its last connection until lingersUntil.
 	lastWay      entryWay
 	lingersUntil time.Time
-	lastIn       int // the last of those meetings
+	lastIn       int  // the last of those meetings
+	attends      bool // it has connected in the present meeting
 
 	tenure
+	hush
 }
 
 // tenure is what the room remembers of an attendee.
 type tenure struct {
-	holds    bool // it has got a pass in this meeting, and nothing has voided that
-	present  bool // a connection, or a move to the side room, keeps the pass
-	unused   bool
-	doubtful bool // the pass may be void
-	revoked  bool // its link was revoked during its call
-	moved    bool
-	movedAt  time.Time // zero once it is back, or the meeting has ended
+	holds   bool // it has got a pass in this meeting, and nothing has voided that
+	present bool // a connection, or a move to the side room, keeps the pass
+	unused  bool
+	byHost  bool // its unused pass is from a host's admission
+	// The server may not count its next connection as a newcomer's, because it has begun as an encoder.
+	hasPublished bool
+	doubtful     bool // the pass may be void
+	revoked      bool // its link was revoked during its call
+	moved        bool
+	movedAt      time.Time // zero once it is back, or the meeting has ended
 	// The server has noticed the end of its connection between these times.
 	leftFrom, leftBy time.Time
 	// restored is the last start that may have found its peer, whose timeout then begins again.
@@ -191,6 +198,8 @@ type meetingModel struct {
 	locked, waitingRoom    bool
 	people                 []*attendee
 	recordings             []modelRecording
+	mutedAll               bool
+	attendance
 }
 
 func (m *meetingModel) isCurrent(link *meetingLink) bool {
@@ -248,26 +257,12 @@ func (m *meetingModel) forReturn(p *attendee) (set outcomes) {
 		set |= getsIn
 	}
 	if has&lapsedPass != 0 && isRestricted {
-		set |= m.forLapsed()
+		set |= m.forLapsed(p)
 	}
 	if has&noPass != 0 {
 		set |= m.withoutPass(p)
 	}
 	return set
-}
-
-func (m *meetingModel) forLapsed() outcomes {
-	hasHost := func(is func(*attendee) bool) bool {
-		return slices.ContainsFunc(m.people, func(p *attendee) bool { return p.kind == invitedHost && is(p) })
-	}
-
-	switch {
-	case hasHost((*attendee).isConnected):
-		return mustWait
-	case hasHost((*attendee).mayBeConnected):
-		return mustWait | getsIn
-	}
-	return getsIn
 }
 
 // invitedTime is how long an invited peer exists without a connection.
@@ -306,6 +301,8 @@ func (m *meetingModel) forPublisher(p *attendee) outcomes {
 }
 
 func (m *meetingModel) enter(p *attendee) {
+	m.noteEntry(p)
+	m.muteNewcomer(p)
 	p.tenure = tenure{holds: true, present: true, revoked: p.revoked}
 	p.letInto[m.meeting], p.lastIn = true, m.meeting
 }
@@ -313,6 +310,7 @@ func (m *meetingModel) enter(p *attendee) {
 // publish keeps a valid pass, but gives none. The rest of the hour is for a return to listen, so it may end here.
 func (m *meetingModel) publish(p *attendee) {
 	has := p.passes()
+	p.hasPublished = true
 	p.present, p.unused, p.doubtful, p.mayBeGone = has&validPass != 0, false, has != validPass, false
 }
 
@@ -331,9 +329,10 @@ func (m *meetingModel) disconnect(p *attendee, from, by time.Time) {
 	p.client, p.present, p.moved = nil, false, false
 }
 
-func (m *meetingModel) admit(p *attendee) {
+func (m *meetingModel) admit(p *attendee, byHost bool) {
+	m.newcomer.extend(time.Now().Add(-clockSlack), time.Now())
 	if p.parked {
-		p.tenure = tenure{holds: true, unused: true}
+		p.tenure = tenure{holds: true, unused: true, byHost: byHost}
 		return
 	}
 	p.admitted, p.asked, p.denied = time.Now(), time.Now(), time.Time{}
@@ -348,6 +347,7 @@ func (m *meetingModel) deny(p *attendee) {
 }
 
 func (m *meetingModel) remove(p *attendee) {
+	p.hush.doubt() // the removal of a visitor leaves those of its former peer
 	p.void()
 	p.gone, p.parked, p.lastIn, p.mayDownload = p.isAdded(), false, 0, false
 }
@@ -389,17 +389,15 @@ func (m *meetingModel) end() (ended []*attendee) {
 		if p.isAdded() && !p.isKeyed() {
 			p.gone, p.mayBeGone = p.gone || p.isConnected(), p.mayBeGone || p.mayBeConnected()
 		}
-		if p.isConnected() && (!p.isKeyed() || p.client.way != byWHIP) {
+		if p.isConnected() && (!p.isKeyed() || !p.client.way.publishes()) {
 			ended = append(ended, p)
 		}
 
-		if !p.admitted.IsZero() || !p.denied.IsZero() {
-			p.asked, p.denied = time.Time{}, time.Time{}
-		}
+		p.endDecisions()
 		p.void()
 	}
 
-	m.meeting++
+	m.beginMeeting()
 	return ended
 }
 
@@ -409,10 +407,11 @@ func (m *meetingModel) recreate() (ended []*attendee) {
 		if p.isConnected() {
 			ended = append(ended, p)
 		}
-		p.tenure = tenure{moved: p.moved}
+		p.tenure, p.hush = tenure{moved: p.moved}, hush{}
 	}
 
-	m.life, m.meeting, m.locked, m.waitingRoom = m.life+1, m.meeting+1, false, false
+	m.life, m.locked, m.waitingRoom = m.life+1, false, false
+	m.beginMeeting()
 	return ended
 }
 
@@ -428,10 +427,16 @@ func (m *meetingModel) hostsNow(p *attendee) (may, must bool) {
 
 // getsRecording reports whether a host's link and token may, and must, get a recording.
 func (m *meetingModel) getsRecording(p *attendee, r modelRecording) (may, must bool) {
-	if r.life != m.life || p.link.life != m.life || r.meeting < p.link.meeting {
+	isEarlier := r.began.Before(p.link.made)
+	if r.life != m.life || p.link.life != m.life || r.meeting < p.link.meeting || (isEarlier && p.link.isForLater) {
 		return false, false
 	}
 
+	may, must = m.getsAsHost(p, r)
+	return may, must && (!isEarlier || !p.link.mayBeForLater)
+}
+
+func (m *meetingModel) getsAsHost(p *attendee, r modelRecording) (may, must bool) {
 	may, must = m.hostsNow(p)
 	if may || !p.mayDownload || r.meeting > p.lastIn {
 		return may, must

@@ -28,7 +28,7 @@ func (l *meetingsLab) judge(p *attendee, how string, want outcomes, got attempt)
 		return got.outcome
 	}
 
-	if got.client.way == byWHIP {
+	if p.attends = true; got.client.way.publishes() {
 		l.publish(p)
 	} else {
 		l.enter(p)
@@ -79,11 +79,15 @@ func (l *meetingsLab) visitAsIdentity(p *attendee) {
 	case tokenUser:
 		p.token = signed(mainRoom, p.name, claims{"exempt": p.exempt}).Token
 	case liveKitUser:
-		grants := fmt.Sprintf(`{"iss":"key","sub":%q,"iat":%d,"exp":4e9,"video":{"roomJoin":true,"room":%q}}`, p.name, time.Now().Unix(), mainRoom)
-		p.token = testkit.SignJWT(sampleSecret, `{"alg":"HS256"}`, grants)
+		p.token = liveKitToken(p.name)
 	default:
 	}
 	l.connect(p, "anew")
+}
+
+func liveKitToken(identity string) string {
+	grants := fmt.Sprintf(`{"iss":"key","sub":%q,"iat":%d,"exp":4e9,"video":{"roomJoin":true,"room":%q}}`, identity, time.Now().Unix(), mainRoom)
+	return testkit.SignJWT(sampleSecret, `{"alg":"HS256"}`, grants)
 }
 
 func (l *meetingsLab) visitByLink(p *attendee) {
@@ -106,7 +110,7 @@ func (l *meetingsLab) newLink(host bool, seconds int) *meetingLink {
 	}
 	l.backend(http.MethodPost, "/invitation", fmt.Sprintf(`{"host":%t,"chat":true,"validSeconds":%d}`, host, seconds), &made)
 	_, text, _ := strings.Cut(made.URL, "#")
-	return &meetingLink{text, made.ExpiresAt, l.life, l.edition, l.meeting}
+	return l.datedLink(text, made.ExpiresAt)
 }
 
 // openLink reports whether the attendee has got a token.
@@ -121,7 +125,8 @@ func (l *meetingsLab) openLink(p *attendee, link *meetingLink) bool {
 		return false
 	}
 
-	p.tenure, p.lastIn = tenure{}, 0
+	l.observe()
+	p.tenure, p.hush, p.lastIn, p.lingersUntil = tenure{}, hush{}, 0, time.Time{}
 	p.life, p.link, p.id, p.token, p.issued = l.life, link, account.Peer.ID, account.Token, time.Now()
 	l.judge(p, how, want, l.dialWebsocket(l.anyNode(), p))
 	return true
@@ -173,7 +178,9 @@ func (l *meetingsLab) addPeer(p *attendee) bool {
 	}
 
 	p.life, p.id, p.token = l.life, account.Peer.ID, account.Token
-	p.tenure = tenure{holds: want == getsIn, unused: want == getsIn, parked: want == mustWait}
+	l.observe()
+	p.tenure, p.hush = tenure{holds: want == getsIn, unused: want == getsIn, parked: want == mustWait}, hush{}
+	l.muteNewcomer(p)
 	if p.isKeyed() {
 		var made struct{ StreamKey string }
 		l.backend(http.MethodPost, "/peer/"+p.id+"/stream_key", map[bool]string{true: `{"play":true}`}[p.kind == keyedPlayer], &made)
@@ -198,6 +205,7 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 	}
 
 	if way == byWHEP && p != l.studio { // a player is refused while no peer publishes
+		l.stopRTMP()
 		l.startStudio()
 	}
 
@@ -213,7 +221,21 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 		want = isRefused
 	}
 
+	mayUseRTMP := way == byWHIP && p.isKeyed() && p != l.studio && want == getsIn && !p.mayBeConnected()
+	if mayUseRTMP && l.extra != nil && l.extra.IntN(2) == 0 {
+		return l.judge(p, "by RTMP", want, l.streamRTMP(n, p))
+	}
 	return l.judge(p, "by "+string(way), want, l.offer(n, key, way))
+}
+
+// stopRTMP precedes a player, which would get the longest-running publisher although that has no audio.
+func (l *meetingsLab) stopRTMP() {
+	for _, p := range l.people {
+		if p.client != nil && p.client.way == byRTMP {
+			l.hangUp(p)
+			time.Sleep(2 * settleTime)
+		}
+	}
 }
 
 func (l *meetingsLab) hangUp(p *attendee) {
