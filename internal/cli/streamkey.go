@@ -152,6 +152,14 @@ func (a streamKeyArgs) peerFields(exempt bool) map[string]any {
 	return fields
 }
 
+// explainLock has the two commands that give a player its key in a locked room.
+func (a streamKeyArgs) explainLock(r openedRoom) error {
+	a.identity = cmp.Or(a.identity, "Player")
+	body, _ := json.Marshal(a.peerFields(true)) // plain data
+	return fmt.Errorf("the room %s is locked; unlock it, or exempt the player from the lock and the waiting room first:\n"+
+		"  fjord api POST %s/peer '%s'\n  fjord stream-key --play --identity=%q %[1]s", r.ID, r.path(), body, a.identity)
+}
+
 func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettings, err error) {
 	if r.node != "" {
 		return s, fmt.Errorf("the room %s is on the node %s, and this server does not route requests; run this command there", r.ID, r.node)
@@ -178,6 +186,9 @@ func (a streamKeyArgs) makeKey(server restClient, r openedRoom) (s encoderSettin
 		Socket string `json:"peer_websocket_url"`
 	}
 	err = server.ask(http.MethodPost, r.path()+"/peer", a.peerFields(exempt), &added)
+	if refused, ok := errors.AsType[*refusalError](err); ok && refused.status == http.StatusLocked {
+		return s, a.explainLock(r)
+	}
 	if err != nil {
 		return s, err
 	}
