@@ -18,7 +18,9 @@ const liveKitIngress = livekit.KindAttribute + "=ingress"
 // isPerson reports whether a peer keeps its meeting from ending.
 func (p *Peer) isPerson() bool {
 	id := p.Identity.Value
-	return !p.Keyed && !id.Agent && !roomattr.Matches(livekit.Auxiliary, id) && !roomattr.Matches(liveKitIngress, id)
+	isAgent := id.Agent || roomattr.Matches(livekit.Auxiliary, id)
+	hasStreamKey := p.Keyed || roomattr.Matches(liveKitIngress, id)
+	return !isAgent && !hasStreamKey
 }
 
 // attendance reads from a room when its participants were last there. Its times are in Unix milliseconds.
@@ -82,28 +84,31 @@ func appendDeparture(list []departure, p *PeerState, was class) []departure {
 	return append(list, departure{p, was})
 }
 
-// at is when the peer was last in its meeting, or 0. A change of another node says so only by the records,
-// because it may have happened long ago.
-func (d departure) at(now time.Time, authored bool) int64 {
+// at is when the peer was last in the meeting that began at a time of the clock, or 0. A change of another node says
+// so only by the records, because it may have happened long ago.
+func (d departure) at(began int64, now time.Time, authored bool) int64 {
+	at := d.DisconnectedAt
 	hasGoneNow := d.was.connected || (d.was.movedOut && !d.class.movedOut)
 	switch why := d.Removed.Value; {
 	case authored && hasGoneNow:
 		return now.UnixMilli()
+	case authored && d.was.cut: // the owner may not have left cutTraces yet
+		at = d.leftAt()
 	case why != nil && d.Presence.Connected:
-		return why.At
+		at = why.At
 	}
-	return d.DisconnectedAt
+
+	if at*1000 <= began {
+		return 0
+	}
+	return at
 }
 
 // traces is the change of the meeting for some departures.
 func (s attendance) traces(list []departure, now time.Time, authored bool) (change admit.Meeting) {
 	var person, host int64
 	for _, d := range list {
-		at := d.at(now, authored)
-		if at == 0 || !s.Passes().inMeeting(d.PeerState) {
-			continue
-		}
-
+		at := d.at(s.meeting.State.LastEnd(), now, authored)
 		if s.index.persons == 0 && d.isPerson() {
 			person = max(person, at)
 		}
@@ -120,5 +125,6 @@ func (s attendance) traces(list []departure, now time.Time, authored bool) (chan
 func (p *PeerState) isNewcomer(now time.Time) bool {
 	pass := p.Pass.Value
 	isReturning := pass.Renewed && now.Sub(time.UnixMilli(pass.Since)) < admit.Grace
-	return p.hasUnusedPass() && !isReturning && !p.needsNoPass() && !p.identity().Hidden
+	neverCounts := p.needsNoPass() || p.identity().Hidden
+	return p.hasUnusedPass() && !isReturning && !neverCounts
 }

@@ -236,6 +236,10 @@ func TestEveryDepartureBeginsTheHour(t *testing.T) {
 		"removed": func(d *desk) { _ = d.edit().RemovePeer("guest", "") },
 		"crashed": func(d *desk) { d.report("guest", room.PeerCrashed{}) },
 		"cut":     func(d *desk) { *d = *restoredDesk(t, d.disk(), d.now) },
+		"cut, and removed at once": func(d *desk) {
+			*d = *restoredDesk(t, d.disk(), d.now)
+			_ = d.edit().RemovePeer("guest", "")
+		},
 		"removed on a node that keeps no traces": func(d *desk) {
 			p := d.Entry("guest").Peer
 			p.Removed = write(d.edit(), &Removal{At: d.now.UnixMilli()})
@@ -498,5 +502,20 @@ func TestParticipantWhoIsMovedBackOvertakesNobody(t *testing.T) {
 	d.report(peer, nil)
 	if err = errors.Join(err, d.edit().Enter("first", admit.Ticket{})); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestMeetingWithoutParticipantsDoesNotEnd(t *testing.T) {
+	d := newDesk(room.Config{Persistent: true})
+	d.connect(t, "host", invited("host", true))
+	d.connect(t, "moved", waysIn(d.now)["LiveKit"].first)
+	d.command(t, admit.MoveOut, "ana")
+	d.drop("moved")
+	d.wait(time.Minute)
+	d.command(t, admit.End, "")
+
+	d = restoredDesk(t, d.disk(), d.now.Add(week))
+	if m := d.shownMeeting(); m.LastEnd() != m.LastRequestedEnd() {
+		t.Errorf("%+v", m)
 	}
 }

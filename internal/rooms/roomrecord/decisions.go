@@ -165,5 +165,6 @@ func (s *Record) lastOf(subject string) (last *PeerState) {
 
 // holdsDecision reports whether a peer that follows this one would inherit anything from it.
 func (p *Peer) holdsDecision() bool {
-	return p.decisions().Summary() != grant.Summary{} || p.hasLastingMutes() || (p.Aliases.anyOn() && !p.removedByRequest())
+	hasLastingAliases := p.Aliases.anyOn() && !p.removedByRequest()
+	return p.decisions().Summary() != grant.Summary{} || p.hasLastingMutes() || hasLastingAliases
 }

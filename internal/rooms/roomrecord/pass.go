@@ -77,7 +77,8 @@ func (p *PeerState) hasUnusedPass() bool {
 
 // hasOpenPass reports whether a pass does not lapse yet.
 func (p *PeerState) hasOpenPass() bool {
-	return p.Visible() && p.hasUnusedPass() && (p.Pass.At == Stamp{} || p.Pass.Value.Open)
+	isOpen := p.Pass.At == Stamp{} || p.Pass.Value.Open
+	return isOpen && p.Visible() && p.hasUnusedPass()
 }
 
 // isExpected reports whether the backend has let a peer in that has not connected since.

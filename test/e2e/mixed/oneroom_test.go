@@ -93,6 +93,10 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 		6600242, // the end of a meeting has revoked the token of a guest who was waiting
 	}
 	withoutExtras := slices.Clone(pinned) // further steps would change what they show
+	pinned = append(pinned,
+		7100374, // someone who had left before an end counted for the next meeting
+		7100504, // the removal of a peer that a stop had cut ended its meeting
+	)
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]
 		t.Run(fmt.Sprint(number), func(t *testing.T) {

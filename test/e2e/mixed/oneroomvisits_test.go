@@ -205,7 +205,7 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 	}
 
 	if way == byWHEP && p != l.studio { // a player is refused while no peer publishes
-		l.stopRTMP()
+		l.clearStage()
 		l.startStudio()
 	}
 
@@ -228,12 +228,22 @@ func (l *meetingsLab) connectPeer(p *attendee) outcomes {
 	return l.judge(p, "by "+string(way), want, l.offer(n, key, way))
 }
 
-// stopRTMP precedes a player, which would get the longest-running publisher although that has no audio.
-func (l *meetingsLab) stopRTMP() {
+// clearStage precedes a player, which gets the longest-running publisher, and otherwise a 409 with Retry-After. That
+// publisher may have no audio, or may have the time to reconnect after the stop of its node.
+func (l *meetingsLab) clearStage() {
 	for _, p := range l.people {
 		if p.client != nil && p.client.way == byRTMP {
 			l.hangUp(p)
 			time.Sleep(2 * settleTime)
+		}
+	}
+
+	for _, p := range l.people {
+		isAwaited := p.cut && p.lastWay.publishes() && p.client == nil && time.Until(p.lingersUntil) > 0
+		if isAwaited && len(l.Nodes) > 1 {
+			l.quieten()
+			l.hangUpPhones()
+			l.idle(time.Until(p.leftBy))
 		}
 	}
 }
