@@ -38,7 +38,8 @@ func (l *Streams) beginDeletion(room, id string) (unlisted <-chan error, _ error
 
 	folder, live := l.storedFolder(room), l.live(room)
 	appends := live != nil && live.persistent
-	if (appends && live.component == e.component) || (!appends && hasOpenJournal(folder)) {
+	isLive := appends && live.component == e.component
+	if isLive || (!appends && hasOpenJournal(folder)) {
 		return nil, ErrInUse
 	}
 	if err := s.removeMedia(folder, e); err != nil {

@@ -113,7 +113,8 @@ func (m Meeting) Enter(a Arrival, participants func() int, now int64) (d Decisio
 }
 
 func (m Meeting) mutesNewcomers(participants func() int) bool {
-	return m.On(JoinMuted) || m.MutedAll() || (m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value)
+	isLarge := m.On(JoinMutedAbove) && participants() >= m.Settings[JoinMutedAbove].Value
+	return m.On(JoinMuted) || m.MutedAll() || isLarge
 }
 
 func (m Meeting) wait(id string, a Arrival, now int64) Decision {

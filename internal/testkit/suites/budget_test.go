@@ -49,8 +49,9 @@ func budgetOf(t *testing.T, names []string, m mode) time.Duration {
 		if j.suite.last(m) {
 			now = max(now, end)
 		}
-		own := max(now, lanes[j.suite.lane]) + j.budget
+		own := now + j.budget
 		if j.suite.inLane(m) {
+			own = max(now, lanes[j.suite.lane]) + j.budget
 			lanes[j.suite.lane] = own
 		} else {
 			now = own

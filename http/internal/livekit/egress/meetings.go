@@ -36,7 +36,8 @@ func (given tag) change(known record, p component.Progress, o output) record {
 	r, kind := given.Record, given.Output
 	if key := known.keyOf(kind, p.Component); key != kind {
 		present := r.Outputs[kind]
-		present.Files, o.Files, o.Component = o.Files, nil, ""
+		present.Files = o.Files
+		o.Files, o.Component = nil, ""
 		return r.with(kind, present).with(key, o)
 	}
 
@@ -53,7 +54,9 @@ func (r record) result(kind string, now time.Time) output {
 	for _, key := range slices.Sorted(maps.Keys(r.Outputs)) {
 		first := r.Outputs[key]
 		if strings.HasPrefix(key, completedKey(kind, "")) && first.Location != "" {
-			o.Location, o.LiveLocation, o.Size, o.Duration, o.Segments, o.Left = first.Location, first.LiveLocation, first.Size, first.Duration, first.Segments, first.Left
+			o.Location, o.LiveLocation = first.Location, first.LiveLocation
+			o.Size, o.Duration = first.Size, first.Duration
+			o.Segments, o.Left = first.Segments, first.Left
 			break
 		}
 	}
