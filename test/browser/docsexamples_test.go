@@ -129,6 +129,22 @@ func (r *reader) run(id, body string) (made created, location string) {
 	return made, location
 }
 
+// useStoredStream takes the id of a room's stream from the list.
+func (r *reader) useStoredStream(room string) {
+	r.t.Helper()
+	var list struct {
+		Data struct{ Streams []struct{ ID, RoomID string } }
+	}
+	_, _, text := r.send(example{method: http.MethodGet, path: "/stored-stream"})
+	_ = json.Unmarshal([]byte(text), &list) // the example then fails
+
+	for _, s := range list.Data.Streams {
+		if s.RoomID == room {
+			r.values["{room_id}"], r.values["{stream_id}"] = room, s.ID
+		}
+	}
+}
+
 // prepare creates a room with what an example refers to.
 func (r *reader) prepare(e example) {
 	r.t.Helper()
@@ -190,6 +206,11 @@ func TestEveryExampleOfTheDocsWorks(t *testing.T) {
 			}
 			if e.id == "sign_local_recording_url" {
 				maps.Copy(r.values, map[string]string{"{room_id}": "stage", "{part}": storedPart, "{filename}": "anna.mp4"})
+			}
+
+			if strings.Contains(e.path, "{stream_id}") {
+				storeRecordings(t, resources, e.id)
+				r.useStoredStream(e.id)
 			}
 
 			status, _, text := r.send(e)

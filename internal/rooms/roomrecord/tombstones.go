@@ -83,6 +83,7 @@ func (e *Edit) keepForLater(p *PeerState, staysWhole func() bool) bool {
 
 func (e *Edit) replaceTombstone(p *PeerState, bare Peer) {
 	p.Peer, p.stripped = bare, true
+	p.restoredAt = time.Time{} // or a tombstone without its Pass would look like a connection that the start has cut
 	p.changes++
 	e.reindex(p)
 	e.changed(p.ID)

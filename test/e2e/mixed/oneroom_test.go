@@ -96,6 +96,7 @@ func TestRandomMeetingsInOneRoom(t *testing.T) {
 	pinned = append(pinned,
 		7100374, // someone who had left before an end counted for the next meeting
 		7100504, // the removal of a peer that a stop had cut ended its meeting
+		7200312, // a peer that a stop had once cut got its voided pass back as a tombstone
 	)
 	for number := range simlab.Seeds(t, 10, 1000, pinned...) {
 		layout := layouts[number%uint64(len(layouts))]
