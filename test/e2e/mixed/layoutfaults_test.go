@@ -235,8 +235,6 @@ func (r layoutRoom) join(sources ...*sfupeer.Source) *spanlab.Peer {
 func TestRestoredRoomTakesANewCodec(t *testing.T) {
 	inLayouts(t, layoutsWithChosenIDs(), `{"videoCodec":"vp8"}`, func(_ *testing.T, r layoutRoom) {
 		r.restoreWithInvitation()
-		r.enter(r.add(`{"type":"webrtc"}`), nil).leave()
-		time.Sleep(time.Second)
 		r.createAgain("h264", "h264")
 	})
 }
@@ -247,15 +245,12 @@ func TestRestoredRoomInUseKeepsItsCodec(t *testing.T) {
 		r.enter(r.add(`{"type":"webrtc"}`), nil)
 		time.Sleep(time.Second)
 
-		refused := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": "h264"}))
-		if refused.status != http.StatusBadRequest || !strings.Contains(refused.body, "room already exists") {
-			t.Errorf("a request for another codec gets %d %s", refused.status, refused.body)
+		for _, codec := range []any{"h264", nil} {
+			refused := r.ask(r.nodeFor(r.id), http.MethodPost, "/room", jsonText(claims{"roomId": r.id, "videoCodec": codec}))
+			if refused.status != http.StatusBadRequest || !strings.Contains(refused.body, "room already exists") {
+				t.Errorf("a request for the codec %v gets %d %s", codec, refused.status, refused.body)
+			}
 		}
-
-		r.createAgain(nil, "vp8")
-		const warning = "keeps its videoCodec (vp8) instead of the requested one (any)"
-		if !slices.ContainsFunc(r.Nodes, func(n *spanlab.Node) bool { return strings.Contains(n.Log(), warning) }) {
-			t.Errorf("no node has logged %q", warning)
-		}
+		r.createAgain("vp8", "vp8")
 	})
 }

@@ -359,7 +359,7 @@ func TestRevocationEndsAHostsDownload(t *testing.T) {
 		s.create(n)
 		s.play(n, stageCustomers[0])
 
-		var links struct{ URL, HostURL string }
+		var links struct{ URL string }
 		asHost := func(link, path string, into any) {
 			t.Helper()
 			_, invitation, _ := strings.Cut(link, "#")
@@ -388,8 +388,9 @@ func TestRevocationEndsAHostsDownload(t *testing.T) {
 				t.Fatalf("before the revocation: %d %s", status, data)
 			}
 
-			n.Request(http.MethodPost, "/room/a/revoke_invitations", "", &links)
-			host = links.HostURL
+			var renewed struct{ HostInvitation string } // the backend's new link for an empty room would not list it
+			asHost(host, "revoke_invitations", &renewed)
+			host = "#" + renewed.HostInvitation
 			if status, _ := s.get(n, found.Files[0].Path); status != http.StatusGone {
 				t.Errorf("after the revocation: %d", status)
 			}
