@@ -105,6 +105,8 @@ func TestStreamByIDNeedsOnlyItsNode(t *testing.T) {
 		expect(t, "finding a missing one", err, want)
 		expect(t, "deleting it", archive.DeleteStreamByID(t.Context(), "r", "x", true), want)
 	}
+
+	c.err = nil
 	expect(t, "under another room id", archive.DeleteStreamByID(t.Context(), "other", "y", true), fs.ErrNotExist)
 }
 
