@@ -41,7 +41,7 @@ func testUsage(t *testing.T) *usage.Meter {
 
 func testProjects(t *testing.T) *projects.Registry {
 	t.Helper()
-	r, err := projects.Open(sharedrecord.Options{Nodes: noOtherNodes{}})
+	r, err := projects.Open(sharedrecord.Options{Nodes: noOtherNodes{}}, func() bool { return true })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -77,6 +77,12 @@ func (a *api) withinRate(w http.ResponseWriter, r *http.Request, caller project.
 
 func abortUnauthorized(c *gin.Context, text string) {
 	c.Abort()
+	if text == access.Unverified {
+		c.Header("Retry-After", "1")
+		writeError(c.Writer, http.StatusServiceUnavailable, text)
+		return
+	}
+
 	if text == devmode.LocalRefusal {
 		advise(c.Writer, defaultPortAdvice)
 	} else {

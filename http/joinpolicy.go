@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/fjord-media/fjord/http/internal/fields"
 	"github.com/fjord-media/fjord/http/token"
 	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/services/projects"
 )
 
 // JoinPolicy refuses correctly signed join tokens that may be meant for another service, or that
@@ -30,8 +32,10 @@ func (a *Admission) verify(ctx context.Context, text string) (token.Join, error)
 		return a.Policy.verify(a.Keys, text)
 	}
 
-	key, isValid := a.Projects.Key(ctx, id)
-	if !isValid {
+	key, err := a.Projects.Key(ctx, id)
+	if errors.Is(err, projects.ErrUnverified) {
+		return token.Join{}, err
+	} else if err != nil {
 		return token.Join{}, token.ClaimError("the key of 'iss' is revoked, or does not exist")
 	}
 

@@ -32,6 +32,7 @@ func measuredConnection() room.PeerReport {
 type withSilentNode struct{ callreport.Cluster }
 
 func (withSilentNode) Self() callreport.Run                                      { return callreport.Run{Node: "own"} }
+func (withSilentNode) Expected() []nodes.Member                                  { return nil }
 func (withSilentNode) Silent() []string                                          { return []string{"other"} }
 func (withSilentNode) AskAll(context.Context, string, []byte) []callreport.Reply { return nil }
 

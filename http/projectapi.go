@@ -16,6 +16,7 @@ import (
 	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/services/projects"
 	"github.com/fjord-media/fjord/internal/services/usage"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
@@ -41,6 +42,12 @@ func newProjectAPI(o Options, errs errorWriter) *projectAPI {
 
 // projectHandler returns the response's data, or nil for 204. p is that of the path, if it names one.
 type projectHandler func(ctx context.Context, c *gin.Context, p projects.Project) (any, error)
+
+// clusterList is the data of a handler to which nodes may have failed to contribute.
+type clusterList struct {
+	Data         any             `json:"data"`
+	MissingNodes []nodes.Missing `json:"missingNodes"`
+}
 
 func (a *projectAPI) routes(auth gin.IRoutes) {
 	if a.registry == nil {
@@ -73,11 +80,16 @@ func (a *projectAPI) serve(c *gin.Context, status int, handle projectHandler) {
 	}
 
 	c.Header("Cache-Control", "no-store")
-	switch {
+	switch list, isList := result.(clusterList); {
 	case err != nil:
 		a.failed(c, err)
 	case result == nil:
 		noContent(c)
+	case isList:
+		if names := nodes.Unreachable(list.MissingNodes); len(names) > 0 {
+			advise(c.Writer, "the latest changes of "+strings.Join(names, ", ")+" may be missing")
+		}
+		writeJSON(c.Writer, status, list)
 	default:
 		writeJSON(c.Writer, status, data{result})
 	}
@@ -89,7 +101,7 @@ func (a *projectAPI) named(ctx context.Context, c *gin.Context) (projects.Projec
 	if !isNamed {
 		return projects.Project{}, nil
 	}
-	if id := project.ID(text); c.Request.Method == http.MethodDelete && a.registry.Deleted(id) {
+	if id := project.ID(project.Typed(text)); c.Request.Method == http.MethodDelete && a.registry.Deleted(id) {
 		return projects.Project{ID: id}, nil
 	}
 	return a.registry.Find(ctx, text)
@@ -111,7 +123,7 @@ func (a *projectAPI) failed(c *gin.Context, err error) {
 		status = http.StatusNotFound
 	case is(projects.ErrNameTaken, projects.ErrAmbiguous, projects.ErrTooManyKeys, projects.ErrOldMember, projects.ErrLogosFull, sharedrecord.ErrFull):
 		status = http.StatusConflict
-	case is(projects.ErrSilent, statestore.ErrNotStored, errIncomplete):
+	case is(projects.ErrSilent, statestore.ErrNotStored, errIncomplete, errPartial):
 		status = http.StatusServiceUnavailable
 	default:
 		a.errors.internalError(c, err)
@@ -133,7 +145,7 @@ func (a *projectAPI) create(ctx context.Context, c *gin.Context, _ projects.Proj
 
 	given, _ := paramsOf(c.Request).get("name")
 	name, _ := given.(string)
-	p, key, err := a.registry.Create(ctx, strings.ToLower(strings.TrimSpace(name)), settings, logo)
+	p, key, err := a.registry.Create(ctx, project.Typed(name), settings, logo)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +158,8 @@ func (a *projectAPI) create(ctx context.Context, c *gin.Context, _ projects.Proj
 }
 
 func (a *projectAPI) list(ctx context.Context, c *gin.Context, _ projects.Project) (any, error) {
-	return showAll(a.registry.List(ctx), func(p projects.Project) projectJSON { return a.describe(c, p) }), nil
+	all, missing := a.registry.List(ctx)
+	return clusterList{showAll(all, func(p projects.Project) projectJSON { return a.describe(c, p) }), missing}, nil
 }
 
 func (a *projectAPI) show(_ context.Context, c *gin.Context, p projects.Project) (any, error) {
@@ -191,7 +204,7 @@ func incomplete(done string, unaware []string) error {
 	if len(unaware) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s, but %s does not respond: %w", done, strings.Join(unaware, ", "), errIncomplete)
+	return fmt.Errorf("%s, but %s does not respond: %w. %s", done, strings.Join(unaware, ", "), errIncomplete, projects.ForgetAdvice(unaware))
 }
 
 func (a *projectAPI) addKey(ctx context.Context, c *gin.Context, p projects.Project) (any, error) {
@@ -211,8 +224,8 @@ func (a *projectAPI) addKey(ctx context.Context, c *gin.Context, p projects.Proj
 }
 
 func (a *projectAPI) listKeys(ctx context.Context, _ *gin.Context, _ projects.Project) (any, error) {
-	a.registry.List(ctx)
-	return showAll(a.registry.KeysOf(""), describeKey), nil
+	keys, missing := a.registry.ServerKeys(ctx)
+	return clusterList{showAll(keys, describeKey), missing}, nil
 }
 
 // revokeKey also takes a key's secret, which is what its owner finds in a leak.

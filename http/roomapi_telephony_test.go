@@ -12,6 +12,8 @@ import (
 
 type noOtherNodes struct{ cluster.Cluster }
 
+func (noOtherNodes) Expected() []cluster.Member                             { return nil }
+func (noOtherNodes) Self() cluster.Run                                      { return cluster.Run{} }
 func (noOtherNodes) Silent() []string                                       { return nil }
 func (noOtherNodes) Others() []cluster.Run                                  { return nil }
 func (noOtherNodes) AskAll(context.Context, string, []byte) []cluster.Reply { return nil }

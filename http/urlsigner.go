@@ -166,6 +166,8 @@ func (s urlSigner) admit(c *gin.Context, r resource) (v viewer, ok bool) {
 		writeError(c.Writer, http.StatusForbidden, routeRefusal(c))
 	case isOwn:
 		return viewer{byToken: true}, true
+	case fault == access.Unverified:
+		abortUnauthorized(c, fault)
 	case errors.Is(err, token.ErrExpired):
 		writeError(c.Writer, http.StatusForbidden, "The signed URL expired at "+v.Until.Format(time.RFC3339))
 	case errors.Is(err, errProjectDeleted):

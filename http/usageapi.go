@@ -50,19 +50,35 @@ func (a *projectAPI) usageRoutes(auth, anyType gin.IRoutes) {
 	}
 
 	auth.GET("/usage", func(c *gin.Context) {
-		if j, ok := a.usageOf(c); ok {
+		if j, _, ok := a.usageOf(c); ok {
 			writeJSON(c.Writer, http.StatusOK, data{j})
 		}
 	})
-	anyType.GET("/usage.csv", func(c *gin.Context) {
-		if j, ok := a.usageOf(c); ok {
-			writeUsageCSV(c, j)
-		}
-	})
+	anyType.GET("/usage.csv", a.usageCSV)
 }
 
-// usageOf responds if the request is wrong.
-func (a *projectAPI) usageOf(c *gin.Context) (j usageJSON, ok bool) {
+// errPartial refuses a file, which unlike JSON cannot say what it lacks.
+var errPartial = errors.New("the usage may be too low")
+
+func (a *projectAPI) usageCSV(c *gin.Context) {
+	acceptsGap, ok := flagParameter(c, "partial")
+	if !ok {
+		return
+	}
+
+	j, unknown, ok := a.usageOf(c)
+	switch {
+	case !ok:
+	case len(unknown) > 0 && !acceptsGap:
+		a.failed(c, fmt.Errorf("%w: %s does not respond, and may have counted minutes on these days that no running node has. "+
+			"Start it, or accept the gap with partial=true (fjord usage --partial). %s", errPartial, strings.Join(unknown, ", "), projects.ForgetAdvice(unknown)))
+	default:
+		writeUsageCSV(c, j)
+	}
+}
+
+// usageOf responds if the request is wrong. unknown is that of usage.Report.
+func (a *projectAPI) usageOf(c *gin.Context) (j usageJSON, unknown []string, ok bool) {
 	ctx, cancel := context.WithTimeout(c.Request.Context(), projectLimit)
 	defer cancel()
 
@@ -75,17 +91,17 @@ func (a *projectAPI) usageOf(c *gin.Context) (j usageJSON, ok bool) {
 	}
 	if err != nil {
 		a.failed(c, err)
-		return j, false
+		return j, nil, false
 	}
 
-	days, silent := a.meter.Days(narrowed, from, cmp.Or(to, "9999"))
+	report := a.meter.Report(narrowed, from, cmp.Or(to, "9999"))
 	var total usage.Total
-	j.Days = showAll(days, func(d usage.Day) usageDayJSON {
+	j.Days = showAll(report.Days, func(d usage.Day) usageDayJSON {
 		total.Connected, total.Recorded = total.Connected+d.Connected, total.Recorded+d.Recorded
 		return usageDayJSON{d.Date, nullIfZero(d.Project), minutesOf(d.Total)}
 	})
-	j.minutesJSON, j.MissingNodes = minutesOf(total), append([]string{}, silent...)
-	return j, true
+	j.minutesJSON, j.MissingNodes = minutesOf(total), append([]string{}, report.Missing...)
+	return j, report.Unknown, true
 }
 
 // dateParameter takes a day, or a month, to which it adds day.
@@ -103,6 +119,7 @@ func dateParameter(c *gin.Context, name, day string) (string, error) {
 // narrowed applies the parameter project. The operator names a deleted project by its id.
 func (a *projectAPI) narrowed(ctx context.Context, c *gin.Context) (context.Context, error) {
 	text, isGiven := c.GetQuery("project")
+	text = project.Typed(text)
 	caller, _ := callerOf(c.Request)
 	switch {
 	case !isGiven:

@@ -16,6 +16,7 @@ import (
 // usageArgs are the flags of fjord usage.
 type usageArgs struct {
 	csv, json bool
+	partial   bool
 	query     url.Values
 }
 
@@ -54,6 +55,7 @@ func usageCommand() command {
 			valueFlag("from", "date", "the first day or month, in UTC", sets("from")),
 			valueFlag("to", "date", "the last day or month", sets("to")),
 			switchFlag("csv", "print CSV", &a.csv),
+			switchFlag("partial", "print the CSV even if minutes of a node that is down may be missing", &a.partial),
 			switchFlag("json", "print the server's response", &a.json),
 		},
 		examples: []string{"fjord usage clinic-a", "fjord usage --month=2027-01 --csv > january.csv"},
@@ -62,7 +64,7 @@ func usageCommand() command {
 
 func runUsage(c call, a usageArgs) int {
 	if len(c.args) > 1 || (a.csv && a.json) {
-		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord usage [--month MONTH | --from DATE --to DATE] [--csv | --json] [PROJECT]")
+		_, _ = fmt.Fprintln(c.stderr, "Usage: fjord usage [--month MONTH | --from DATE --to DATE] [--csv [--partial] | --json] [PROJECT]")
 		return exitUsage
 	}
 	if len(c.args) == 1 {
@@ -72,6 +74,9 @@ func runUsage(c call, a usageArgs) int {
 	return runWithServer(c, "usage", func(server restClient) error {
 		if !a.csv {
 			return askAndPrint(c, server, http.MethodGet, "/usage?"+a.query.Encode(), nil, a.json, printMinutes)
+		}
+		if a.partial {
+			a.query.Set("partial", "true")
 		}
 		return server.request(http.MethodGet, "/usage.csv?"+a.query.Encode(), nil, func(response *http.Response) error {
 			_, err := io.Copy(c.stdout, response.Body)

@@ -9,6 +9,7 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/roster"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -17,6 +18,7 @@ import (
 type otherNodes struct {
 	node    atomic.Pointer[node.Node] // stays nil if the node is not distributed
 	cluster atomic.Pointer[cluster.Cluster]
+	roster  atomic.Pointer[roster.Roster] // likewise
 }
 
 func (o *otherNodes) Self() nodes.Run {
@@ -43,6 +45,20 @@ func (o *otherNodes) Silent() []string {
 		return c.SilentNodes()
 	}
 	return nil
+}
+
+func (o *otherNodes) Expected() []nodes.Member { return o.roster.Load().Expected() }
+
+func (o *otherNodes) absent() []roster.Absentee {
+	if c := o.cluster.Load(); c != nil {
+		return c.Absentees()
+	}
+	return nil
+}
+
+func (o *otherNodes) explored() bool {
+	c := o.cluster.Load()
+	return c != nil && c.Explored()
 }
 
 func (o *otherNodes) Lost(r nodes.Run) bool {
@@ -80,6 +96,22 @@ func unsupported(err error) error {
 	return err
 }
 
+// openRoster follows the start of the Erlang node, which has the name.
+func (s *server) openRoster() error {
+	if s.node == nil {
+		return nil
+	}
+
+	r, err := roster.Open(roster.Options{
+		Store: s.state, Nodes: &s.nodes, CatchUp: &s.catchUp, Ephemeral: s.isEphemeral(), Absent: s.nodes.absent, Explored: s.nodes.explored,
+	})
+	s.nodes.roster.Store(r)
+	return err
+}
+
+// isEphemeral reports whether the disk of this node ends with its process.
+func (s *server) isEphemeral() bool { return !s.cfg.RestartInPlace || s.state == nil }
+
 // startCatchUp follows the start of the cluster, and the opening of all replicated kinds.
 func (s *server) startCatchUp() {
 	s.group.GoRestarting("shared records", s.keys.RunRecords)
@@ -91,6 +123,8 @@ func (s *server) startCatchUp() {
 			s.catchUp.Connected(e.Node)
 		}
 	})
+	s.group.GoRestarting("usage of other nodes", s.usage.WatchNodes)
+	s.group.GoRestarting("expected nodes", s.nodes.roster.Load().Run)
 	s.group.GoCritical("catch-up", func(ctx context.Context) error { return s.catchUp.Run(ctx, &s.nodes, s.main) })
 }
 

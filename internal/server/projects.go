@@ -13,7 +13,7 @@ import (
 // openProjects comes before everything that authenticates a backend.
 func (s *server) openProjects() (err error) {
 	s.audit = httpapi.NewAuditLog(s.log.Slog("audit"))
-	s.projects, err = projects.Open(s.keys.RecordOptions(s.log.Slog("http")))
+	s.projects, err = projects.Open(s.keys.RecordOptions(s.log.Slog("http")), s.nodes.explored)
 	return err
 }
 
@@ -36,6 +36,7 @@ func (s *server) hostedRooms() room.Operations {
 func (s *server) startProjects() {
 	s.group.GoRestarting("usage", s.usage.Run)
 	s.group.GoRestarting("projects", s.projects.Run)
+	s.group.GoRestarting("first copy of the keys", s.projects.AwaitFirstCopy)
 	s.group.GoRestarting("media of revoked keys", s.endRevokedMedia)
 	s.group.GoRestarting("rooms of deleted projects", func(ctx context.Context) error { return s.projects.EndRooms(ctx, s.cluster.Hosted()) })
 }

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -52,7 +54,7 @@ func projectDesc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("fjord_project_"+name, help, []string{"project"}, nil)
 }
 
-// projectMetrics has series for each project, and with an empty label for the rooms without one.
+// projectMetrics has series for each project that this node has served, and with an empty label for the rooms without one.
 type projectMetrics struct{ s *server }
 
 // Describe implements prometheus.Collector.
@@ -73,11 +75,9 @@ func (m projectMetrics) Collect(ch chan<- prometheus.Metric) {
 		peers[project.Of(c.Room)]++
 	}
 
-	ids := []project.ID{""}
-	for _, p := range m.s.projects.All() {
-		ids = append(ids, p.ID)
-	}
-	for _, id := range ids {
+	ids := slices.Concat([]project.ID{""}, slices.Collect(maps.Keys(rooms)), slices.Collect(maps.Keys(totals)))
+	slices.Sort(ids)
+	for _, id := range slices.DeleteFunc(slices.Compact(ids), m.s.projects.Deleted) {
 		ch <- prometheus.MustNewConstMetric(projectRooms, prometheus.GaugeValue, rooms[id], string(id))
 		ch <- prometheus.MustNewConstMetric(projectPeers, prometheus.GaugeValue, peers[id], string(id))
 		ch <- prometheus.MustNewConstMetric(projectConnected, prometheus.CounterValue, totals[id].Connected.Seconds(), string(id))

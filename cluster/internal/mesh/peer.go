@@ -40,6 +40,8 @@ type PeerStatus struct {
 	Stopped bool
 	// Awaited says that the node is Missing, or is Stopped and would be Missing after a crash.
 	Awaited bool
+	// Remembered says that the node is expected whatever discovery says. The reconciler does not set it.
+	Remembered bool
 	// Delisted says that the node is gone: it is not connected, and DNS no longer lists it.
 	Delisted bool
 	Left     bool   // it shut down gracefully
@@ -164,7 +166,7 @@ func (p *peer) stopped() bool {
 // delisted is PeerStatus.Delisted. A node that only other nodes have reported so far may be newer
 // than the last DNS response.
 func (p *peer) delisted(targets *Targets) bool {
-	return p.State != Up && !p.Wanted && (p.met || len(p.reportedBy) == 0) && (targets.covers(p.Node) || targets.covers(otherDefault(p.Node)))
+	return p.State != Up && !p.Wanted && (p.met || len(p.reportedBy) == 0) && targets.Delists(p.Node)
 }
 
 func (p *peer) set(s State, now time.Time) {

@@ -44,6 +44,9 @@ func (r Reason) notThere() bool {
 	return false
 }
 
+// Refused says that the node's host responds, and runs no such node.
+func (r Reason) Refused() bool { return r.notThere() && !errors.Is(r.Err, node.ErrHostUnresolvable) }
+
 // String is the kind and the story, without the words that say the kind again.
 func (r Reason) String() string { return r.about("") }
 

@@ -62,6 +62,9 @@ func (b *Targets) covers(name string) bool {
 	return false
 }
 
+// Delists is PeerStatus.Delisted for a node that no strategy names.
+func (b *Targets) Delists(name string) bool { return b.covers(name) || b.covers(otherDefault(name)) }
+
 // published counts the strategies that have published.
 func (b *Targets) published() int {
 	b.mu.Lock()

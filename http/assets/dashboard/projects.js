@@ -15,7 +15,9 @@ let projects = [];
 const unconfirmed = new Map();
 
 export async function refreshProjects() {
-  const [all, keys] = await Promise.all([request("GET", "/project"), request("GET", "/key")]);
+  let gaps = [];
+  const [all, keys] = await Promise.all([request("GET", "/project", undefined, (warnings) => (gaps = warnings)), request("GET", "/key")]);
+  $("projects-missing").textContent = gaps.map((text) => `${text[0].toUpperCase()}${text.slice(1)}.`).join(" ");
   projects = all;
   drawProjects();
   fill($("server-keys"), keys.length ? keys.map((key) => keyItem(key)) : [el("li", { className: "dim" }, "None.")]);

@@ -15,6 +15,7 @@ const known = [
   [/^The options 'transcode'.*/, "This needs ffmpeg on the room's node. Install it or set FJ_FFMPEG to its path, and restart the node."],
   [/^Recording not found$/, "The recording has been deleted or uploaded. Reload the page to see what is there."],
   [/^Not deleted: .* Delete its component first$/, "It is still being recorded. Stop the recording first."],
+  [/^the usage may be too low: (.*?) does not respond.*(fjord forget \S+)$/, "The usage may be too low: $1 does not respond, and may have counted minutes that no other node has. Start it, or save without the missing minutes. If it will not return, the operator runs: $2"],
   [/^Try again: not all nodes answered \((.*)\)$/, "A node that may have it does not respond ($1). Try again when it is back."],
 ];
 

@@ -55,10 +55,10 @@ export function lastWords() {
 }
 
 // request shows the node's warnings about what the user does, or adds them to the error.
-export async function request(method, path, body) {
+export async function request(method, path, body, warnedOfGet) {
   const warnings = [];
   try {
-    const data = await ask(token, method, path, body, method === "GET" ? undefined : (texts) => warnings.push(...texts));
+    const data = await ask(token, method, path, body, method === "GET" ? warnedOfGet : (texts) => warnings.push(...texts));
     showWarnings(plainWarnings(warnings));
     return data;
   } catch (e) {

@@ -60,9 +60,15 @@ export function openUsage(project) {
 }
 
 // download fetches the file, because a link cannot carry the key.
-async function download() {
-  const name = ["usage", may.project || $("usage-project").value, $("usage-month").value].filter(Boolean).join("-");
-  const href = URL.createObjectURL(await request("GET", `/usage.csv?${query()}`));
+async function download(partial) {
+  const name = ["usage", may.project || $("usage-project").value, $("usage-month").value, partial && "partial"].filter(Boolean).join("-");
+  const file = await request("GET", `/usage.csv?${query()}&partial=${partial}`).catch((e) => {
+    $("usage-partial").hidden = !String(e.body?.errors).includes("partial=true");
+    throw e;
+  });
+  $("usage-partial").hidden = true;
+
+  const href = URL.createObjectURL(file);
   el("a", { href, download: `${name}.csv` }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000); // a browser may ask where to save it
 }
@@ -70,7 +76,9 @@ async function download() {
 export function startUsage() {
   $("usage-month").onchange = $("usage-project").onchange = () => {
     fill($("usage"), []); // if the request fails, they would pass for those of the new choice
+    $("usage-partial").hidden = true;
     return guarded(refreshUsage);
   };
-  onPress($("usage-csv"), () => guarded(download));
+  onPress($("usage-csv"), () => guarded(() => download(false)));
+  onPress($("usage-partial"), () => guarded(() => download(true)));
 }

@@ -96,6 +96,8 @@ func (s *serverSession) authenticate(ctx context.Context, request *pb.ServerMess
 
 	caller, fault := access.Backend(ctx, request.GetToken(), s.client, s.sockets.Token, s.sockets.Old, s.sockets.Projects)
 	switch {
+	case fault == access.Unverified:
+		return s.refuse(closeRestart, fault)
 	case fault == access.InvalidToken:
 		s.audit(caller, http.StatusUnauthorized)
 		s.sockets.authenticationFailed("invalid token")

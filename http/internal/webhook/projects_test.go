@@ -24,13 +24,14 @@ type soleNode struct{ nodes.Cluster }
 
 func (soleNode) Self() nodes.Run                                      { return nodes.Run{} }
 func (soleNode) Others() []nodes.Run                                  { return nil }
+func (soleNode) Expected() []nodes.Member                             { return nil }
 func (soleNode) Silent() []string                                     { return nil }
 func (soleNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 
 // withProjects makes one project for each webhook URL.
 func withProjects(t *testing.T, urls ...string) (registry *projects.Registry, ids []project.ID) {
 	t.Helper()
-	registry, err := projects.Open(sharedrecord.Options{Nodes: soleNode{}, Logger: slog.New(slog.DiscardHandler)})
+	registry, err := projects.Open(sharedrecord.Options{Nodes: soleNode{}, Logger: slog.New(slog.DiscardHandler)}, func() bool { return true })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,6 +76,8 @@ func (n *node) Others() (runs []Run) {
 	return runs
 }
 
+func (*node) Expected() []nodes.Member { return nil }
+
 func (n *node) Silent() (names []string) {
 	for _, o := range n.others(func(o *node) bool { return o.silent && !o.dead }) {
 		names = append(names, o.name)

@@ -113,7 +113,7 @@ func (r Replay) Read(ctx context.Context, after Cursor, room string, limit int) 
 	page := Page{Missing: missing, EvictedUntil: evictedAfter(after, shares), Next: Cursor{began, map[eventlog.StreamID]uint64{}}}
 	page.Records, page.More = mergeShares(shares, limit)
 	maps.Copy(page.Next.next, after.next)
-	if len(missing) == 0 { // or the cursor would grow with every restart
+	if len(nodes.WithoutDown(missing)) == 0 { // or the cursor would grow with every restart
 		maps.DeleteFunc(page.Next.next, func(id eventlog.StreamID, _ uint64) bool {
 			return !slices.ContainsFunc(shares, func(s share) bool { return slices.Contains(s.Streams, id) })
 		})

@@ -127,6 +127,8 @@ func (m *member) Others() (runs []nodes.Run) {
 	return runs
 }
 
+func (*member) Expected() []nodes.Member { return nil }
+
 func (m *member) Silent() (names []string) {
 	m.do(func() {
 		if m.isolated != nil {

@@ -33,6 +33,9 @@ func NewKey(of ID, readOnly bool, label string) Key {
 	}
 }
 
+// Terms let a table of keys find those of a project.
+func (k Key) Terms() []string { return []string{string(k.Project)} }
+
 // Caller is whoever has its secret.
 func (k Key) Caller() Caller {
 	return Caller{Key: k.ID, Project: k.Project, SeesAll: k.Project == "", ReadOnly: k.ReadOnly}

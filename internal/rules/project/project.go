@@ -110,3 +110,6 @@ func (p ID) AddressRefusal(host, variable string) string {
 	}
 	return host + " " + AddressNotAllowed + variable
 }
+
+// Typed is the name or the id that a user means with a text.
+func Typed(text string) string { return strings.ToLower(strings.TrimSpace(text)) }

@@ -62,3 +62,15 @@ func FuzzKeyOfToken(f *testing.F) {
 		}
 	})
 }
+
+func TestKeyIsReadOnlyOnRequestOrWithoutAProject(t *testing.T) {
+	for _, c := range []struct {
+		of          ID
+		asked, want bool
+	}{{"clinic_paaaaaaaaaa", false, false}, {"clinic_paaaaaaaaaa", true, true}, {"", false, true}} {
+		caller := NewKey(c.of, c.asked, "").Caller()
+		if caller.ReadOnly != c.want || caller.SeesAll != (c.of == "") {
+			t.Errorf("%+v: %+v", c, caller)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 // events is a node's event log, and its exchange with the other nodes.
@@ -52,7 +53,7 @@ func (e *events) unfinishedRoom(ctx context.Context, id string) (open *notificat
 	rooms := notification.Unfinished{}
 	for page := (eventcluster.Page{More: true}); page.More; {
 		page = e.replay.Read(ctx, page.Next, id, eventcluster.MaxPage)
-		if len(page.Missing) > 0 {
+		if len(nodes.WithoutDown(page.Missing)) > 0 {
 			return nil, false
 		}
 		for _, r := range page.Records {

@@ -22,6 +22,7 @@ import (
 
 type noOtherNodes struct{ nodes.Cluster }
 
+func (noOtherNodes) Expected() []nodes.Member                             { return nil }
 func (noOtherNodes) Silent() []string                                     { return nil }
 func (noOtherNodes) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 

@@ -157,7 +157,7 @@ func sighting(cfg config.Config, n cluster.NodeReport) overview.Sighting {
 		Node: n.PeerStatus.Node, State: n.State.String(), Since: timeOf(n.Since), Kind: kindOf(n), Release: n.Version, Address: n.Address,
 		Missing: n.Missing, Gone: n.Delisted && n.State != cluster.Up, Left: n.Left && n.State != cluster.Up, Hidden: n.Hidden,
 	}
-	s.Stopped = s.Left && n.Stopped
+	s.Stopped, s.Expected = s.Left && n.Stopped, n.Remembered && n.State != cluster.Up
 	if n.Usage != nil {
 		s.Usage = &overview.Usage{ForwardedTracks: n.Usage.ForwardedTracks, Rooms: n.Usage.Rooms}
 	}

@@ -19,7 +19,8 @@ type otherArchive struct {
 	node archive.Node
 }
 
-func (otherArchive) Silent() []string { return nil }
+func (otherArchive) Expected() []nodes.Member { return nil }
+func (otherArchive) Silent() []string         { return nil }
 
 func (o otherArchive) AskAll(ctx context.Context, question string, args []byte) []nodes.Reply {
 	body, err := o.node.Handlers()[question](ctx, args)

@@ -44,6 +44,7 @@ type stopNode struct {
 }
 
 func (n *stopNode) Self() nodes.Run                                    { return nodes.Run{Node: n.name} }
+func (*stopNode) Expected() []nodes.Member                             { return nil }
 func (*stopNode) Silent() []string                                     { return nil }
 func (*stopNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 

@@ -99,6 +99,8 @@ func (testPeers) Self() nodes.Run     { return nodes.Run{Node: "a"} }
 func (testPeers) Others() []nodes.Run { return nil }
 func (testPeers) Lost(nodes.Run) bool { return false }
 
+func (testPeers) Expected() []nodes.Member { return nil }
+
 func (p testPeers) Silent() (names []string) {
 	for _, n := range p {
 		if errors.Is(n.err, nodes.ErrSilent) {

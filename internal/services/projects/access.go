@@ -18,13 +18,13 @@ const (
 	burstSeconds = 5
 )
 
-// Authenticate finds the key of a bearer token.
-func (r *Registry) Authenticate(ctx context.Context, secret string) (project.Key, bool) {
-	key, found := r.Key(ctx, project.KeyOfSecret(secret))
-	if !found || subtle.ConstantTimeCompare([]byte(secret), []byte(key.Secret)) != 1 {
-		return project.Key{}, false
+// Authenticate finds the key of a bearer token. ErrKeyNotFound, ErrUnverified.
+func (r *Registry) Authenticate(ctx context.Context, secret string) (project.Key, error) {
+	key, err := r.Key(ctx, project.KeyOfSecret(secret))
+	if err == nil && subtle.ConstantTimeCompare([]byte(secret), []byte(key.Secret)) != 1 {
+		return project.Key{}, ErrKeyNotFound
 	}
-	return key, true
+	return key, err
 }
 
 // requestLimits has a token bucket for each project that has sent this node a request.

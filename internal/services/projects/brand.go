@@ -9,7 +9,7 @@ import (
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
-// maxLogoTotal bounds the logos of all projects, which each node keeps in memory and a new one copies at once.
+// maxLogoTotal bounds the logos of all projects, which each node keeps in memory and a new one copies.
 const maxLogoTotal = 32 << 20
 
 // ErrLogosFull refuses a logo beyond that.

@@ -34,46 +34,77 @@ var (
 	ErrSilent = errors.New("a node does not respond")
 )
 
-// List is All after asking the other nodes for projects and keys.
-func (r *Registry) List(ctx context.Context) []Project {
-	r.keys.List(ctx)
-	return r.projects.List(ctx)
+// List returns the projects of all nodes, sorted by id, and fetches their keys. It names the nodes that may have more.
+func (r *Registry) List(ctx context.Context) (_ []Project, missing []nodes.Missing) {
+	missing = slices.Concat(r.keys.Gather(ctx, sharedrecord.Selection{}), r.projects.Gather(ctx, sharedrecord.Selection{}))
+	return r.projects.Values(), unreachable(missing)
 }
 
-// Find takes an id or a name. ErrNotFound, ErrAmbiguous, ErrSilent.
+// ServerKeys is List for the keys of the whole server.
+func (r *Registry) ServerKeys(ctx context.Context) (_ []project.Key, missing []nodes.Missing) {
+	missing = r.keys.Gather(ctx, sharedrecord.Selection{})
+	return r.KeysOf(""), unreachable(missing)
+}
+
+// unreachable has each node once, and is never nil. One that knows no projects has none.
+func unreachable(missing []nodes.Missing) []nodes.Missing {
+	missing = slices.DeleteFunc(append([]nodes.Missing{}, missing...), func(m nodes.Missing) bool { return m.Code != nodes.CodeUnreachable })
+	slices.SortStableFunc(missing, func(a, b nodes.Missing) int { return cmp.Compare(a.Node, b.Node) })
+	return slices.CompactFunc(missing, func(a, b nodes.Missing) bool { return a.Node == b.Node })
+}
+
+// Find takes an id or a name, as a user types it. ErrNotFound, ErrAmbiguous, ErrSilent.
 func (r *Registry) Find(ctx context.Context, text string) (Project, error) {
+	text = project.Typed(text)
 	if project.ID(text).Valid() {
-		p, found, silent := r.projects.Find(ctx, text)
-		return p, missing(found, silent, ErrNotFound)
+		return find(ctx, r, r.projects, text, ErrNotFound)
 	}
 
-	named, silent := r.named(text), []string(nil)
-	if len(named) == 0 {
-		silent = r.projects.Refresh(ctx, sharedrecord.Selection{})
-		named = r.named(text)
+	// At a node that is behind, a name may still be that of a deleted project.
+	var lacking []nodes.Missing
+	if r.mayBeStale(ctx) || len(r.projects.Having(text)) == 0 {
+		lacking = r.projects.Gather(ctx, sharedrecord.Selection{})
 	}
 
+	named := r.projects.Having(text)
 	switch len(named) {
 	case 0:
-		return Project{}, missing(false, silent, ErrNotFound)
+		return Project{}, notFound(ErrNotFound, lacking)
 	case 1:
 		return named[0], nil
 	}
 	return Project{}, fmt.Errorf("%w, so name one by its id: %s or %s", ErrAmbiguous, named[0].ID, named[1].ID)
 }
 
-func missing(found bool, silent []string, notFound error) error {
+// find asks the other nodes for a row that this one has never had, or that may have changed.
+func find[V any](ctx context.Context, r *Registry, table sharedrecord.Table[V], key string, unknown error) (V, error) {
+	var lacking []nodes.Missing
+	if _, found := table.Get(key); !table.Deleted(key) && (r.mayBeStale(ctx) || !found) {
+		lacking = table.Gather(ctx, sharedrecord.WithKeys(key))
+	}
+
+	value, found := table.Get(key)
 	switch {
 	case found:
-		return nil
-	case len(silent) > 0:
-		return fmt.Errorf("%w: %s", ErrSilent, strings.Join(silent, ", "))
+		return value, nil
+	case table.Deleted(key):
+		return value, unknown
 	}
-	return notFound
+	return value, notFound(unknown, lacking)
 }
 
-func (r *Registry) named(name string) []Project {
-	return slices.DeleteFunc(r.All(), func(p Project) bool { return p.ID.Name() != name })
+// notFound is ErrSilent instead while a node that may have the item has not responded.
+func notFound(err error, lacking []nodes.Missing) error {
+	names := nodes.Unreachable(lacking)
+	if len(names) == 0 {
+		return err
+	}
+	return fmt.Errorf("%s on the nodes that respond, but %w: %s. %s", err.Error(), ErrSilent, strings.Join(names, ", "), ForgetAdvice(names))
+}
+
+// ForgetAdvice is the remedy for a response that lacks some nodes.
+func ForgetAdvice(names []string) string {
+	return "If a node will not return, the operator runs: fjord forget " + names[0]
 }
 
 // Create makes a project with its first key. project.ErrName, ErrNameTaken, ErrOldMember, ErrSilent, ErrLogosFull.
@@ -91,7 +122,7 @@ func (r *Registry) Create(ctx context.Context, name string, settings Settings, l
 
 	r.managing.Lock()
 	defer r.managing.Unlock()
-	if len(r.named(name)) > 0 {
+	if len(r.projects.Having(name)) > 0 {
 		return Project{}, project.Key{}, ErrNameTaken
 	}
 
@@ -110,11 +141,12 @@ func (r *Registry) Create(ctx context.Context, name string, settings Settings, l
 	return p, key, r.projects.Write(ctx, string(id), p)
 }
 
-// checkMembers refuses a project while a member would ignore it, and give its jobs and events to anyone.
+// checkMembers refuses a project while a member would ignore it, and give its jobs and events to anyone. It also
+// fetches the names that are taken.
 func (r *Registry) checkMembers(ctx context.Context) error {
-	for _, reply := range nodes.Replies(ctx, r.nodes, r.projects.Request(), []byte("{}")) {
-		if errors.Is(reply.Err, nodes.ErrUnsupported) {
-			return fmt.Errorf("%w, and %s is not", ErrOldMember, reply.Node)
+	for _, m := range r.projects.Gather(ctx, sharedrecord.Selection{}) {
+		if m.Code == nodes.CodeUnsupported {
+			return fmt.Errorf("%w, and %s is not", ErrOldMember, m.Node)
 		}
 	}
 	return nil
@@ -179,12 +211,12 @@ func (r *Registry) AddKey(ctx context.Context, of project.ID, readOnly bool, lab
 
 // RevokeKey is in force also after statestore.ErrNotStored. It returns the nodes that do not know of it yet, and
 // succeeds for a key that is revoked already. ErrKeyNotFound, ErrSilent.
-func (r *Registry) RevokeKey(ctx context.Context, of project.ID, id string) (silent []string, _ error) {
-	key, found, silent := r.keys.Find(ctx, id)
-	if found && key.Project != of {
+func (r *Registry) RevokeKey(ctx context.Context, of project.ID, id string) (lacking []string, _ error) {
+	key, err := find(ctx, r, r.keys, id, ErrKeyNotFound)
+	if err == nil && key.Project != of {
 		return nil, ErrKeyNotFound
 	}
-	if err := missing(found || r.keys.Deleted(id), silent, ErrKeyNotFound); err != nil {
+	if err != nil && !r.keys.Deleted(id) {
 		return nil, err
 	}
 
@@ -194,7 +226,7 @@ func (r *Registry) RevokeKey(ctx context.Context, of project.ID, id string) (sil
 	return r.keys.Confirm(ctx, id), nil
 }
 
-// Unaware names the nodes that lack the present state of a project, such as its deletion.
+// Unaware names the expected nodes that lack the deletion of a project.
 func (r *Registry) Unaware(ctx context.Context, id project.ID) []string {
 	return r.projects.Confirm(ctx, string(id))
 }

@@ -5,6 +5,7 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -28,6 +29,9 @@ type Project struct {
 	Settings
 }
 
+// Terms implements sharedrecord.Indexed.
+func (p Project) Terms() []string { return []string{p.ID.Name()} }
+
 // Settings are what the operator can change.
 type Settings struct {
 	WebhookURL        string `json:"webhookUrl,omitzero"`
@@ -47,40 +51,30 @@ type Settings struct {
 // Registry is one node's copy. Its reading methods also work on nil, which has no projects and no keys.
 type Registry struct {
 	nodes    nodes.Cluster
+	catchUp  *nodes.CatchUp // nil: the node copies nothing
 	projects sharedrecord.Table[Project]
 	keys     sharedrecord.Table[project.Key]
 	logos    sharedrecord.Table[brand.Logo] // by project
-	searches *rate.Limiter
 	requests requestLimits
 	watchers watchers
+	searcher searcher
+	start    start
 
 	managing sync.Mutex // between the check of a name or a count and its write
-
-	comparing chan struct{} // has a value during compareWithNewNodes
-	compared  atomic.Pointer[[]nodes.Run]
-
-	version atomic.Int64 // counts the changes of the tables
-	index   atomic.Pointer[keyIndex]
+	used     atomic.Bool
 }
 
-// keyIndex has the keys of each project, the oldest first.
-type keyIndex struct {
-	version int64
-	of      map[project.ID][]project.Key
-}
+// Open reads the stored projects and keys. explored reports whether this node knows which others it can copy from.
+func Open(o sharedrecord.Options, explored func() bool) (_ *Registry, err error) {
+	r := &Registry{nodes: o.Nodes, watchers: newWatchers()}
+	r.searcher.limit, r.start.explored = rate.NewLimiter(searchRate, searchRate), explored
+	if o.Registry != nil {
+		r.catchUp = o.Registry.CatchUp
+	}
 
-const (
-	// searchRate is how many unknown keys a second make this node ask the others.
-	searchRate   = 5
-	compareLimit = 2 * time.Second
-)
-
-// Open reads the stored projects and keys.
-func Open(o sharedrecord.Options) (_ *Registry, err error) {
-	r := &Registry{nodes: o.Nodes, searches: rate.NewLimiter(searchRate, searchRate), watchers: newWatchers(), comparing: make(chan struct{}, 1)}
 	o.KeepsDeletions = true
 	o.Changed = func() {
-		r.version.Add(1)
+		r.used.Store(true)
 		r.watchers.signal()
 	}
 
@@ -88,11 +82,13 @@ func Open(o sharedrecord.Options) (_ *Registry, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.logos, err = sharedrecord.OpenTable[brand.Logo]("project_logo", o)
+	r.keys, err = sharedrecord.OpenTable[project.Key]("project_key", o)
 	if err != nil {
 		return nil, err
 	}
-	r.keys, err = sharedrecord.OpenTable[project.Key]("project_key", o)
+
+	o.Bulky = true
+	r.logos, err = sharedrecord.OpenTable[brand.Logo]("project_logo", o)
 	return r, err
 }
 
@@ -114,22 +110,14 @@ func (r *Registry) HasEnded(ctx context.Context, id project.ID) bool {
 	if r == nil || id == "" {
 		return false
 	}
-	if !r.Deleted(id) {
-		r.compareWithNewNodes(ctx)
+	if !r.Deleted(id) && r.mayBeStale(ctx) {
+		_ = r.search(ctx, string(id)) // without the other nodes, this one's copy counts
 	}
 	return r.Deleted(id)
 }
 
 // Any reports whether this node knows of a project, also of a deleted one.
 func (r *Registry) Any() bool { return r != nil && !r.projects.Empty() }
-
-// All are the projects of this node's copy, sorted by id.
-func (r *Registry) All() []Project {
-	if r == nil {
-		return nil
-	}
-	return r.projects.Values()
-}
 
 // LocalKey finds a valid key in this node's copy. The keys of a deleted project are not valid.
 func (r *Registry) LocalKey(id string) (project.Key, bool) {
@@ -144,67 +132,40 @@ func (r *Registry) LocalKey(id string) (project.Key, bool) {
 	return key, true
 }
 
-// Key is LocalKey, but asks the other nodes for a key or a revocation that this one has missed. Any client can name
-// keys, so it asks for an unknown one only a few times a second.
-func (r *Registry) Key(ctx context.Context, id string) (project.Key, bool) {
-	key, found := r.LocalKey(id)
-	if found {
-		r.compareWithNewNodes(ctx)
-		return r.LocalKey(id)
-	}
-	if r == nil || !project.IsKeyID(id) || r.keys.Deleted(id) || !r.searches.Allow() {
-		return key, found
+// Key is LocalKey, but asks the other nodes for a key or a revocation that this one may have missed.
+// ErrKeyNotFound, ErrUnverified.
+func (r *Registry) Key(ctx context.Context, id string) (project.Key, error) {
+	if r == nil || !project.IsKeyID(id) || r.keys.Deleted(id) {
+		return project.Key{}, ErrKeyNotFound
 	}
 
-	if key, found, _ = r.keys.Find(ctx, id); found {
-		r.projects.Find(ctx, string(key.Project))
+	var failure error
+	if _, found := r.LocalKey(id); r.mayBeStale(ctx) || !found {
+		failure = r.search(ctx, id)
 	}
-	return r.LocalKey(id)
+
+	// A valid key does not depend on the other nodes, so that their fault refuses no request.
+	if key, found := r.LocalKey(id); found {
+		return key, nil
+	}
+
+	stored, _ := r.keys.Get(id)
+	isVoid := r.keys.Deleted(id) || r.Deleted(stored.Project)
+	if !isVoid && (failure != nil || !r.hasFirstCopy()) {
+		return project.Key{}, ErrUnverified
+	}
+	return project.Key{}, ErrKeyNotFound
 }
 
-// compareWithNewNodes copies the tables of the nodes that have begun to respond. The catch-up does that too,
-// but a node that returns serves requests before it.
-func (r *Registry) compareWithNewNodes(ctx context.Context) {
-	isDone := func() bool {
-		others, compared := r.nodes.Others(), r.compared.Load()
-		return !slices.ContainsFunc(others, func(other nodes.Run) bool { return compared == nil || !slices.Contains(*compared, other) })
-	}
-	if isDone() {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, compareLimit)
-	defer cancel()
-	select {
-	case r.comparing <- struct{}{}:
-		defer func() { <-r.comparing }()
-	case <-ctx.Done():
-		return
-	}
-
-	if others := r.nodes.Others(); !isDone() {
-		r.List(ctx)
-		r.compared.Store(&others) // also after a failure, or one slow node would delay every request
-	}
-}
-
-// KeysOf are the keys of a project, or those for the whole server, the oldest first. The caller must not change them.
+// KeysOf are the keys of a project, or those for the whole server, the oldest first.
 func (r *Registry) KeysOf(id project.ID) []project.Key {
 	if r == nil {
 		return nil
 	}
 
-	index, version := r.index.Load(), r.version.Load()
-	if index == nil || index.version != version {
-		index = &keyIndex{version: version, of: map[project.ID][]project.Key{}}
-		keys := r.keys.Values()
-		slices.SortStableFunc(keys, func(a, b project.Key) int { return a.Created.Compare(b.Created) })
-		for _, key := range keys {
-			index.of[key.Project] = append(index.of[key.Project], key)
-		}
-		r.index.Store(index)
-	}
-	return index.of[id]
+	keys := r.keys.Having(project.Key{Project: id}.Terms()...)
+	slices.SortFunc(keys, func(a, b project.Key) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
+	return keys
 }
 
 // WebhookKey signs a project's webhooks in LiveKit's format, and the tokens of its agents. It is the key that

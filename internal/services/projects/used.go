@@ -3,7 +3,7 @@ package projects
 import "context"
 
 // Used reports whether this node has ever had a project or a key.
-func (r *Registry) Used() bool { return r != nil && r.version.Load() > 0 }
+func (r *Registry) Used() bool { return r != nil && r.used.Load() }
 
 // AwaitUse waits for Used, and reports false if ctx is done first.
 func (r *Registry) AwaitUse(ctx context.Context) bool {

@@ -115,15 +115,9 @@ func (s *Service) Do(ctx context.Context, c Command) (Call, error) {
 }
 
 func (s *Service) askOthers(ctx context.Context, c Command) (responses []commandResponse, silent []string) {
-	const unsupported = "unsupported" // such a node has no calls
-	args, _ := json.Marshal(c)        // plain data
-	responses, missing := nodes.Gather[commandResponse](ctx, s.options.Records.Nodes, commandRequest, args, unsupported)
-	for _, m := range missing {
-		if m.Reason != unsupported {
-			silent = append(silent, m.Node)
-		}
-	}
-	return responses, silent
+	args, _ := json.Marshal(c) // plain data
+	responses, missing := nodes.Gather[commandResponse](ctx, s.options.Records.Nodes, commandRequest, args, "")
+	return responses, nodes.Unreachable(nodes.WithoutDown(missing))
 }
 
 func (s *Service) serveCommand(_ context.Context, args []byte) ([]byte, error) {

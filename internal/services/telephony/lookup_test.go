@@ -17,6 +17,7 @@ import (
 
 type singleNode struct{ nodes.Cluster }
 
+func (singleNode) Expected() []nodes.Member                             { return nil }
 func (singleNode) Silent() []string                                     { return nil }
 func (singleNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
@@ -27,6 +28,8 @@ type Meter struct {
 	records     *sharedrecord.Set[record]
 	connections func() []room.Presence
 	run         string
+	nodes       nodes.Cluster
+	coverage    *coverage
 
 	counting sync.Mutex // keeps an old list of connections from being counted after a newer one
 
@@ -54,12 +57,20 @@ type recording struct {
 type Total struct{ Connected, Recorded time.Duration }
 
 // Open reads the stored usage. connections lists those of this node that have not been passed to Ended.
-func Open(o sharedrecord.Options, connections func() []room.Presence) (*Meter, error) {
-	records, err := sharedrecord.Open[record]("usage", o)
-	return &Meter{
-		records: records, connections: connections, run: rand.Text()[:12], counted: map[string]time.Time{},
+func Open(o sharedrecord.Options, connections func() []room.Presence) (_ *Meter, err error) {
+	m := &Meter{
+		connections: connections, run: rand.Text()[:12], nodes: o.Nodes, counted: map[string]time.Time{},
 		recordings: map[*recording]bool{}, own: map[month]*record{}, changed: map[month]bool{}, totals: map[project.ID]Total{},
-	}, err
+	}
+	m.coverage, err = openCoverage(o.Store)
+	if err != nil {
+		return nil, err
+	}
+
+	o.Bulky, o.BeforeCopy = true, m.beforeCopy
+	o.Registry.Handle(coverageRequest, m.serveCoverage)
+	m.records, err = sharedrecord.Open[record]("usage", o)
+	return m, err
 }
 
 // Ended takes the report of a connection of this node. It does not block.
@@ -151,6 +162,8 @@ func (m *Meter) count() {
 // Write stores what has been counted, and sends it to the other nodes.
 func (m *Meter) Write(ctx context.Context) {
 	m.store()
+	m.coverage.observe(m.nodes)
+	m.coverage.save(m.nodes)
 	m.records.Send(ctx)
 }
 
@@ -180,6 +193,16 @@ func (m *Meter) takeChanged() (changed []record) {
 func (m *Meter) Run(ctx context.Context) error {
 	for run.Sleep(ctx, run.UntilAligned(writePeriod)) {
 		m.Write(ctx)
+	}
+	return nil
+}
+
+// WatchNodes notes for which times this node has the usage of the others, until ctx is done.
+func (m *Meter) WatchNodes(ctx context.Context) error {
+	for run.Sleep(ctx, run.UntilAligned(watchPeriod)) {
+		if anyEnded := m.coverage.observe(m.nodes); anyEnded {
+			m.coverage.save(m.nodes)
+		}
 	}
 	return nil
 }

@@ -18,6 +18,8 @@ const clinic = project.ID("clinic_paaaaaaaaaa")
 
 type alone struct{ nodes.Cluster }
 
+func (alone) Expected() []nodes.Member                             { return nil }
+func (alone) Others() []nodes.Run                                  { return nil }
 func (alone) Silent() []string                                     { return nil }
 func (alone) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 
@@ -34,7 +36,8 @@ func withMeter(t *testing.T, test func(_ *testing.T, m *Meter, lasting *[]room.P
 
 func expectDays(ctx context.Context, t *testing.T, m *Meter, from, to, want string) {
 	t.Helper()
-	if days, _ := m.Days(ctx, from, to); fmt.Sprint(days) != want {
+	days := m.Report(ctx, from, to).Days
+	if fmt.Sprint(days) != want {
 		t.Errorf("the days are %v, want %s", days, want)
 	}
 }

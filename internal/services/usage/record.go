@@ -36,6 +36,11 @@ func (r record) Group() string { return groupOf(r.Project) }
 // groupOf is never empty, which would select all records.
 func groupOf(p project.ID) string { return cmp.Or(string(p), "-") }
 
+// Terms implements sharedrecord.Indexed. They are a month of all projects, and that of one.
+func (r record) Terms() []string { return []string{termOf("", r.Month), termOf(r.Group(), r.Month)} }
+
+func termOf(group, month string) string { return group + "/" + month }
+
 // Merged implements sharedrecord.Record.
 func (r record) Merged(o record) record {
 	r.Connected, r.Recorded = greater(r.Connected, o.Connected), greater(r.Recorded, o.Recorded)

@@ -37,8 +37,10 @@ type Copy func(ctx context.Context, from Run) error
 type CatchUp struct {
 	mu         sync.Mutex
 	kinds      map[string]Copy
-	cluster    Cluster       // nil before Run
-	wake       chan struct{} // likewise; one value is enough, because Run then looks at everything
+	bulky      map[string]bool
+	copied     map[string]bool // the kinds of which any node has given a whole copy
+	cluster    Cluster         // nil before Run
+	wake       chan struct{}   // likewise; one value is enough, because Run then looks at everything
 	responding []Run
 	probeUntil time.Time
 	tasks      map[task]*progress
@@ -52,6 +54,7 @@ type task struct {
 
 type progress struct {
 	due      bool // an attempt has yet to begin
+	owed     bool // this node may have missed changes, so the copy is no routine comparison
 	running  bool
 	failures int
 	retryAt  time.Time
@@ -69,8 +72,33 @@ func (c *CatchUp) Register(kind string, copyFrom Copy) {
 	defer c.mu.Unlock()
 	if c.kinds == nil {
 		c.kinds, c.tasks = map[string]Copy{}, map[task]*progress{}
+		c.bulky, c.copied = map[string]bool{}, map[string]bool{}
 	}
 	c.kinds[kind] = copyFrom
+}
+
+// Defer follows Register. The kind is large, so it leaves the network to the others until this node has those.
+func (c *CatchUp) Defer(kind string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bulky[kind] = true
+}
+
+// Behind reports whether this node has yet to copy a kind from one of the runs that respond.
+func (c *CatchUp) Behind(others []Run, kind string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(others, func(r Run) bool {
+		p := c.tasks[task{node: r.Node, kind: kind}]
+		return !slices.Contains(c.responding, r) || p != nil && p.owed
+	})
+}
+
+// Copied reports whether any node has given this run a whole copy of a kind.
+func (c *CatchUp) Copied(kind string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.copied[kind]
 }
 
 // Connected reports a new connection, which may have replaced another within memberPeriod. It does not block.
@@ -124,7 +152,7 @@ func (c *CatchUp) Serve(_ context.Context, args []byte) ([]byte, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.schedule(task{node: missed.Node, kind: missed.Kind})
+	c.owe(task{node: missed.Node, kind: missed.Kind})
 	c.wakeRun()
 	return []byte("{}"), nil
 }
@@ -140,6 +168,26 @@ func (c *CatchUp) schedule(t task) {
 	c.tasks[t].due, c.tasks[t].retryAt = true, time.Time{}
 }
 
+// owe is schedule for a copy of changes that this node may have missed.
+func (c *CatchUp) owe(t task) {
+	c.schedule(t)
+	if p := c.tasks[t]; p != nil {
+		p.owed = true
+	}
+}
+
+// anyUrgent reports whether the bulky kinds must wait. A copy that fails does not hold them up. c.mu is held.
+func (c *CatchUp) anyUrgent(responding map[string]Run) bool {
+	for t, p := range c.tasks {
+		_, responds := responding[t.node]
+		isUnderWay := responds && p.owed && p.failures == 0
+		if isUnderWay && !c.bulky[t.kind] {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *CatchUp) wakeRun() {
 	select {
 	case c.wake <- struct{}{}:
@@ -152,6 +200,7 @@ func (c *CatchUp) Run(ctx context.Context, cluster Cluster, log *slog.Logger) er
 	attempts, wake := run.NewGroup(ctx, "catch-up", log), make(chan struct{}, 1)
 	c.mu.Lock()
 	c.cluster, c.wake = cluster, wake
+	c.probeUntil = time.Now().Add(probeTime) // some nodes have connected before
 	c.mu.Unlock()
 	for {
 		period := c.startDue(cluster, attempts, log)
@@ -175,13 +224,17 @@ func (c *CatchUp) startDue(cluster Cluster, attempts *run.Group, log *slog.Logge
 		runs[r.Node] = r
 		if !slices.Contains(c.responding, r) {
 			for kind := range c.kinds {
-				c.schedule(task{node: r.Node, kind: kind})
+				c.owe(task{node: r.Node, kind: kind})
 			}
 		}
 	}
 	c.responding = others
+	isUrgent := c.anyUrgent(runs)
 	for t, p := range c.tasks {
-		if other, responds := runs[t.node]; responds && p.due && !p.running && !now.Before(p.retryAt) {
+		other, responds := runs[t.node]
+		mayBegin := p.due && !p.running && !now.Before(p.retryAt)
+		yields := isUrgent && c.bulky[t.kind]
+		if responds && mayBegin && !yields {
 			p.due, p.running = false, true
 			attempts.GoOwned(t.kind, nil, func(ctx context.Context) error {
 				c.attempt(ctx, t, other, log)
@@ -209,8 +262,12 @@ func (c *CatchUp) attempt(ctx context.Context, t task, other Run, log *slog.Logg
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		p.running = false
+		if p.owed {
+			c.wakeRun()
+		}
 		if succeeded(err) || ctx.Err() != nil {
-			p.failures = 0
+			p.failures, p.owed = 0, p.owed && p.due
+			c.copied[t.kind] = c.copied[t.kind] || err == nil && !t.notify
 			return
 		}
 		p.due, p.retryAt = true, time.Now().Add(min(probePeriod<<min(p.failures, 10), maxBackoff))

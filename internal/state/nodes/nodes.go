@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 )
 
 // Run identifies one run of a node.
@@ -40,6 +38,8 @@ type Cluster interface {
 	// responding and are not known to be dead.
 	Others() []Run
 	Silent() []string
+	// Expected are the nodes that belong to the cluster even while they do not respond.
+	Expected() []Member
 	// Lost reports whether a run has ended or has been declared dead.
 	Lost(Run) bool
 	Ask(ctx context.Context, node, request string, args []byte) ([]byte, error)
@@ -67,44 +67,4 @@ func Call[Response any](ctx context.Context, c Cluster, node, request string, ar
 		return zero, err
 	}
 	return response, nil
-}
-
-// Missing is a node that has not contributed to a response.
-type Missing struct {
-	Node   string `json:"node"`
-	Code   string `json:"code"`
-	Reason string `json:"reason"`
-}
-
-// The codes of Missing, on which programs match.
-const (
-	CodeUnsupported = "unsupported"
-	CodeUnreachable = "unreachable"
-)
-
-// Gather sends a request to all other nodes. It returns their responses, and the nodes that gave
-// none, which are sorted and never nil. unsupported is the reason for ErrUnsupported.
-func Gather[Response any](ctx context.Context, c Cluster, request string, args []byte, unsupported string) ([]Response, []Missing) {
-	reasons := map[string]Missing{}
-	var responses []Response
-	for _, reply := range Replies(ctx, c, request, args) {
-		var response Response
-		if reply.Err == nil {
-			reply.Err = json.Unmarshal(reply.Body, &response)
-		}
-		switch {
-		case errors.Is(reply.Err, ErrUnsupported):
-			reasons[reply.Node] = Missing{reply.Node, CodeUnsupported, unsupported}
-		case reply.Err != nil:
-			reasons[reply.Node] = Missing{reply.Node, CodeUnreachable, reply.Err.Error()}
-		default:
-			delete(reasons, reply.Node)
-			responses = append(responses, response)
-		}
-	}
-	missing := []Missing{}
-	for _, node := range slices.Sorted(maps.Keys(reasons)) {
-		missing = append(missing, reasons[node])
-	}
-	return responses, missing
 }

@@ -3,9 +3,6 @@ package sharedrecord
 import (
 	"context"
 	"encoding/json"
-	"slices"
-
-	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const buckets = 256
@@ -30,45 +27,45 @@ func bucketOf(id string) int { return int(hash(id, 0) % buckets) }
 // toggle adds a version of a record, or removes one that was added.
 func (d *digests) toggle(id string, sum uint32) { d[bucketOf(id)] ^= hash(id, sum) }
 
-func (w Selection) hasBucketOf(id string) bool {
-	if len(w.Buckets) != buckets/8 {
-		return true
-	}
-	b := bucketOf(id)
-	return w.Buckets[b/8]&(1<<(b%8)) != 0
+func (w Selection) hasBucketOf(id string) bool { return w.Buckets == nil || w.hasBucket(bucketOf(id)) }
+
+func (w Selection) hasBucket(b int) bool {
+	return len(w.Buckets) != buckets/8 || w.Buckets[b/8]&(1<<(b%8)) != 0
 }
 
-// digestsRequest names the request that serveDigests handles.
+// inBuckets narrows a selection.
+func (w Selection) inBuckets(list []int) Selection {
+	w.Buckets = make([]byte, buckets/8)
+	for _, b := range list {
+		w.Buckets[b/8] |= 1 << (b % 8)
+	}
+	return w
+}
+
+// digestsRequest names the request that serveDigests handles. Its argument is a Selection. A node may ignore that,
+// so a digest that differs proves nothing, but one that is 0 has none of the selected records.
 func (s *Set[T]) digestsRequest() string { return "digests_" + s.kind }
 
-func (s *Set[T]) serveDigests(context.Context, []byte) ([]byte, error) {
-	own, _ := s.summary()
+func (s *Set[T]) serveDigests(_ context.Context, args []byte) ([]byte, error) {
+	var wanted Selection
+	if err := json.Unmarshal(args, &wanted); err != nil {
+		return nil, err
+	}
+
+	own, _ := s.summary(wanted)
 	return json.Marshal(own)
 }
 
-func (s *Set[T]) summary() (_ digests, records int) {
+func (s *Set[T]) summary(wanted Selection) (d digests, records int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.digests, len(s.records)
-}
-
-// differingFrom selects the records in which another node may differ. Those are all if the node does not tell,
-// or if their checksums are no longer than the digests.
-func (s *Set[T]) differingFrom(ctx context.Context, node string) (_ Selection, differs bool) {
-	own, records := s.summary()
-	if records <= buckets/2 {
-		return Selection{}, true
-	}
-	theirs, err := nodes.Call[digests](ctx, s.options.Nodes, node, s.digestsRequest(), []byte("{}"))
-	if err != nil {
-		return Selection{}, true
+	if wanted.isWhole() {
+		return s.digests, len(s.records)
 	}
 
-	mask := make([]byte, buckets/8)
-	for b := range buckets {
-		if own[b] != theirs[b] {
-			mask[b/8] |= 1 << (b % 8)
-		}
-	}
-	return Selection{Buckets: mask}, slices.Max(mask) > 0
+	s.visitLocked(wanted, func(id string, e entry[T]) {
+		d.toggle(id, e.sum)
+		records++
+	})
+	return d, records
 }

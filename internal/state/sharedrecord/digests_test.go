@@ -59,7 +59,7 @@ func TestComparisonOfEqualSetsDoesNotGrow(t *testing.T) {
 }
 
 func (c *meteredNode) digests(t *testing.T) digests {
-	d, err := nodes.Call[digests](t.Context(), c, "b", "digests_test", nil)
+	d, err := nodes.Call[digests](t.Context(), c, "b", "digests_test", []byte("{}"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,17 +67,12 @@ func (c *meteredNode) digests(t *testing.T) digests {
 }
 
 func TestComparisonFindsEachDifference(t *testing.T) {
-	for _, tellsDigests := range []bool{true, false} {
-		own, theirs, other := equalTables(t, 5000)
-		if !tellsDigests {
-			delete(other.handlers, own.digestsRequest())
-		}
-		theirs.Put(Row[string]{Key: "17", At: 2, Value: "changed"})
-		theirs.Put(Row[string]{Key: "new", At: 1, Value: "added"})
+	own, theirs, other := equalTables(t, 5000)
+	theirs.Put(Row[string]{Key: "17", At: 2, Value: "changed"})
+	theirs.Put(Row[string]{Key: "new", At: 1, Value: "added"})
 
-		err := own.copyFrom(t.Context(), nodes.Run{Node: "b"})
-		if err != nil || !slices.Equal(own.Values(), theirs.Values()) || tellsDigests && other.bytes > 10_000 {
-			t.Errorf("with digests %t, the copy differs or takes %d bytes: %v", tellsDigests, other.bytes, err)
-		}
+	err := own.copyFrom(t.Context(), nodes.Run{Node: "b"})
+	if err != nil || !slices.Equal(own.Values(), theirs.Values()) || other.bytes > 10_000 {
+		t.Errorf("the copy differs, or takes %d bytes: %v", other.bytes, err)
 	}
 }

@@ -19,7 +19,8 @@ type others struct {
 	sent    []byte
 }
 
-func (*others) Silent() []string { return nil }
+func (*others) Expected() []nodes.Member { return nil }
+func (*others) Silent() []string         { return nil }
 
 func (o *others) AskAll(_ context.Context, _ string, args []byte) []nodes.Reply {
 	o.sent = args

@@ -23,16 +23,20 @@ func (x index) replace(id string, before, after []string) {
 		if slices.Contains(after, term) {
 			continue
 		}
-		x[term] = slices.DeleteFunc(x[term], func(other string) bool { return other == id })
-		if len(x[term]) == 0 {
-			delete(x, term)
-		}
+		x.remove(term, func(other string) bool { return other == id })
 	}
 
 	for _, term := range after {
 		if !slices.Contains(before, term) {
 			x[term] = append(x[term], id)
 		}
+	}
+}
+
+func (x index) remove(term string, matches func(id string) bool) {
+	x[term] = slices.DeleteFunc(x[term], matches)
+	if len(x[term]) == 0 {
+		delete(x, term)
 	}
 }
 
@@ -60,6 +64,9 @@ func (x index) selecting(rows rowSelection) []string {
 // WithTerms selects the records that have one of the terms.
 func WithTerms(terms ...string) Selection { return Selection{Rows: &rowSelection{Terms: terms}} }
 
+// WithKeys selects rows.
+func WithKeys(keys ...string) Selection { return Selection{Rows: &rowSelection{Keys: keys}} }
+
 // AnyWith returns one of this node's records with a term, without reading the others.
 func (s *Set[T]) AnyWith(term string) (value T, found bool) {
 	s.mu.Lock()
@@ -84,8 +91,14 @@ func termsOf[T Record[T]](record T) []string {
 	return []string{record.Group()}
 }
 
+// termDeleted is that of all tombstones. No node has an empty name.
+const termDeleted = "\x00"
+
 func (r Row[V]) terms() []string {
-	if value, ok := any(r.Value).(Indexed); ok && !r.Deleted {
+	if r.Deleted {
+		return append(r.Receipts.terms(), termDeleted)
+	}
+	if value, ok := any(r.Value).(Indexed); ok {
 		return value.Terms()
 	}
 	return nil
@@ -96,7 +109,7 @@ func (r Row[V]) terms() []string {
 func (t Table[V]) Having(terms ...string) []V {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	ids := t.index.having(terms...)
+	ids := slices.DeleteFunc(t.index.having(terms...), func(id string) bool { return t.records[id].value.Deleted })
 	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(t.records[a].value.At, t.records[b].value.At) })
 	values := make([]V, len(ids))
 	for i, id := range ids {

@@ -40,7 +40,7 @@ func TestHavingFollowsChanges(t *testing.T) {
 		expect(table.Write(t.Context(), "2", "c"), "a")
 		expect(nil, "c", "b c", "c")
 		expect(table.Delete(t.Context(), "1"), "b c", "c")
-		if len(table.index) != 1 {
+		if len(table.index) != 2 { // one term is that of the tombstones
 			t.Errorf("the index has %v", table.index)
 		}
 	})

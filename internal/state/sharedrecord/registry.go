@@ -36,7 +36,7 @@ type anySet interface {
 	copyFrom(ctx context.Context, other nodes.Run) error
 }
 
-func (r *Registry) add(kind string, s anySet) {
+func (r *Registry) add(kind string, s anySet, isBulky bool) {
 	if r == nil {
 		return
 	}
@@ -45,6 +45,9 @@ func (r *Registry) add(kind string, s anySet) {
 	}
 	r.sets[kind] = s
 	r.CatchUp.Register(s.Request(), s.copyFrom)
+	if isBulky {
+		r.CatchUp.Defer(s.Request())
+	}
 }
 
 // Handle adds a request that the owner of a set serves itself.

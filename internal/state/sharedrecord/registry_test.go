@@ -21,9 +21,10 @@ type missingNode struct {
 	notified atomic.Bool
 }
 
-func (*missingNode) Self() nodes.Run     { return nodes.Run{Node: "a"} }
-func (*missingNode) Others() []nodes.Run { return []nodes.Run{{Node: "b"}} }
-func (*missingNode) Silent() []string    { return nil }
+func (*missingNode) Self() nodes.Run          { return nodes.Run{Node: "a"} }
+func (*missingNode) Others() []nodes.Run      { return []nodes.Run{{Node: "b"}} }
+func (*missingNode) Expected() []nodes.Member { return nil }
+func (*missingNode) Silent() []string         { return nil }
 
 func (*missingNode) AskAll(context.Context, string, []byte) []nodes.Reply {
 	return []nodes.Reply{{Node: "b", Err: context.DeadlineExceeded}}

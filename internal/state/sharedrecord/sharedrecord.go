@@ -10,7 +10,6 @@ import (
 	"encoding/json"
 	"hash/crc32"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -40,6 +39,10 @@ type Options struct {
 	Changed func()
 	// KeepsDeletions makes the tombstones of a Table last for good, for rows that must never come back.
 	KeepsDeletions bool
+	// Bulky lets a node that is behind copy the other kinds first.
+	Bulky bool
+	// BeforeCopy, if set, precedes each copy of the whole set from another node. Its result follows one that succeeds.
+	BeforeCopy func(ctx context.Context, node string) (copied func(), _ error)
 }
 
 // Set is one node's copy of the records of one kind.
@@ -54,6 +57,7 @@ type Set[T Record[T]] struct {
 	records map[string]entry[T]
 	index   index
 	digests digests
+	buckets [buckets][]string // the ids in each
 	unsent  map[string]bool
 	// unreadable are the stored records that no key opens. They stay on disk until a copy replaces them.
 	unreadable map[string]bool
@@ -65,20 +69,14 @@ type entry[T any] struct {
 	terms []string
 }
 
-// Selection names records. Its zero value selects all.
-type Selection struct {
-	ID    string        `json:"id,omitempty"`
-	Group string        `json:"group,omitempty"`
-	Rows  *rowSelection `json:"rows,omitempty"`
-	// Buckets is a bit mask, see digests.
-	Buckets []byte `json:"buckets,omitempty"`
-}
-
-// exchange is the request between nodes. The response has the selected records whose checksums differ.
+// exchange is the request between nodes. The response has the selected records whose checksums differ, by id.
 type exchange[T any] struct {
 	Changed []T               `json:"changed,omitempty"`
 	Wanted  *Selection        `json:"wanted,omitempty"`
 	Known   map[string]uint32 `json:"known,omitempty"`
+	// The response begins behind the id After, and ends with the record with which it reaches Limit bytes. 0: no limit.
+	After string `json:"after,omitempty"`
+	Limit int    `json:"limit,omitzero"`
 }
 
 // Open reads the stored records of a kind, and seals them with the current key.
@@ -101,7 +99,7 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 		return nil
 	})
 	s.receive(stored)
-	o.Registry.add(kind, s)
+	o.Registry.add(kind, s, o.Bulky)
 	return s, err
 }
 
@@ -144,6 +142,9 @@ func (s *Set[T]) mergeInMemory(value T) (merged T, changed bool) {
 	s.index.replace(value.ID(), old.terms, e.terms)
 	if known {
 		s.digests.toggle(value.ID(), old.sum)
+	} else {
+		b := bucketOf(value.ID())
+		s.buckets[b] = append(s.buckets[b], value.ID())
 	}
 	s.digests.toggle(value.ID(), sum)
 	s.records[value.ID()] = e
@@ -234,16 +235,32 @@ func (s *Set[T]) receive(values []T) {
 func (s *Set[T]) Expire(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	terms, shrunk := map[string]bool{}, map[int]bool{}
 	for id, e := range s.records {
 		_ = run.Item(s.kind, id, func() {
 			if e.value.Expired(now) {
 				delete(s.records, id)
-				s.index.replace(id, e.terms, nil)
 				s.digests.toggle(id, e.sum)
 				delete(s.unsent, id)
 				s.options.Store.Delete(statestore.Shared, s.kind, id)
+				shrunk[bucketOf(id)] = true
+				for _, term := range e.terms {
+					terms[term] = true
+				}
 			}
 		})
+	}
+
+	// Many records of one term expire together, so each list is read only once.
+	isGone := func(id string) bool {
+		_, known := s.records[id]
+		return !known
+	}
+	for b := range shrunk {
+		s.buckets[b] = slices.DeleteFunc(s.buckets[b], isGone)
+	}
+	for term := range terms {
+		s.index.remove(term, isGone)
 	}
 }
 
@@ -256,119 +273,37 @@ func (s *Set[T]) Send(ctx context.Context) {
 	}
 	clear(s.unsent)
 	s.mu.Unlock()
-	if len(changed) > 0 {
-		s.send(ctx, changed)
-	}
+	s.send(ctx, changed)
 }
 
 func (s *Set[T]) send(ctx context.Context, changed []T) {
-	args, _ := json.Marshal(exchange[T]{Changed: changed})
-	replies := s.options.Nodes.AskAll(ctx, s.Request(), args)
-	if r := s.options.Registry; r != nil {
-		r.CatchUp.Sent(s.Request(), replies)
-	}
-}
-
-// Fetch returns the selected records of all nodes that respond, by id, and names the other nodes.
-func (s *Set[T]) Fetch(ctx context.Context, wanted Selection) (values []T, silent []string) {
-	silent = s.Refresh(ctx, wanted)
-	return s.Local(wanted), silent
-}
-
-// Refresh is Fetch for a caller that needs no list.
-func (s *Set[T]) Refresh(ctx context.Context, wanted Selection) (silent []string) {
-	const unsupported = "unsupported" // such a node has no records
-	responses, missing := nodes.Gather[[]T](ctx, s.options.Nodes, s.Request(), s.query(wanted), unsupported)
-	s.receive(slices.Concat(responses...))
-	for _, m := range missing {
-		if m.Reason != unsupported {
-			silent = append(silent, m.Node)
-		}
-	}
-	return silent
-}
-
-// copyFrom is a nodes.Copy.
-func (s *Set[T]) copyFrom(ctx context.Context, other nodes.Run) error {
-	wanted, differs := s.differingFrom(ctx, other.Node)
-	if !differs {
-		return nil
-	}
-
-	differing, err := nodes.Call[[]T](ctx, s.options.Nodes, other.Node, s.Request(), s.query(wanted))
-	s.receive(differing)
-	return err
-}
-
-// query is the request for the selected records that differ from this node's.
-func (s *Set[T]) query(wanted Selection) []byte {
-	args, _ := json.Marshal(exchange[T]{Wanted: &wanted, Known: s.checksums(wanted)})
-	return args
-}
-
-func (s *Set[T]) checksums(wanted Selection) map[string]uint32 {
-	sums := map[string]uint32{}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.visitLocked(wanted, func(id string, e entry[T]) { sums[id] = e.sum })
-	return sums
-}
-
-// Local is Fetch without the other nodes.
-func (s *Set[T]) Local(wanted Selection) []T {
-	return s.selected(wanted, func(string, uint32) bool { return true })
-}
-
-// selected returns the records of a selection whose id and checksum pass a filter, sorted by id.
-func (s *Set[T]) selected(wanted Selection, passes func(id string, sum uint32) bool) (values []T) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var ids []string
-	s.visitLocked(wanted, func(id string, e entry[T]) {
-		if passes(id, e.sum) {
-			ids = append(ids, id)
-		}
-	})
-	slices.Sort(ids)
-	values = slices.Grow(values, len(ids))
-	for _, id := range ids {
-		values = append(values, s.records[id].value)
-	}
-	return values
-}
-
-// visitLocked calls a function for the records of a selection, in no order. s.mu is held.
-func (s *Set[T]) visitLocked(wanted Selection, visit func(id string, e entry[T])) {
-	ids, now := maps.Keys(s.records), time.Now()
-	if wanted.ID != "" {
-		ids = slices.Values([]string{wanted.ID})
-	} else if wanted.Group != "" {
-		ids = slices.Values(s.index[wanted.Group])
-	} else if wanted.Rows != nil {
-		ids = slices.Values(s.index.selecting(*wanted.Rows))
-	}
-	for id := range ids {
-		if !wanted.hasBucketOf(id) {
-			continue
-		}
-		if e, ok := s.records[id]; ok && (wanted.Group == "" || wanted.Group == e.value.Group()) && !e.value.Expired(now) {
-			visit(id, e)
+	for args := range changesInPages(changed) {
+		replies := s.options.Nodes.AskAll(ctx, s.Request(), args)
+		if r := s.options.Registry; r != nil {
+			r.CatchUp.Sent(s.Request(), replies)
 		}
 	}
 }
 
 // Serve handles the request of another node.
-func (s *Set[T]) Serve(_ context.Context, args []byte) ([]byte, error) {
+func (s *Set[T]) Serve(ctx context.Context, args []byte) ([]byte, error) {
 	var request exchange[T]
 	if err := json.Unmarshal(args, &request); err != nil {
 		return nil, err
 	}
-	differing := []T{}
-	if s.receive(request.Changed); request.Wanted != nil {
-		differing = append(differing, s.selected(*request.Wanted, func(id string, own uint32) bool {
-			sum, known := request.Known[id]
-			return !known || sum != own
-		})...)
+
+	s.receive(request.Changed)
+	if err := s.acknowledge(ctx, request.Changed); err != nil {
+		return nil, err
 	}
-	return json.Marshal(differing)
+
+	var differing []T
+	if request.Wanted != nil {
+		differing = s.selected(*request.Wanted, func(id string, own uint32) bool {
+			sum, known := request.Known[id]
+			return id > request.After && (!known || sum != own)
+		})
+	}
+	page, _ := encodePage(differing, request.Limit)
+	return page, nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/reason"
-	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
@@ -29,6 +28,8 @@ type Row[V any] struct {
 	Deleted bool   `json:"deleted,omitempty"`
 	Kept    bool   `json:"kept,omitzero"` // see Options.KeepsDeletions
 	Value   V      `json:"value,omitzero"`
+	// Receipts are only in a tombstone that is Kept.
+	Receipts receipts `json:"receipts,omitempty"`
 }
 
 // ID implements Record.
@@ -52,9 +53,11 @@ func (r Row[V]) Merged(o Row[V]) Row[V] {
 		other, _ := json.Marshal(o.Value)
 		wins = bytes.Compare(other, own) > 0
 	}
+	all := r.Receipts.merged(o.Receipts)
 	if wins {
-		return o
+		r = o
 	}
+	r.Receipts = all
 	return r
 }
 
@@ -107,7 +110,7 @@ func (t Table[V]) write(ctx context.Context, key string, value V) (Row[V], error
 	row := Row[V]{Key: key, At: time.Now().UnixNano(), Value: value}
 	if old := t.Local(Selection{ID: key}); len(old) > 0 {
 		row.At = max(row.At, old[0].At+1)
-	} else if t.size() >= MaxRows && len(t.Values()) >= MaxRows {
+	} else if t.size()-t.tombstones() >= MaxRows {
 		return row, ErrFull
 	}
 	return row, t.commit(ctx, row)
@@ -126,7 +129,7 @@ func (t Table[V]) Delete(ctx context.Context, key string) error {
 		return nil
 	}
 	if !old.value.Deleted {
-		tombstone := []Row[V]{{Key: key, At: time.Now().UnixNano(), Deleted: true, Kept: t.options.KeepsDeletions}}
+		tombstone := []Row[V]{{Key: key, At: time.Now().UnixNano(), Deleted: true, Kept: t.options.KeepsDeletions, Receipts: t.newReceipts()}}
 		t.receive(tombstone)
 		t.send(ctx, tombstone)
 	}
@@ -142,27 +145,24 @@ func (t Table[V]) Get(key string) (value V, found bool) {
 }
 
 // Deleted reports whether this node has the tombstone of a key.
-func (t Table[V]) Deleted(key string) bool {
+func (t Table[V]) Deleted(key string) bool { return t.row(key).Deleted }
+
+func (t Table[V]) row(key string) Row[V] {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.records[key].value.Deleted
+	return t.records[key].value
 }
 
 // Empty reports whether this node has neither a row nor a tombstone.
 func (t Table[V]) Empty() bool { return t.size() == 0 }
 
 // HasDeleted reports whether this node has any tombstone.
-func (t Table[V]) HasDeleted() bool { return t.size() > len(t.Values()) }
+func (t Table[V]) HasDeleted() bool { return t.tombstones() > 0 }
 
-// Confirm sends a row to the other nodes again, and names those that have not taken it.
-func (t Table[V]) Confirm(ctx context.Context, key string) (silent []string) {
-	args, _ := json.Marshal(exchange[Row[V]]{Changed: t.Local(Selection{ID: key})})
-	for _, reply := range nodes.Replies(ctx, t.options.Nodes, t.Request(), args) {
-		if reply.Err != nil && !errors.Is(reply.Err, nodes.ErrUnsupported) {
-			silent = append(silent, reply.Node)
-		}
-	}
-	return silent
+func (t Table[V]) tombstones() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.index[termDeleted])
 }
 
 // Find is Get, but asks the other nodes for a key that this one lacks. If it is not found, silent

@@ -21,7 +21,8 @@ type pair struct {
 
 func (p pair) Self() nodes.Run { return nodes.Run{} }
 
-func (p pair) Silent() []string { return nil }
+func (pair) Expected() []nodes.Member { return nil }
+func (p pair) Silent() []string       { return nil }
 
 func (p pair) Others() []nodes.Run {
 	if p.apart.Load() {
@@ -34,7 +35,7 @@ func (p pair) Ask(ctx context.Context, _, request string, args []byte) ([]byte, 
 	if p.lossy.Load() || request == nodes.RequestCatchUp { // as release 0.5.0
 		return nil, nodes.ErrUnsupported
 	}
-	return p.other.Serve(ctx, args)
+	return p.other.options.Registry.Handlers()[request](ctx, args)
 }
 
 func (p pair) AskAll(ctx context.Context, _ string, args []byte) []nodes.Reply {

@@ -45,7 +45,9 @@ type Sighting struct {
 	Gone    bool       `json:"gone"`              // it is not connected, and DNS no longer lists it
 	Left    bool       `json:"left"`              // it has shut down gracefully
 	Stopped bool       `json:"stopped,omitempty"` // it has left, and will return with its disk
-	Hidden  bool       `json:"hidden"`
+	// Expected says that it is not connected, and that responses count it as missing.
+	Expected bool `json:"expected,omitempty"`
+	Hidden   bool `json:"hidden"`
 	// Reason and Detail say why it is not linked: a word of node.ReasonOf, and the story.
 	// Of a linked node they say why it cannot be dialled: it has dialled itself.
 	Reason string `json:"reason"`

@@ -19,5 +19,23 @@ func (c cluster) stopProblems() (all []Problem) {
 			Fix:  "Start it again. If it will not return, run: fjord forget " + name,
 		})
 	}
+
+	for _, name := range c.onlyRemembered() {
+		all = append(all, Problem{
+			Severity: SeverityWarning, Kind: KindMissingNode, Node: c.reports[0].Node.Node, About: name, Since: c.node(name).Since,
+			Text: name + " belongs to the cluster, but is not connected. Until it returns, usage may lack its minutes, and it does not learn of revoked keys.",
+			Fix:  "Start it again. If it will not return, run: fjord forget " + name,
+		})
+	}
 	return all
+}
+
+// onlyRemembered are the expected nodes that no other problem names, because no discovery does.
+func (c cluster) onlyRemembered() []string {
+	stopped := c.stopped()
+	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool {
+		isExpected := slices.ContainsFunc(c.seen[name], func(s sight) bool { return s.Expected })
+		isNamed := slices.Contains(stopped, name) || slices.ContainsFunc(c.seen[name], func(s sight) bool { return s.Missing })
+		return !isExpected || isNamed || c.state(name) == NodeUp
+	})
 }

@@ -68,7 +68,7 @@ func (s *Service) authenticate(r *http.Request) (_ project.Caller, status int, _
 	c, err := s.keys.FromRequest(r)
 	switch {
 	case err != nil:
-		return c.Caller, http.StatusUnauthorized, err
+		return c.Caller, auth.StatusOf(err), err
 	case c.Caller.ReadOnly:
 		return c.Caller, http.StatusForbidden, auth.ErrReadOnly
 	case !c.Video.Agent || c.Video.Room != "" || c.Video.RoomJoin: // the token of a job has the grant too, but must not give access to other rooms

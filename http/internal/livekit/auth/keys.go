@@ -103,8 +103,13 @@ func (k Keys) Verify(ctx context.Context, text string) (Claims, error) {
 	}
 	end := strings.LastIndexByte(text, '.')
 	signature, _ := base64.RawURLEncoding.DecodeString(strings.TrimRight(text[end+1:], "=")) // an invalid one does not match
-	err := errors.New("its HS256 signature matches no secret of FJ_LIVEKIT_KEYS or of a project")
-	for key, caller := range k.candidates(ctx, text) {
+	ofProject, err := k.Projects.Key(ctx, project.KeyOfToken(text))
+	if errors.Is(err, projects.ErrUnverified) {
+		return Claims{}, err
+	}
+
+	err = errors.New("its HS256 signature matches no secret of FJ_LIVEKIT_KEYS or of a project")
+	for key, caller := range k.candidates(ofProject) {
 		if jwt.SigningMethodHS256.Verify(text[:end], signature, []byte(key.Secret)) != nil {
 			continue
 		}
@@ -127,17 +132,25 @@ func (k Keys) Verify(ctx context.Context, text string) (Claims, error) {
 	return Claims{}, fmt.Errorf("invalid token: %w", err)
 }
 
+// StatusOf is that of the response to an error of Verify.
+func StatusOf(err error) int {
+	if errors.Is(err, projects.ErrUnverified) {
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusUnauthorized
+}
+
 // candidates are the keys that may have signed a token. The name of a project's key counts only in the registry, so
 // that a copy in FJ_LIVEKIT_KEYS neither outlasts its revocation nor reaches other rooms.
-func (k Keys) candidates(ctx context.Context, text string) iter.Seq2[Key, project.Caller] {
+func (k Keys) candidates(ofProject project.Key) iter.Seq2[Key, project.Caller] {
 	return func(yield func(Key, project.Caller) bool) {
 		for _, key := range k.Configured {
 			if !project.IsKeyID(key.Name) && !yield(key, project.Caller{Key: key.Name}) {
 				return
 			}
 		}
-		if key, found := k.Projects.Key(ctx, project.KeyOfToken(text)); found {
-			yield(Key{key.ID, key.Secret}, key.Caller())
+		if ofProject.ID != "" {
+			yield(Key{ofProject.ID, ofProject.Secret}, ofProject.Caller())
 		}
 	}
 }

@@ -41,6 +41,7 @@ type onlyNode struct {
 }
 
 func (onlyNode) Self() nodes.Run                                      { return nodes.Run{Node: "a"} }
+func (onlyNode) Expected() []nodes.Member                             { return nil }
 func (n onlyNode) Silent() []string                                   { return n.lab.silent }
 func (onlyNode) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 

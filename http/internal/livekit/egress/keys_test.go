@@ -36,8 +36,9 @@ type namesNode struct {
 	options []component.Options
 }
 
-func (*namesNode) Self() nodes.Run  { return nodes.Run{Node: "a"} }
-func (*namesNode) Silent() []string { return nil }
+func (*namesNode) Self() nodes.Run          { return nodes.Run{Node: "a"} }
+func (*namesNode) Expected() []nodes.Member { return nil }
+func (*namesNode) Silent() []string         { return nil }
 
 func (n *namesNode) AskAll(ctx context.Context, request string, args []byte) []nodes.Reply {
 	switch {

@@ -50,8 +50,9 @@ func (c *cluster) DeleteComponent(_ context.Context, _ room.ID, id string) error
 	return nil
 }
 
-func (m *member) Self() nodes.Run { return nodes.Run{Node: m.name} }
-func (*member) Silent() []string  { return nil }
+func (m *member) Self() nodes.Run        { return nodes.Run{Node: m.name} }
+func (*member) Expected() []nodes.Member { return nil }
+func (*member) Silent() []string         { return nil }
 
 func (m *member) Others() (runs []nodes.Run) {
 	for _, o := range m.cluster.nodes {

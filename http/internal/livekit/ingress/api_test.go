@@ -26,9 +26,10 @@ type others struct {
 	requests int
 }
 
-func (*others) Self() nodes.Run     { return nodes.Run{Node: "a"} }
-func (*others) Others() []nodes.Run { return nil }
-func (o *others) Silent() []string  { return o.silent }
+func (*others) Self() nodes.Run          { return nodes.Run{Node: "a"} }
+func (*others) Others() []nodes.Run      { return nil }
+func (*others) Expected() []nodes.Member { return nil }
+func (o *others) Silent() []string       { return o.silent }
 
 func (o *others) AskAll(context.Context, string, []byte) []nodes.Reply {
 	o.requests++

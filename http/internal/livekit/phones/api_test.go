@@ -20,6 +20,7 @@ import (
 
 type alone struct{ nodes.Cluster }
 
+func (alone) Expected() []nodes.Member                             { return nil }
 func (alone) Silent() []string                                     { return nil }
 func (alone) AskAll(context.Context, string, []byte) []nodes.Reply { return nil }
 

@@ -56,7 +56,7 @@ func (j *join) roomName() slog.Attr {
 func readToken(keys auth.Keys, r *http.Request) (j *join, err error) {
 	j = &join{addr: access.ClientAddr(r)}
 	if j.claims, err = keys.FromRequest(r); err != nil {
-		return j, refusal{http.StatusUnauthorized, err}
+		return j, refusal{auth.StatusOf(err), err}
 	}
 	if j.claims.Caller.ReadOnly {
 		return j, refusal{http.StatusForbidden, auth.ErrReadOnly}

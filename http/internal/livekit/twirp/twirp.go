@@ -195,6 +195,8 @@ func (m *Mux[C]) call(w http.ResponseWriter, r *http.Request, name, kind string,
 	caller, method := claims.Backend(), m.methods[name]
 	entry.Key, entry.Project = caller.Key, caller.Project
 	switch {
+	case errors.Is(err, room.ErrUnreachable):
+		return nil, Errorf(Unavailable, "%v", err)
 	case err != nil:
 		return nil, Errorf(Unauthenticated, "%v", err)
 	case m.Allow != nil && !m.Allow(claims):
