@@ -28,9 +28,9 @@ func newConsole(out io.Writer, debug int) *console {
 	return &console{mu: &sync.Mutex{}, out: out, least: least}
 }
 
-// lostLines tells of lines that nobody read in time.
-func lostLines(n int) []byte {
-	return fmt.Appendf(nil, "epmd: %s: lost %d lines of this log: the output was not read in time\r\n", time.Now().Format(time.ANSIC), n)
+// lostLines is a logqueue.Notice.
+func lostLines(n int, cause error) []byte {
+	return fmt.Appendf(nil, "epmd: %s: lost %d lines of this log: %v\r\n", time.Now().Format(time.ANSIC), n, cause)
 }
 
 // Enabled implements slog.Handler.

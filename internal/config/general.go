@@ -106,7 +106,7 @@ func generalVariables() []Variable {
 		},
 		{
 			Name: "FJ_LOG_LEVEL", Type: "debug, info, warning or error", Default: "info",
-			Doc:  "Lowest severity to log. An unknown value causes a warning and counts as `info`.",
+			Doc:  "Lowest severity to log. Audit lines ignore it. An unknown value causes a warning and counts as `info`.",
 			read: readLogLevel,
 			show: func(c Config) string { return c.LogLevel },
 		},

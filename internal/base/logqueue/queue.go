@@ -8,13 +8,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
 )
 
-// limit is how many bytes wait for a reader: some thousand lines.
+// limit is how many bytes of a Stream wait for a reader: some thousand lines.
 const limit = 1 << 20
 
 // maxLine is where a line is cut. Any line then fits the empty queue, so lines are only
@@ -30,30 +31,53 @@ const syncTime = time.Second
 // ErrUnread says that lines wait for somebody to read them.
 var ErrUnread = errors.New("the log output is not being read")
 
-// Writer hands lines to one goroutine that writes them, in order. When limit is
-// reached it drops lines until all that wait have been written, and then says
-// how many.
-//
-// Invariant: while lost > 0, nothing is added to lines. So the notice stands
-// where the lost lines would have stood.
+// errLate is why lines beyond limit are lost.
+var errLate = errors.New("the output was not read in time")
+
+// Notice makes the line that says how many lines were lost, and why.
+type Notice func(lost int, cause error) []byte
+
+// Writer hands the lines of its streams to one goroutine that writes them, in order.
 type Writer struct {
-	out    io.Writer
-	notice func(lost int) []byte
-	group  *run.Group
+	*Stream // the first
+	out     io.Writer
+	group   *run.Group
 
 	mu      sync.Mutex
 	changed sync.Cond // lines or writing changed
-	lines   [][]byte
-	size    int // bytes in lines
-	lost    int
+	streams []*Stream
+	lines   []line
 	writing bool
 	closed  bool
+
+	// Only the goroutine uses these.
+	failure error // the last of out
+	torn    bool  // out has taken only a part of its last line
 }
 
-// New makes a writer to out. notice makes the line that tells of lost ones.
-func New(out io.Writer, notice func(lost int) []byte) *Writer {
-	w := &Writer{out: out, notice: notice, group: run.NewGroup(context.Background(), "log", nil)}
+// Stream is one kind of lines. When limit is reached it drops lines until all of its own have been
+// written, and then says how many. So no stream displaces the lines of another.
+//
+// Invariant: while dropped > 0, it adds no line. So the notice stands where the dropped lines would have stood.
+type Stream struct {
+	queue   *Writer
+	notice  Notice
+	size    int // bytes that wait
+	dropped int
+	failed  int // lines that the output has refused, and that no notice has counted
+}
+
+type line struct {
+	text []byte
+	of   *Stream
+	lost int // how many lines are lost with it: one, or those that a notice counts
+}
+
+// New makes a writer to out.
+func New(out io.Writer, notice Notice) *Writer {
+	w := &Writer{out: out, group: run.NewGroup(context.Background(), "log", nil)}
 	w.changed.L = &w.mu
+	w.Stream = w.AddStream(notice)
 	w.group.Go("write", func(context.Context) error {
 		w.write()
 		return nil
@@ -61,26 +85,39 @@ func New(out io.Writer, notice func(lost int) []byte) *Writer {
 	return w
 }
 
-// Write queues a line. It neither waits nor fails.
-func (w *Writer) Write(line []byte) (int, error) {
-	n := len(line)
-	if n > maxLine {
-		line = append(line[:maxLine:maxLine], cutMark...)
-	}
+// AddStream makes a further stream.
+func (w *Writer) AddStream(notice Notice) *Stream {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.lost > 0 || w.size+len(line) > limit {
-		w.lost++
+	s := &Stream{queue: w, notice: notice}
+	w.streams = append(w.streams, s)
+	return s
+}
+
+// Write queues a line. It neither waits nor fails.
+func (s *Stream) Write(text []byte) (int, error) {
+	n := len(text)
+	if n > maxLine {
+		text = append(text[:maxLine:maxLine], cutMark...)
+	}
+	s.queue.mu.Lock()
+	defer s.queue.mu.Unlock()
+	if s.dropped > 0 || s.size+len(text) > limit {
+		s.dropped++
 		return n, nil
 	}
-	w.lines = append(w.lines, append([]byte(nil), line...))
-	w.size += len(line)
-	w.changed.Broadcast()
+	s.add(slices.Clone(text), 1)
 	return n, nil
 }
 
+func (s *Stream) add(text []byte, lost int) {
+	s.queue.lines = append(s.queue.lines, line{text, s, lost})
+	s.size += len(text)
+	s.queue.changed.Broadcast()
+}
+
 // write writes each line by itself, so that those of several processes do not
-// mix within one pipe. An error (a reader that has gone) costs the line.
+// mix within one pipe.
 func (w *Writer) write() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -89,29 +126,58 @@ func (w *Writer) write() {
 			w.changed.Wait()
 		}
 		if len(w.lines) == 0 {
+			w.reportFailures()
 			return
 		}
 		lines := w.lines
 		w.lines, w.writing = nil, true
-		for _, line := range lines {
-			w.writeUnlocked(line)
-			w.size -= len(line)
-		}
-		if w.lost > 0 && len(w.lines) == 0 {
-			w.lines = append(w.lines, w.notice(w.lost))
-			w.size += len(w.lines[0])
-			w.lost = 0
+		for _, l := range lines {
+			w.writeLine(l)
 		}
 		w.writing = false
 		w.changed.Broadcast()
 	}
 }
 
-// writeUnlocked releases w.mu, which the caller holds, while it writes.
-func (w *Writer) writeUnlocked(line []byte) {
+// reportFailures precedes each line, and the end of the log.
+func (w *Writer) reportFailures() {
+	for _, s := range w.streams {
+		if s.failed > 0 && w.send(s.notice(s.failed, w.failure)) {
+			s.failed = 0
+		}
+	}
+}
+
+// writeLine counts a line that the output refuses, as a full disk does.
+func (w *Writer) writeLine(l line) {
+	w.reportFailures()
+	s := l.of
+	if !w.send(l.text) {
+		s.failed += l.lost
+	}
+	s.size -= len(l.text)
+	if s.dropped > 0 && s.size == 0 {
+		s.add(s.notice(s.dropped, errLate), s.dropped)
+		s.dropped = 0
+	}
+}
+
+// send reports whether the output has taken a line. It releases w.mu, which the caller holds, while it writes.
+func (w *Writer) send(text []byte) bool {
 	w.mu.Unlock()
 	defer w.mu.Lock()
-	_, _ = w.out.Write(line)
+	if w.torn {
+		text = append([]byte{'\n'}, text...)
+	}
+
+	n, err := w.out.Write(text)
+	if n > 0 {
+		w.torn = err != nil && text[n-1] != '\n'
+	}
+	if err != nil {
+		w.failure = err
+	}
+	return err == nil
 }
 
 // Sync waits until all lines are written, but no longer than a second: then the
@@ -144,8 +210,11 @@ func (w *Writer) Close() error {
 	w.closed = true
 	w.changed.Broadcast()
 	w.mu.Unlock()
-	if err == nil {
-		return w.group.Wait(context.Background())
+	if err != nil {
+		return err
 	}
-	return err
+
+	ctx, cancel := context.WithTimeout(context.Background(), syncTime) // for the last notices
+	defer cancel()
+	return w.group.Wait(ctx)
 }

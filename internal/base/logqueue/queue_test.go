@@ -28,7 +28,7 @@ func (p *pipe) Write(line []byte) (int, error) {
 	return p.text.Write(line)
 }
 
-func notice(lost int) []byte { return fmt.Appendf(nil, "lost %d\n", lost) }
+func notice(lost int, _ error) []byte { return fmt.Appendf(nil, "lost %d\n", lost) }
 
 func TestNobodyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

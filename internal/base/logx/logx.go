@@ -37,6 +37,7 @@ type Options struct {
 // Logger writes lines of at least a level, which can be changed at any time.
 type Logger struct {
 	core  zapcore.Core
+	audit zapcore.Core
 	level zap.AtomicLevel
 	close func() error // nil: nothing to close
 }
@@ -52,22 +53,39 @@ func New(opts Options) (*Logger, error) {
 		render = renderJSON
 	}
 	l := &Logger{level: zap.NewAtomicLevelAt(level)}
-	out := opts.Writer
+	var out, auditOut zapcore.WriteSyncer
 	if opts.Queued {
-		queue := logqueue.New(out, func(lost int) []byte {
-			return render(zapcore.Entry{Level: zapcore.WarnLevel, Time: time.Now(),
-				Message: fmt.Sprintf("Lost %d lines of this log: the output was not read in time", lost)}, nil)
-		})
-		out, l.close = queue, queue.Close
+		queue := logqueue.New(opts.Writer, lossNotice(render, "", "Lost %d lines of this log: %v"))
+		audit := queue.AddStream(lossNotice(render, auditName, "Lost %d audit lines: %v"))
+		out, auditOut, l.close = queue, zapcore.AddSync(audit), queue.Close
+	} else {
+		out = &lockedWriter{out: zapcore.AddSync(opts.Writer)}
+		auditOut = out
 	}
-	l.core = &core{LevelEnabler: l.level, out: &lockedWriter{out: zapcore.AddSync(out)}, render: render}
+	l.core = &core{LevelEnabler: l.level, out: out, render: render}
+	l.audit = &core{LevelEnabler: zapcore.DebugLevel, out: auditOut, render: render}
 	return l, nil
+}
+
+// lossNotice makes lines that no level hides. format takes the number and the cause.
+func lossNotice(render func(zapcore.Entry, []pair) []byte, name, format string) logqueue.Notice {
+	return func(lost int, cause error) []byte {
+		return render(zapcore.Entry{Level: zapcore.WarnLevel, Time: time.Now(), LoggerName: name, Message: fmt.Sprintf(format, lost, cause)}, nil)
+	}
 }
 
 // Slog is the logger for a package. A name, if not empty, is shown in JSON as
 // metadata.logger; in text it is left out, as in Fishjam's lines.
-func (l *Logger) Slog(name string) *slog.Logger {
-	return slog.New(zapslog.NewHandler(l.core, zapslog.WithName(name), zapslog.WithCaller(false), zapslog.AddStacktraceAt(noStack)))
+func (l *Logger) Slog(name string) *slog.Logger { return slogOf(l.core, name) }
+
+const auditName = "audit"
+
+// Audit is the logger for the record of who has done what. Users rely on that record, so its lines
+// ignore the level, and other lines take none of their space in the queue.
+func (l *Logger) Audit() *slog.Logger { return slogOf(l.audit, auditName) }
+
+func slogOf(core zapcore.Core, name string) *slog.Logger {
+	return slog.New(zapslog.NewHandler(core, zapslog.WithName(name), zapslog.WithCaller(false), zapslog.AddStacktraceAt(noStack)))
 }
 
 // noStack is a level nothing is logged at: lines carry no stack traces.
@@ -76,7 +94,7 @@ const noStack = slog.Level(1 << 10)
 // Level is the level in effect: debug, info, warning or error.
 func (l *Logger) Level() string { return severity(l.level.Level()) }
 
-// SetLevel changes the level of all views of the logger.
+// SetLevel changes the level of all views of the logger but Audit.
 func (l *Logger) SetLevel(level string) error {
 	parsed, err := ParseLevel(level)
 	if err != nil {
