@@ -3,20 +3,13 @@ package audit
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"sync/atomic"
-
-	"golang.org/x/time/rate"
 
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/rules/project"
 )
-
-// Anyone can cause refusals, so only so many a second get a line. The next line counts the others.
-const refusalRate, refusalBurst = 10, 100
 
 // Entry is one request. No field has a secret or a part of a body, other than the ids that Target names.
 type Entry struct {
@@ -35,19 +28,12 @@ type Entry struct {
 type Log struct {
 	logger *slog.Logger
 	// Unauthenticated clients have their own limit, so that they cannot hide the refusals of a key.
-	anonymous, callers refusals
+	anonymous, callers *refusals
 }
 
-type refusals struct {
-	limit   *rate.Limiter
-	omitted atomic.Int64
-}
-
-// New makes one.
+// New makes one. No level may hide the lines of its logger, see logx.Logger.Audit.
 func New(logger *slog.Logger) *Log {
-	l := &Log{logger: logger}
-	l.anonymous.limit, l.callers.limit = rate.NewLimiter(refusalRate, refusalBurst), rate.NewLimiter(refusalRate, refusalBurst)
-	return l
+	return &Log{logger: logger, anonymous: newRefusals(logger), callers: newRefusals(logger)}
 }
 
 // IsRefusal reports whether a status says that the caller may not do something, also of a request that only reads.
@@ -73,23 +59,30 @@ func (l *Log) Write(e Entry) {
 	add("project", string(e.Project))
 	add("remote", cmp.Or(address, e.Remote))
 	add("method", e.Method)
-	add("target", fmt.Sprintf("%.600s", e.Target))
+	add("target", e.Target)
 	add("room_id", e.Room)
 	add("created", e.Created)
 	attrs = append(attrs, slog.Int("status", e.Status))
 
-	if e.Status >= http.StatusBadRequest && e.Status < http.StatusInternalServerError {
-		r := &l.callers
-		if (e.Key == "" && e.Host == "") || e.Status == http.StatusUnauthorized {
-			r = &l.anonymous
-		}
-		if !r.limit.Allow() {
-			r.omitted.Add(1)
-			return
-		}
-		if n := r.omitted.Swap(0); n > 0 {
-			attrs = append(attrs, slog.Int64("omitted", n))
-		}
+	isAnonymous := (e.Key == "" && e.Host == "") || e.Status == http.StatusUnauthorized
+	switch {
+	case e.Status < http.StatusBadRequest || e.Status >= http.StatusInternalServerError:
+		writeLine(l.logger, attrs)
+	case isAnonymous:
+		l.anonymous.write(attrs)
+	default:
+		l.callers.write(attrs)
 	}
-	logx.Line(l.logger, slog.LevelInfo, "audit", attrs...)
+}
+
+// Flush follows the last request. It counts the refusals that no line has counted yet.
+func (l *Log) Flush() {
+	if l != nil {
+		l.anonymous.flush()
+		l.callers.flush()
+	}
+}
+
+func writeLine(logger *slog.Logger, attrs []slog.Attr) {
+	logx.Line(logger, slog.LevelInfo, "audit", attrs...)
 }

@@ -61,3 +61,21 @@ func TestAuditLineHasOnlyTheTarget(t *testing.T) {
 		t.Error(log)
 	}
 }
+
+func TestChangeThatPanicsHasAnAuditLine(t *testing.T) {
+	var log strings.Builder
+	mux := New(func(*http.Request) (claims, error) { return claims{Key: "key"}, nil }, slog.New(slog.DiscardHandler))
+	mux.Audit = audit.New(slog.New(slog.NewJSONHandler(&log, nil)))
+	Handle(mux, "a/B", ProjectChange, func(context.Context, claims, *lkpb.UpdateParticipantRequest) (*lkpb.UpdateParticipantRequest, error) {
+		panic("after the change")
+	})
+
+	defer func() {
+		if recover() == nil || !strings.Contains(log.String(), `"target":"room=talk","status":500`) {
+			t.Errorf("the log is %q", log.String())
+		}
+	}()
+	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/twirp/a/B", strings.NewReader(`{"room":"talk"}`))
+	r.Header.Set("Content-Type", typeJSON)
+	mux.ServeHTTP(httptest.NewRecorder(), r)
+}

@@ -163,7 +163,8 @@ func (m *Mux[C]) Methods() []string { return slices.Sorted(maps.Keys(m.methods))
 func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	_, name, _ := strings.Cut(r.URL.Path, "/twirp/")
-	entry := audit.Entry{Remote: r.RemoteAddr, Method: fmt.Sprintf("%.100s", name)}
+	entry := audit.Entry{Remote: r.RemoteAddr, Method: fmt.Sprintf("%.100s", name), Status: http.StatusInternalServerError}
+	defer m.writeAudit(name, &entry) // also after a panic, which may follow a change
 	body, err := m.call(w, r, name, kind, &entry)
 	status := http.StatusOK
 	if err != nil {
@@ -178,15 +179,19 @@ func (m *Mux[C]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		body, _ = json.Marshal(object) // only strings
 	}
-	known, exists := m.methods[name]
 	entry.Status = status
-	if audit.IsRefusal(status) || exists && !known.rule.reads() {
-		m.Audit.Write(entry)
-	}
 
 	w.Header().Set("Content-Type", kind)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the caller has gone
+}
+
+// writeAudit writes the line of a change or a refusal.
+func (m *Mux[C]) writeAudit(name string, entry *audit.Entry) {
+	known, exists := m.methods[name]
+	if audit.IsRefusal(entry.Status) || exists && !known.rule.reads() {
+		m.Audit.Write(*entry)
+	}
 }
 
 // call completes the entry with the caller and the target.
