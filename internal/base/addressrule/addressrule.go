@@ -39,7 +39,7 @@ func (a Rule) Allows(host string, addr netip.Addr) bool {
 	if a.allowsAll() {
 		return true
 	}
-	if a.Public && IsPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return p.Contains(addr) }) {
+	if a.Public && IsPublic(addr) || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool { return opens(p, addr) }) {
 		return true
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
@@ -69,15 +69,53 @@ func (a Rule) Refuses(ctx context.Context, host string) bool {
 	return err == nil && !slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return a.Allows(host, addr) })
 }
 
+// opens reports whether a listed network allows an address. To list NAT64 as a whole does not open the private
+// networks behind it, and the loopback and link-local addresses of its gateway are not those that an IPv4 network names.
+func opens(listed netip.Prefix, addr netip.Addr) bool {
+	behind, isTranslated := behindNAT64(addr)
+	switch {
+	case !isTranslated:
+		return listed.Contains(addr)
+	case listed.Addr().Is4():
+		return listed.Contains(behind) && behind.IsGlobalUnicast()
+	}
+	return listed.Contains(addr) && (listed.Bits() > nat64.Bits() || IsPublic(behind))
+}
+
+var (
+	// nat64 is the well-known prefix of RFC 6052, into which DNS64 puts the addresses of IPv4 hosts.
+	nat64 = netip.MustParsePrefix("64:ff9b::/96")
+	// globalIPv6 is all that IANA gives out. It excludes 64:ff9b:1::/48, where each site chooses the place of the
+	// IPv4 address, which may be private.
+	globalIPv6 = netip.MustParsePrefix("2000::/3")
+)
+
+// behindNAT64 returns the IPv4 address to which a gateway forwards the connections to addr.
+func behindNAT64(addr netip.Addr) (_ netip.Addr, isTranslated bool) {
+	if !nat64.Contains(addr) {
+		return netip.Addr{}, false
+	}
+	bytes := addr.As16()
+	return netip.AddrFrom4([4]byte(bytes[12:])), true
+}
+
 // IsPublic excludes the special ranges of RFC 6890 and its updates that a
-// server must not be made to reach.
+// server must not be made to reach. An address of NAT64 counts as its IPv4 address.
 func IsPublic(addr netip.Addr) bool {
-	if !addr.IsGlobalUnicast() || addr.IsPrivate() {
+	addr = addr.Unmap().WithZone("")
+	if behind, isTranslated := behindNAT64(addr); isTranslated {
+		addr = behind
+	}
+
+	isUnassigned := addr.Is6() && !globalIPv6.Contains(addr)
+	if isUnassigned || !addr.IsGlobalUnicast() || addr.IsPrivate() {
 		return false
 	}
 	for _, special := range []string{
 		"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24",
-		"203.0.113.0/24", "240.0.0.0/4", "64:ff9b::/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16",
+		"203.0.113.0/24", "240.0.0.0/4", "2001::/23", "2001:db8::/32", "3fff::/20",
+		"2002::/16",        // 6to4: its IPv4 address is that of a tunnel's end, and says nothing of the host behind it
+		"168.63.129.16/32", // Azure's host, which gives each of its machines their configuration
 	} {
 		if netip.MustParsePrefix(special).Contains(addr) {
 			return false
