@@ -52,6 +52,8 @@ func ReadLogo(data []byte) (Logo, error) {
 	var format string
 	var err error
 	switch {
+	case bytes.HasPrefix(data, []byte(applePNG)):
+		err = unsupported("it is in Apple's variant of PNG, from an iOS app")
 	case bytes.HasPrefix(data, []byte("\x89PNG")):
 		format, err = "png", checkImage(data, png.DecodeConfig, png.Decode)
 	case bytes.HasPrefix(data, []byte("\xff\xd8\xff")):
@@ -77,18 +79,38 @@ func ReadLogo(data []byte) (Logo, error) {
 
 var errDamaged = errors.New("the image is damaged or incomplete")
 
+// applePNG begins a file whose first chunk is CgBI. Xcode writes those, and only Safari shows them.
+const applePNG = "\x89PNG\r\n\x1a\n\x00\x00\x00\x04CgBI"
+
+// unsupported refuses an image that other programs may open, so that its owner would look in vain for damage.
+func unsupported(cause string) error {
+	return fmt.Errorf("this kind of image is not supported (%s); export it as a standard PNG", cause)
+}
+
+func decodingError(err error) error {
+	_, ofJPEG := errors.AsType[jpeg.UnsupportedError](err)
+	_, ofPNG := errors.AsType[png.UnsupportedError](err)
+	if ofJPEG || ofPNG {
+		return unsupported(err.Error())
+	}
+	return fmt.Errorf("%w (%w)", errDamaged, err)
+}
+
 // checkImage decodes the pixels only after it knows their number.
 func checkImage(data []byte, describe func(io.Reader) (image.Config, error), decode func(io.Reader) (image.Image, error)) error {
 	described, err := describe(bytes.NewReader(data))
 	if err != nil {
-		return fmt.Errorf("%w (%w)", errDamaged, err)
+		return decodingError(err)
+	}
+	if described.Width > 0 && described.Height == 0 { // a scanner's JPEG may have it in a DNL segment
+		return unsupported("its header lacks the height")
 	}
 	if err := checkSize(described.Width, described.Height); err != nil {
 		return err
 	}
 
 	if _, err := decode(bytes.NewReader(data)); err != nil {
-		return fmt.Errorf("%w (%w)", errDamaged, err)
+		return decodingError(err)
 	}
 	return nil
 }
