@@ -18,9 +18,10 @@ const maxNamedStreams = 50
 
 type (
 	storedStreamsJSON struct {
-		Total        int               `json:"total"`
-		Streams      []sizedStreamJSON `json:"streams"`
-		MissingNodes []nodes.Missing   `json:"missingNodes"`
+		Total          int               `json:"total"`
+		Streams        []sizedStreamJSON `json:"streams"`
+		MissingNodes   []nodes.Missing   `json:"missingNodes"`
+		OwnStreamsOnly bool              `json:"ownStreamsOnly,omitzero"`
 	}
 	storedStreamJSON struct {
 		ID         string    `json:"id,omitempty"`
@@ -54,7 +55,7 @@ func (a *fileAPI) listStoredStreams(c *gin.Context) {
 	}
 
 	page := a.Archive.ListStreams(c.Request.Context(), c.Query("search"), offset, limit)
-	list := storedStreamsJSON{page.Total, []sizedStreamJSON{}, describeMissing(page.Missing)}
+	list := storedStreamsJSON{page.Total, []sizedStreamJSON{}, describeMissing(page.Missing), page.OwnOnly}
 	for _, s := range page.Streams {
 		list.Streams = append(list.Streams, sizedStreamJSON{describeStream(s), s.Size})
 	}

@@ -16,7 +16,7 @@ import (
 // RoomPager finds rooms on all nodes, a page at a time.
 type RoomPager interface {
 	// RoomPage gives limit rooms from offset on, exact matches first and then by id, of those whose id or name contains search,
-	// how many there are in all, and the nodes whose rooms are not among them.
+	// how many there are in all, and the nodes whose rooms are not among them. It obeys project.Only.
 	RoomPage(ctx context.Context, search string, offset, limit int) (total int, rooms []NodeRoom, missing []nodes.Missing)
 }
 
@@ -25,6 +25,8 @@ type NodeRoom struct {
 	Node    string // "" when it is not distributed
 	Address string // where its peers connect; "" when the node does not tell
 	Room    room.Room
+	Here    bool // it is on this node
+	Routed  bool // this node takes its requests below /room
 }
 
 // Bounds of a page. Each node sends offset+limit ids.
@@ -45,6 +47,8 @@ type (
 		Address  string   `json:"address"`
 		Room     roomJSON `json:"room"`
 		RoomName string   `json:"roomName,omitempty"`
+		Here     bool     `json:"here"`
+		Routed   bool     `json:"routed"`
 		entryJSON
 	}
 )
@@ -59,7 +63,10 @@ func (a *operatorAPI) showRoomPage(c *gin.Context) {
 	total, rooms, missing := a.RoomPages.RoomPage(c.Request.Context(), c.Query("search"), offset, limit)
 	page := roomPageJSON{Total: total, Rooms: make([]nodeRoomJSON, 0, len(rooms)), MissingNodes: missing}
 	for _, r := range rooms {
-		page.Rooms = append(page.Rooms, nodeRoomJSON{r.Node, r.Address, toJSON(r.Room, a.Webhooks).shownTo(c.Request), roomattr.Name(string(r.Room.ID), r.Room.Attributes), entryOf(r.Room)})
+		page.Rooms = append(page.Rooms, nodeRoomJSON{
+			Node: r.Node, Address: r.Address, Room: toJSON(r.Room, a.Webhooks).shownTo(c.Request),
+			RoomName: roomattr.Name(string(r.Room.ID), r.Room.Attributes), Here: r.Here, Routed: r.Routed, entryJSON: entryOf(r.Room),
+		})
 	}
 	writeJSON(c.Writer, http.StatusOK, data{page})
 }

@@ -103,7 +103,7 @@ func (a *roomAPI) onNode(handle func(*roomAPI, *gin.Context)) gin.HandlerFunc {
 		ctx := c.Request.Context()
 		node, ok := a.Nodes.Node(c.Param("node"))
 		if !ok {
-			advise(c.Writer, nodeNameAdvice+"; requests for this node's own rooms go to /room")
+			advise(c.Writer, "use a room's 'node' from GET /cluster/rooms; requests for this node's own rooms go to /room")
 			writeError(c.Writer, http.StatusNotFound, "Node "+c.Param("node")+" is not linked")
 			return
 		}

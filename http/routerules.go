@@ -32,7 +32,7 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 
 	both := routeRule{projects: true, readers: true}
 	add(both, "GET", "", "/validate", "/room", "/recording", "/stored-stream", "/local-recording", localRecordingPath)
-	add(both, "GET", "", "/report", "/report/live", "/events", "/usage", "/usage.csv")
+	add(both, "GET", "", "/report", "/report/live", "/events", "/usage", "/usage.csv", "/cluster/rooms")
 	add(both, "GET", inRoom, "", "/meeting", "/report")
 
 	projects := routeRule{projects: true}
@@ -43,6 +43,9 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 		"/subscribe_peer", "/subscribe_tracks", "/unsubscribe_peer", "/unsubscribe_tracks")
 	add(projects, "PATCH", "", inRoom+"/meeting", ofPeer, ofPeer+"/track/:track_id")
 	add(projects, "DELETE", "", inRoom, ofPeer, inRoom+"/component/:id", "/recording/:recording_id", localRecordingPath)
+	add(projects, "POST", atNode+inRoom, "/peer", "/peer/:id/message", "/message", "/component", "/invitation", "/revoke_invitations")
+	add(projects, "PATCH", atNode, ofPeer, ofPeer+"/track/:track_id")
+	add(projects, "DELETE", atNode, inRoom, ofPeer, inRoom+"/component/:id")
 	add(projects, "POST", storedStreamPath, "/url")
 	add(projects, "DELETE", storedStreamPath, "")
 	for _, folder := range []string{"/hls/:room_id", "/recording/:recording_id", localRecordingPath} {
@@ -52,7 +55,7 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 	readers := routeRule{readers: true}
 	add(readers, "GET", "", "/health", "/log/level", "/drain", atNode+"/cordon", "/project", "/project/:project", "/key",
 		"/sip/:room_id/:component_id/call", "/telephony/call", "/telephony/call/:id")
-	add(readers, "GET", "/cluster", "", "/ports", "/view", "/room", "/rooms", "/history", "/peers")
+	add(readers, "GET", "/cluster", "", "/ports", "/view", "/room", "/history", "/peers")
 
 	// Trunks and dial-in rules have user names and PINs.
 	operator := routeRule{}
@@ -60,12 +63,11 @@ var routeRules = lazy.Value(func() map[string]routeRule {
 	add(operator, "POST", "", "/drain", "/webhooks/retry", "/webhooks/give_up", atNode+"/cordon", "/project", "/project/:project/key", "/key",
 		"/sip/:room_id/:component_id/call", "/sip/:room_id/:component_id/dtmf")
 	add(operator, "POST", "/telephony", "/trunk", "/rule", "/call", "/call/:id/dtmf", "/call/:id/transfer")
-	add(operator, "POST", atNode+inRoom, "/peer", "/peer/:id/message", "/message", "/component", "/invitation", "/revoke_invitations")
 	add(operator, "PUT", "", "/log/level", "/telephony/trunk/:id")
-	add(operator, "PATCH", "", "/project/:project", atNode+ofPeer, atNode+ofPeer+"/track/:track_id")
+	add(operator, "PATCH", "", "/project/:project")
 	add(operator, "DELETE", "", "/drain", "/project/:project", "/project/:project/key/:key", "/key/:key", "/sip/:room_id/:component_id/call",
 		"/telephony/trunk/:id", "/telephony/rule/:id", "/telephony/call/:id")
-	add(operator, "DELETE", atNode, "", "/cordon", inRoom, ofPeer, inRoom+"/component/:id")
+	add(operator, "DELETE", atNode, "", "/cordon")
 	return rules
 })
 

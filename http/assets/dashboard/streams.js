@@ -1,5 +1,4 @@
 // The stored streams: those of all nodes, unless routing is off.
-import { clusterView } from "./cluster.js";
 import { $, el } from "./dom.js";
 import { bytes, dateTime, roughly } from "./format.js";
 import { playStream } from "./player.js";
@@ -16,10 +15,11 @@ const refresh = recordingList({
 });
 
 export async function refreshStreams() {
-  const { streams = [] } = (await refresh()) ?? {};
-  const { ownStreamsOnly, nodes = [] } = clusterView();
-  $("streams-title").textContent = ownStreamsOnly && nodes.length > 1 ? "Stored streams of this node" : "Stored streams";
-  return waitPerByte * streams.reduce((sum, { size }) => sum + size, 0);
+  const page = await refresh();
+  if (!page) return; // a newer answer follows
+
+  $("streams-title").textContent = page.ownStreamsOnly ? "Stored streams of this node" : "Stored streams";
+  return waitPerByte * page.streams.reduce((sum, { size }) => sum + size, 0);
 }
 
 function card({ node, roomId, path, endedAt, durationMs, size }, remove) {

@@ -86,7 +86,7 @@ func namesOnly(names map[string][]string) (reports []overview.Report) {
 func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 	r := overview.Report{Node: v.self(ctx), Expected: v.s.in.Config.Dist.ExpectedNodes, Sees: []overview.Sighting{}, Secrets: v.s.sharedSecrets(), Trunks: v.s.trunks()}
 	r.Settings = settingMarks(v.s.in.Config)
-	r.OwnRoomsOnly = v.s.in.Config.RoomRouting == config.RoutingOff && !v.s.in.Config.FeatureRequestRouting
+	r.OwnRoomsOnly = v.s.servesOwnRoomsOnly()
 	nodes := v.s.in.Cluster().Report(ctx, ask)
 	r.Full = reached(*r.Node.Rooms, v.s.in.Config.MaxRooms) || reached(*r.Node.ForwardedTracks, v.s.in.Config.MaxForwardedTracks)
 	r.Cordons = v.s.in.Cluster().Cordoned()

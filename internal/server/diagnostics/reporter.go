@@ -96,10 +96,11 @@ func (s *Reporter) Run(ctx context.Context) error {
 // Handlers serve requests from the Reporters of other nodes.
 func (s *Reporter) Handlers() cluster.Questions {
 	return cluster.Questions{
-		questionOverview: overviews{s}.answer,
-		questionRooms:    roomPages{s}.answer,
-		questionHistory:  measurements{s}.answerHistory,
-		questionPeers:    measurements{s}.answerPeers,
+		questionOverview:     overviews{s}.answer,
+		questionRooms:        roomPages{s}.answer,
+		questionProjectRooms: roomPages{s}.answer,
+		questionHistory:      measurements{s}.answerHistory,
+		questionPeers:        measurements{s}.answerPeers,
 	}
 }
 

@@ -8,14 +8,20 @@ import (
 	"github.com/fjord-media/fjord/cluster"
 	httpapi "github.com/fjord-media/fjord/http"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
-// questionRooms asks a node for the ids of its rooms: overview.RoomQuery and RoomList.
-const questionRooms = "rooms"
+const (
+	// questionRooms asks a node for the ids of its rooms: overview.RoomQuery and RoomList.
+	questionRooms = "rooms"
+	// questionProjectRooms is the same with a filter. A node that ignored the filter would list the rooms of others.
+	questionProjectRooms = "project_rooms"
+)
 
 // roomPages is the rooms of all nodes, a page at a time.
 type roomPages struct{ s *Reporter }
@@ -30,6 +36,9 @@ func (v roomPages) answer(ctx context.Context, args []byte) ([]byte, error) {
 }
 
 func (v roomPages) own(ctx context.Context, q overview.RoomQuery) overview.RoomList {
+	if q.Only != nil {
+		ctx = project.Only(ctx, *q.Only)
+	}
 	rooms, _ := v.s.in.Cluster().Hosted().List(ctx) // never fails
 	list := find(q, rooms)
 	list.Node = v.s.name()
@@ -50,7 +59,7 @@ func find(q overview.RoomQuery, rooms []room.Room) overview.RoomList {
 // RoomPage implements httpapi.RoomPager. Fjord nodes tell the ids that can be on the page, and
 // then the rooms that are. Others tell all their rooms.
 func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit int) (int, []httpapi.NodeRoom, []nodes.Missing) {
-	q := overview.RoomQuery{Search: search, First: offset + limit}
+	q := overview.RoomQuery{Search: search, First: offset + limit, Filter: project.FilterIn(ctx)}
 	lists, whole := v.others(ctx, q)
 	total, refs := overview.Page(append(lists, v.own(ctx, q)), offset, limit)
 	page := make([]*httpapi.NodeRoom, len(refs))
@@ -70,6 +79,8 @@ func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit in
 	rooms := make([]httpapi.NodeRoom, 0, len(page))
 	for _, r := range page {
 		if r != nil {
+			r.Here = r.Node == v.s.name()
+			r.Routed = r.Here || !v.s.servesOwnRoomsOnly()
 			rooms = append(rooms, *r)
 		}
 	}
@@ -81,6 +92,11 @@ func (v roomPages) RoomPage(ctx context.Context, search string, offset, limit in
 	return total, rooms, v.s.missingNodes(ctx, answered, false)
 }
 
+// servesOwnRoomsOnly reports whether the node routes no request to the node of its room.
+func (s *Reporter) servesOwnRoomsOnly() bool {
+	return s.in.Config.RoomRouting == config.RoutingOff && !s.in.Config.FeatureRequestRouting
+}
+
 // roomsAtOnce is how many rooms of other nodes are asked for at once.
 const roomsAtOnce = 32
 
@@ -90,13 +106,17 @@ func (v roomPages) others(ctx context.Context, q overview.RoomQuery) (lists []ov
 	if err != nil {
 		return nil, nil
 	}
+	question := questionRooms
+	if q.Only != nil {
+		question = questionProjectRooms
+	}
 	var unable []string // to answer the question
 	for _, m := range v.s.in.Cluster().Members() {
 		if m.Server && !m.Fjord {
 			unable = append(unable, m.Node)
 		}
 	}
-	for _, a := range v.s.in.Cluster().Ask(ctx, questionRooms, args) {
+	for _, a := range v.s.in.Cluster().Ask(ctx, question, args) {
 		var list overview.RoomList
 		switch {
 		case a.Err == nil && json.Unmarshal(a.JSON, &list) == nil:

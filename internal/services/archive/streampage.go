@@ -17,6 +17,7 @@ type StreamPage struct {
 	Streams []Stream
 	Total   int
 	Missing []Failure
+	OwnOnly bool // the cluster has other nodes, whose streams this one neither lists nor serves
 }
 
 // streamDetails has the sizes only if the request names rooms, because each needs all the files of its stream.
@@ -110,7 +111,7 @@ func (a *Archive) ListStreams(ctx context.Context, search string, offset, limit 
 	}
 	all := slices.SortedFunc(maps.Values(found), func(x, y Stream) int { return cmp.Or(rank[x.Room]-rank[y.Room], lastEndedFirst(x, y)) })
 
-	page, wanted := StreamPage{Total: len(all), Missing: missing}, all[min(offset, len(all)):min(offset+limit, len(all))]
+	page, wanted := StreamPage{Total: len(all), Missing: missing, OwnOnly: !a.Routed && a.hasOthers()}, all[min(offset, len(all)):min(offset+limit, len(all))]
 	if len(wanted) == 0 {
 		return page
 	}
@@ -127,6 +128,10 @@ func (a *Archive) ListStreams(ctx context.Context, search string, offset, limit 
 	}
 	page.Missing = addFailures(page.Missing, missing...)
 	return page
+}
+
+func (a *Archive) hasOthers() bool {
+	return a.Nodes != nil && len(a.Nodes.Others())+len(a.Nodes.Silent())+len(a.withStopped(nil)) > 0
 }
 
 // streamsByKey prefers the copy that this node plays, which is its own if it has one.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // RoomList is what one node answers when it is asked for rooms: the first ids, in order, and
@@ -19,6 +21,7 @@ type RoomList struct {
 type RoomQuery struct {
 	Search string `json:"search"`
 	First  int    `json:"first"` // so many ids are enough
+	project.Filter
 }
 
 // Find answers a query out of all ids of a node. names has those of the rooms that have one, by id.
@@ -27,7 +30,8 @@ func (q RoomQuery) Find(ids []string, names map[string]string) RoomList {
 	var exact, others []string
 	for _, id := range ids {
 		switch lowerID, name := strings.ToLower(id), strings.ToLower(names[id]); {
-		case search != "" && (lowerID == search || name == search):
+		case q.Hides(id):
+		case search != "" && (q.Names(search, id) || name == search):
 			exact = append(exact, id)
 		case strings.Contains(lowerID, search) || strings.Contains(name, search):
 			others = append(others, id)
