@@ -155,20 +155,32 @@ func (d *dispatcher) turn(q *roomQueue) *attempt {
 	return a
 }
 
+// endedElsewhere reports whether another node has settled a queued webhook, or has taken its outbox. It stays in
+// its queue until its next turn. t is nil unless it is tracked.
+func (d *dispatcher) endedElsewhere(s eventlog.Stamp, t *tracked) bool {
+	if t == nil {
+		return !d.Log.Pending(s.Position)
+	}
+	select {
+	case <-t.withdrawn:
+		return true
+	default:
+		return false
+	}
+}
+
 // load may wait for the disk.
 func (d *dispatcher) load(s eventlog.Stamp, t *tracked) (room.Webhook, error) {
 	if t != nil {
-		select {
-		case <-t.withdrawn:
+		if d.endedElsewhere(s, t) {
 			return t.Webhook, errNotOurs
-		default:
-			return t.Webhook, nil
 		}
+		return t.Webhook, nil
 	}
 	r, found := d.Log.Get(s.Position)
 	hook, valid := d.webhookOf(r)
 	switch {
-	case !found || !d.Log.Pending(s.Position):
+	case !found || d.endedElsewhere(s, nil):
 		return hook, errNotOurs
 	case !valid:
 		return hook, errUnknownType

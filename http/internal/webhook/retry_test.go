@@ -24,7 +24,7 @@ func TestOutagesLoseNothing(t *testing.T) {
 					s.leaves(fmt.Sprint(i), "a", "b", "c")
 					time.Sleep(outage / 20)
 				}
-				if b := s.Backlogs(); len(b) != 1 || b[0].Waiting != 60 || b[0].Origin != "http://backend.test" || outage > 2*usualTimeout && b[0].LastError != failure.Error() {
+				if b := s.Backlogs(); len(b) != 1 || b[0].Waiting.Len() != 60 || b[0].Origin != "http://backend.test" || outage > 2*usualTimeout && b[0].LastError != failure.Error() {
 					t.Errorf("%+v", b)
 				}
 				s.responds(nil)

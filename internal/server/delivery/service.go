@@ -122,6 +122,7 @@ func (s *Service) Start() {
 // Handlers respond to the requests of other nodes.
 func (s *Service) Handlers() cluster.Questions {
 	questions := cluster.Questions{
+		questionBacklog:          s.serveBacklog,
 		questionRetryWebhooks:    s.serveWebhookRetry,
 		questionGiveUpWebhooks:   s.serveGiveUp,
 		eventcluster.RequestCopy: s.events.copier.Receive,

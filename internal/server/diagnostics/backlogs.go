@@ -19,8 +19,9 @@ func reportedBacklogs(all []httpapi.WebhookBacklog) (list []overview.Backlog) {
 	for _, b := range all {
 		if b.LastError != "" || b.Oldest >= overview.BacklogWarningAge {
 			list = append(list, overview.Backlog{
-				Receiver: b.Origin, Waiting: b.Waiting, SetAside: b.SetAside, OldestSeconds: int(b.Oldest / time.Second),
+				Receiver: b.Origin, Waiting: b.Waiting.Len(), SetAside: b.SetAside.Len(), OldestSeconds: int(b.Oldest / time.Second),
 				LastError: printableError(b.LastError), FailedAt: timeOf(b.FailedAt), Rooms: backlogRooms(b),
+				WaitingSet: b.Waiting, AsideSet: b.SetAside,
 			})
 		}
 	}
@@ -31,7 +32,7 @@ func reportedBacklogs(all []httpapi.WebhookBacklog) (list []overview.Backlog) {
 func backlogRooms(b httpapi.WebhookBacklog) []overview.BacklogRoom {
 	var rooms []overview.BacklogRoom
 	for id, r := range b.Rooms {
-		rooms = append(rooms, overview.BacklogRoom{RoomID: string(id), Waiting: r.Waiting, OldestSeconds: int(r.Oldest / time.Second)})
+		rooms = append(rooms, overview.BacklogRoom{RoomID: string(id), Waiting: r.Waiting.Len(), OldestSeconds: int(r.Oldest / time.Second), WaitingSet: r.Waiting})
 	}
 	return overview.OldestRooms(rooms)
 }

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/tally"
 )
 
 // BacklogWarningAge is the age of its oldest event at which a backlog becomes a problem. A backend
@@ -26,6 +28,10 @@ type Backlog struct {
 	LastError     string        `json:"lastError"` // empty if the receiver is only slow
 	FailedAt      *time.Time    `json:"failedAt"`
 	Rooms         []BacklogRoom `json:"rooms,omitempty"` // see OldestRooms
+
+	// Only a Report has these. They name what Waiting and SetAside count, which other nodes may have queued too.
+	WaitingSet tally.Set `json:"waitingSet,omitzero"`
+	AsideSet   tally.Set `json:"asideSet,omitzero"`
 }
 
 // BacklogRoom is one room's part of a Backlog. The room may have ended.
@@ -33,6 +39,16 @@ type BacklogRoom struct {
 	RoomID        string `json:"roomId"`
 	Waiting       int    `json:"waiting"`
 	OldestSeconds int    `json:"oldestSeconds"`
+
+	WaitingSet tally.Set `json:"waitingSet,omitzero"` // as in a Backlog
+}
+
+// countOnce adds a node's n webhooks to a sum, except those that are among the counted ones. A node that
+// does not name its webhooks adds all.
+func countOnce(sum *int, counted *tally.Set, n int, named tally.Set) {
+	union := tally.Union(*counted, named)
+	copies := counted.Len() + named.Len() - union.Len()
+	*sum, *counted = *sum+n-copies, union
 }
 
 // maxBacklogRooms bounds a Backlog: the default receiver has all rooms.
@@ -42,7 +58,10 @@ const maxBacklogRooms = 10
 func OldestRooms(all []BacklogRoom) []BacklogRoom {
 	byID := map[string]BacklogRoom{}
 	for _, r := range all {
-		byID[r.RoomID] = BacklogRoom{r.RoomID, byID[r.RoomID].Waiting + r.Waiting, max(byID[r.RoomID].OldestSeconds, r.OldestSeconds)}
+		sum := byID[r.RoomID]
+		sum.RoomID, sum.OldestSeconds = r.RoomID, max(sum.OldestSeconds, r.OldestSeconds)
+		countOnce(&sum.Waiting, &sum.WaitingSet, r.Waiting, r.WaitingSet)
+		byID[r.RoomID] = sum
 	}
 
 	list := slices.SortedFunc(maps.Values(byID), func(a, b BacklogRoom) int {
@@ -69,14 +88,24 @@ func (c cluster) backlogs() []Backlog {
 		}
 	}
 	all := slices.Collect(maps.Values(byReceiver))
+	for i := range all {
+		all[i].dropSets()
+	}
 	SortBacklogs(all)
 	return all
 }
 
+func (b *Backlog) dropSets() {
+	b.WaitingSet, b.AsideSet = tally.Set{}, tally.Set{}
+	for i := range b.Rooms {
+		b.Rooms[i].WaitingSet = tally.Set{}
+	}
+}
+
 func (b *Backlog) add(part Backlog, node string) {
 	b.Receiver = part.Receiver
-	b.Waiting += part.Waiting
-	b.SetAside += part.SetAside
+	countOnce(&b.Waiting, &b.WaitingSet, part.Waiting, part.WaitingSet)
+	countOnce(&b.SetAside, &b.AsideSet, part.SetAside, part.AsideSet)
 	b.Rooms = OldestRooms(append(b.Rooms, part.Rooms...))
 	if part.OldestSeconds > b.OldestSeconds {
 		b.OldestSeconds, b.Nodes = part.OldestSeconds, slices.Insert(b.Nodes, 0, node)

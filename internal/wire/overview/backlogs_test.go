@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fjord-media/fjord/internal/base/tally"
 )
 
 func withBacklogs(node string, backlogs ...Backlog) Report {
@@ -29,6 +31,24 @@ func TestBacklogsAreSummedByReceiver(t *testing.T) {
 	const text = "5 webhooks on 2 nodes wait for https://x, the oldest for 1m0s. The receiver refuses 1 of them while it accepts others. Last error: status 502."
 	if v.Verdict.State != Warning || len(v.Problems) != 1 || v.Problems[0].Text != text || v.Problems[0].Node != "b" {
 		t.Errorf("verdict %+v, problems %+v", v.Verdict, v.Problems)
+	}
+}
+
+func TestCopiesOfWebhooksCountOnce(t *testing.T) {
+	backlog := func(seqs ...uint64) Backlog {
+		var items []tally.Item
+		for _, seq := range seqs {
+			items = append(items, tally.Item{Stream: 1, Seq: seq})
+		}
+		n, set := len(items), tally.Of(items...)
+		return Backlog{Waiting: n, WaitingSet: set, SetAside: 1, AsideSet: tally.Of(items[0]), Rooms: []BacklogRoom{{RoomID: "r", Waiting: n, WaitingSet: set}}}
+	}
+	unnamed := Backlog{Waiting: 10, SetAside: 5, Rooms: []BacklogRoom{{RoomID: "r", Waiting: 10}}}
+
+	got := Merge([]Report{withBacklogs("a", backlog(1, 2, 3)), withBacklogs("b", unnamed), withBacklogs("c", backlog(1, 3, 4))}).Backlogs
+	want := []Backlog{{Nodes: []string{"a", "b", "c"}, Waiting: 14, SetAside: 6, Rooms: []BacklogRoom{{RoomID: "r", Waiting: 14}}}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
