@@ -18,6 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/base/logx"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
@@ -53,7 +54,7 @@ type Service struct {
 func New(keys auth.Keys, group *run.Group, log *slog.Logger) *Service {
 	s := &Service{
 		keys: keys, group: group, log: log, warnings: logx.NewRepeats(log),
-		workers:  registry{byID: map[string]*worker{}, changed: make(signal, 1)},
+		workers:  registry{byID: map[string]*worker{}, reports: map[project.ID][]report{}, changed: make(signal, 1)},
 		jobs:     prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_livekit_agent_jobs_total", Help: "Jobs assigned to the agent workers of this node"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fjord_livekit_agent_failures_total", Help: "Offers and jobs of agents that have failed"}, []string{"cause"}),
 	}

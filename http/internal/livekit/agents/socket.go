@@ -107,7 +107,7 @@ func (s *Service) serve(ctx context.Context, c socket, caller project.Caller) {
 			err = x.receive(data)
 		} else if !errors.Is(err, sockets.ErrText) && !errors.Is(err, websocket.ErrMessageTooBig) {
 			if x.worker != nil && websocket.CloseStatus(err) < 0 && !errors.Is(err, net.ErrClosed) {
-				s.workers.report(dispatch.Report{ID: x.worker.id})
+				s.workers.report(dispatch.Report{ID: x.worker.id, Project: caller.Project})
 			}
 			return
 		}
@@ -169,10 +169,10 @@ func (x *session) register(r *lkpb.RegisterWorkerRequest) error {
 }
 
 func (x *session) report(u *lkpb.UpdateJobStatus) {
-	r := dispatch.Report{ID: fmt.Sprintf("%.32s", u.JobId)}
+	r := dispatch.Report{ID: fmt.Sprintf("%.32s", u.JobId), Project: x.caller.Project}
 	switch u.Status {
 	case lkpb.JobStatus_JS_FAILED:
-		r.Error = fmt.Sprintf("%.200s", cmp.Or(u.Error, "the worker has reported a failure"))
+		r.Error = fmt.Sprintf("%.200s", cmp.Or(u.Error, dispatch.UnnamedFailure))
 	case lkpb.JobStatus_JS_SUCCESS, lkpb.JobStatus_JS_CANCELLED:
 	default:
 		return

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 const (
@@ -63,7 +64,8 @@ func (v *visit) reviewJobs() {
 // departure is why a job's participant has gone, or empty.
 func (v *visit) departure(j *Job, reported bool) room.Disconnect {
 	d := v.d.departures[participant{v.room.ID, j.Identity}]
-	switch sinceCrash := d.at.Sub(v.d.reports[j.Worker].at); {
+	crash, _ := v.d.reports.find(project.Of(v.room.ID), j.Worker)
+	switch sinceCrash := d.at.Sub(crash.at); {
 	case j.State != Running && d.at.UnixMilli() <= j.Started: // workers may use one identity for all their jobs
 		return ""
 	case d.value == room.Left && !reported && sinceCrash >= minOrphanLife && sinceCrash <= maxOrphanLife:
@@ -74,7 +76,11 @@ func (v *visit) departure(j *Job, reported bool) room.Disconnect {
 
 // review goes by the participant instead of the worker's websocket, which ends with its node.
 func (v *visit) review(j *Job) {
-	report, reported := v.d.reports[j.ID]
+	report, reported := v.d.reports.find(project.Of(v.room.ID), j.ID)
+	if report.unproven && v.peerOf(j) != "" { // it must not take an agent out of its call
+		report, reported = notedReport{}, false
+	}
+
 	reason := v.departure(j, reported)
 	switch {
 	case v.Dispatch(j.Dispatch) == nil:
@@ -83,8 +89,8 @@ func (v *visit) review(j *Job) {
 		v.end(j, Failed, j.Error)
 	case j.State == Assigned && v.running(j.Dispatch) != nil:
 		v.end(j, Canceled, "the dispatch has another job")
-	case reported && report.value.Error != "":
-		v.set(j, Failed, report.value.Error)
+	case report.failure != "":
+		v.set(j, Failed, report.failure)
 		v.note(j, JobFailed)
 	case v.peerOf(j) != "":
 		v.run(j)
