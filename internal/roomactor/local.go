@@ -213,7 +213,7 @@ func (l *Local) create(ctx context.Context, cfg room.Config, isPart bool) (room.
 	started = true
 	if cfg.NeedsDisk() {
 		if err := l.acknowledge(ctx, e.id, nil); err != nil {
-			_ = l.delete(context.WithoutCancel(ctx), e.id) // so that a retry can succeed
+			_ = l.deleteEntry(context.WithoutCancel(ctx), e) // so that a retry can succeed
 			return room.Created{}, fmt.Errorf("create room %s: %w", e.id, err)
 		}
 	}
@@ -347,10 +347,15 @@ func (l *Local) delete(ctx context.Context, id room.ID) error {
 	if err != nil {
 		return fmt.Errorf("room %s: %w", id, err)
 	}
+	return l.deleteEntry(ctx, e)
+}
+
+// deleteEntry never ends a later room with the id.
+func (l *Local) deleteEntry(ctx context.Context, e *entry) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	request := &remove{}
-	_, err = l.system.Call(ctx, e.actor(), request)
+	id, request := e.id, &remove{}
+	_, err := l.system.Call(ctx, e.actor(), request)
 	switch {
 	case ctx.Err() != nil && !errors.Is(err, actor.ErrNormal):
 		return fmt.Errorf("delete room %s: %w", id, err)

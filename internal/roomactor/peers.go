@@ -15,14 +15,15 @@ import (
 
 // AddPeer implements room.Service.
 func (l *Local) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (room.Peer, error) {
-	if _, _, err := l.running(id); err != nil {
+	asked, _, err := l.running(id)
+	if err != nil {
 		return room.Peer{}, fmt.Errorf("room %s: %w", id, err)
 	}
 	if l.noPeers {
 		return room.Peer{}, fmt.Errorf("room %s: %w", id, room.ErrPeersDisabled)
 	}
 	peer, added := cmp.Or(cfg.GuestID, string(room.NewID())), new(room.Peer)
-	_, err := l.ask(ctx, id, rule(func(e *roomrecord.Edit) (err error) {
+	_, err = l.ask(ctx, id, rule(func(e *roomrecord.Edit) (err error) {
 		*added, err = e.AddPeer(peer, cfg)
 		return err
 	}))
@@ -31,7 +32,7 @@ func (l *Local) AddPeer(ctx context.Context, id room.ID, cfg room.PeerConfig) (r
 	}
 	// No client gets its token, and it would count towards maxPeers. With an identity, a retry finds it.
 	if errors.Is(err, room.ErrNotStored) && cfg.Identity.Subject == "" {
-		_, _ = l.ask(context.WithoutCancel(ctx), id, removal(peer, "")) // if it was added
+		_, _ = l.call(context.WithoutCancel(ctx), asked.actor(), removal(peer, ""), room.ErrNotFound) // if it was added, and not from a later room
 	}
 	if err != nil {
 		return room.Peer{}, fmt.Errorf("add peer to room %s: %w", id, err)

@@ -222,7 +222,7 @@ func (l *Local) Yield(ctx context.Context, id room.ID, life int64, replaced bool
 		return false, nil
 	}
 	e.replaced.Store(replaced)
-	err := l.Delete(ctx, id)
+	err := l.acknowledge(ctx, id, l.deleteEntry(ctx, e))
 	if errors.Is(err, room.ErrNotFound) {
 		return false, nil
 	}
