@@ -19,6 +19,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -100,7 +101,7 @@ func (n *namesNode) request(roomName, fields string) error {
 
 func (n *namesNode) create(roomName, fields string) {
 	req := decoded(n.t, &lkpb.CreateRoomRequest{}, fmt.Sprintf(`{"name":%q,"egress":{"room":{%s}}}`, roomName, fields))
-	if err := n.api().StartWithRoom(n.t.Context(), "", "RM_1", req); err != nil {
+	if err := n.api().StartWithRoom(n.t.Context(), "", livekit.Room(roomName, nil).Sid, req); err != nil {
 		n.t.Error(err)
 	}
 }

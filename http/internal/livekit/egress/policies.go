@@ -13,7 +13,6 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
-	"github.com/fjord-media/fjord/internal/wire/livekit"
 )
 
 const (
@@ -124,13 +123,8 @@ func (e enforcer) do(work func(context.Context)) {
 	})
 }
 
-// read returns room.ErrNotFound also if another room has taken the name.
 func (e enforcer) read(ctx context.Context, p policy) (room.Room, error) {
-	in, err := e.rooms.Get(room.WithAttendingPeers(ctx), p.Room)
-	if err == nil && livekit.Room(string(in.ID), in.Attributes).Sid != p.SID {
-		err = room.ErrNotFound
-	}
-	return in, err
+	return e.api().readRoom(ctx, p.Room, p.SID)
 }
 
 // forget erases the keys of a room that has ended.
@@ -205,7 +199,10 @@ func (e enforcer) start(ctx context.Context, p policy, w wanted) {
 	var components []room.ComponentConfig
 	err := e.api().startUnattended(limited, w.request, record{Subject: w.subject}, p.SID, func(first record, configs []room.ComponentConfig) error { // it reports a failure
 		planned, components = first, configs
-		_, err := e.api().add(limited, first, configs)
+		_, err := e.read(limited, p) // the choice of its names may have waited for other nodes
+		if err == nil {
+			_, err = e.api().add(limited, first, configs)
+		}
 		return err
 	})
 	if errors.Is(err, room.ErrUnreachable) {

@@ -14,6 +14,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/sharedrecord"
+	"github.com/fjord-media/fjord/internal/wire/livekit"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -79,7 +80,7 @@ func (a API) StartWithRoom(ctx context.Context, of project.ID, roomSID string, r
 		if err != nil {
 			return err
 		}
-		return a.launchInNewRoom(ctx, r, first, configs)
+		return a.launchInNewRoom(ctx, r, roomSID, first, configs)
 	}))
 }
 
@@ -144,8 +145,17 @@ func (r record) failed(cause error, now time.Time) record {
 	return r
 }
 
-func (a API) launchInNewRoom(ctx context.Context, r request, first record, configs []room.ComponentConfig) error {
-	in, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), first.Room)
+// readRoom returns room.ErrNotFound also if another room has taken the name.
+func (a API) readRoom(ctx context.Context, id room.ID, sid string) (room.Room, error) {
+	in, err := a.Rooms.Service.Get(room.WithAttendingPeers(ctx), id)
+	if err == nil && livekit.Room(string(in.ID), in.Attributes).Sid != sid {
+		err = room.ErrNotFound
+	}
+	return in, err
+}
+
+func (a API) launchInNewRoom(ctx context.Context, r request, roomSID string, first record, configs []room.ComponentConfig) error {
+	in, err := a.readRoom(ctx, first.Room, roomSID)
 	if err != nil {
 		return err
 	}
