@@ -1,6 +1,6 @@
 package mixed
 
-// Every route of the OpenAPI document, with each kind of key.
+// Every route of the OpenAPI document, with each kind of key. The websockets are in projectwalksockets_test.go.
 
 import (
 	"cmp"
@@ -159,6 +159,7 @@ func TestNoRouteShowsOneProjectToAnother(t *testing.T) {
 				if !strings.Contains(a.socket.String(), "room_id="+a.room) {
 					t.Errorf("no metrics report has the project's room")
 				}
+				l.walkSockets(a, b)
 				l.expectNoSecretInLogs(a.Key.Secret, a.reader.Secret, support.Secret, a.WebhookSecret)
 			})
 		})
