@@ -1,12 +1,12 @@
 package httpapi
 
 import (
-	"log/slog"
 	"net/http"
 	"strings"
 
 	"github.com/fjord-media/fjord/http/internal/livekit/agents"
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 type (
@@ -16,9 +16,9 @@ type (
 	LiveKitCluster = agents.Cluster
 )
 
-// NewLiveKitAgents makes a service that ends with the group.
-func NewLiveKitAgents(keys LiveKitKeys, group *run.Group, log *slog.Logger) *LiveKitAgents {
-	return agents.New(keys, group, log)
+// OpenLiveKitAgents makes a service that ends with the group.
+func OpenLiveKitAgents(keys LiveKitKeys, group *run.Group, o sharedrecord.Options) (*LiveKitAgents, error) {
+	return agents.Open(keys, group, o)
 }
 
 // liveKitWorkers is nil for a request of another handler.

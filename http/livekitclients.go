@@ -21,7 +21,7 @@ func (a *api) liveKitClients() *rtc.Handler {
 		Draining: func() bool { return a.Ready != nil && errors.Is(a.Ready(), room.ErrDraining) },
 		Admission: rtc.Admission{
 			Rooms: all, AutoCreate: !a.LiveKit.NoAutoCreate,
-			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed, Limits: a.Admission.Limits,
+			Deletions: &a.Admission.Deletions, Removed: a.Admission.Removed, Limits: a.Admission.Limits, CheckJob: a.LiveKit.Agents.CheckJob,
 		},
 	}
 }

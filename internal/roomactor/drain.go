@@ -24,6 +24,9 @@ func (l *Local) refuses(e *entry) bool { return l.stopped.Load() || l.draining.L
 // Draining says whether new rooms are refused.
 func (l *Local) Draining() bool { return l.draining.Load() }
 
+// Stopped is true from StopAll until the drain is taken back.
+func (l *Local) Stopped() bool { return l.stopped.Load() }
+
 // StopAll drains the node and ends all rooms, each with RoomCrashed if
 // crashed (what peers of the original see when a node stops), else with
 // RoomDeleted. It returns when the last one has ended or, with an error that

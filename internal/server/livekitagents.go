@@ -9,9 +9,23 @@ import (
 )
 
 // openAgents comes before the cluster, whose nodes send their workers at once.
-func (s *server) openAgents() {
-	s.agents = httpapi.NewLiveKitAgents(s.frontend.liveKitKeys, s.group, s.log.Slog("agents"))
-	s.bus.Subscribe(func(n cluster.Notification) { s.agents.Notify(n.Event) })
+func (s *server) openAgents() (err error) {
+	s.agents, err = httpapi.OpenLiveKitAgents(s.frontend.liveKitKeys, s.group, s.keys.RecordOptions(s.log.Slog("agents")))
+	if err != nil {
+		return err
+	}
+
+	s.bus.Subscribe(func(n cluster.Notification) {
+		s.agents.Notify(n.Event)
+		// A drain also ends rooms with this event, but their clients create them again elsewhere. Unless rooms span
+		// nodes, only the room's own node can tell the two apart.
+		_, isDeleted := n.Event.(room.RoomDeleted)
+		endsJobs := isDeleted && (s.spans() || n.Own && !s.rooms.Stopped())
+		if endsJobs {
+			s.agents.RoomEnded(n.Event.Room(), n.Origin)
+		}
+	})
+	return nil
 }
 
 func (s *server) startAgents() {

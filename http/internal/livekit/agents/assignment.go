@@ -90,10 +90,17 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 		return errRefused
 	}
 	job.Identity = cmp.Or(response.ParticipantIdentity, "agent-"+job.ID)
-	token, err := s.token(w, r, job.Identity, response)
+	life, err := s.lifeOf(ctx, o.Room)
+	if err != nil {
+		return err
+	}
+	granted := lease{Job: job.ID, Agent: job.Agent, Identity: job.Identity, Room: o.Room, Life: life}
+	token, err := s.token(w, r, granted, response)
 	if err != nil {
 		return fmt.Errorf("the worker's participant is invalid: %w", err)
 	}
+
+	s.leases.grant(granted)
 	return s.claim(ctx, o, job, func() error {
 		if s.workers.find(w.id) == nil {
 			return errWorkerGone
@@ -103,6 +110,13 @@ func (s *Service) offer(ctx context.Context, w *worker, o dispatch.Offer) error 
 		w.send(&lkpb.ServerMessage{Message: &lkpb.ServerMessage_Assignment{Assignment: &lkpb.JobAssignment{Job: job.Describe(d, info), Token: token}}})
 		return nil
 	})
+}
+
+// lifeOf is called between two reads that find the offer's dispatch. No other room has that, so the life is that of its room.
+func (s *Service) lifeOf(ctx context.Context, id room.ID) (int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return s.cluster.Rooms.Life(ctx, id)
 }
 
 // waiting fails unless the offer's dispatch needs that job.
@@ -155,17 +169,18 @@ func (s *Service) withdraw(ctx context.Context, id room.ID, job dispatch.Job) {
 	}
 }
 
-func (s *Service) token(w *worker, r room.Room, identity string, a *lkpb.AvailabilityResponse) (string, error) {
+func (s *Service) token(w *worker, r room.Room, l lease, a *lkpb.AvailabilityResponse) (string, error) {
 	p, err := livekit.Profile{Attributes: a.ParticipantAttributes}.With(a.ParticipantName, a.ParticipantMetadata, map[string]string{dispatch.NameAttribute: w.agent})
 	if err != nil {
 		return "", err
 	}
-	if _, err = room.ReadIdentity(identity, map[string]any{}); err != nil {
+	if _, err = room.ReadIdentity(l.Identity, map[string]any{}); err != nil {
 		return "", err
 	}
 	info := livekit.Room(string(r.ID), r.Attributes)
 	c := auth.Claims{Kind: "agent", Name: p.Name, Metadata: p.Metadata, Attributes: p.Attributes, Video: auth.JoinGrant(info.Name, w.permission)}
-	c.Caller, c.Subject, c.Video.Agent = w.caller, identity, true
+	c.Caller, c.Subject, c.Video.Agent = w.caller, l.Identity, true
+	c.Refresh.Job = auth.Job{ID: l.Job, Life: l.Life}
 	// If the room is lost with its node, the agent may be the first to reconnect, and then creates it.
 	config := &lkpb.RoomConfiguration{EmptyTimeout: info.EmptyTimeout, DepartureTimeout: info.DepartureTimeout, MaxParticipants: info.MaxParticipants, Agents: dispatch.Requested(r)}
 	if text, err := protojson.Marshal(config); err == nil && len(text) <= maxRoomConfig {

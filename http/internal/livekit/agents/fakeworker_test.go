@@ -50,6 +50,8 @@ func wire(m any) []byte {
 		all.Message = &lkpb.WorkerMessage_UpdateWorker{UpdateWorker: m}
 	case *lkpb.UpdateJobStatus:
 		all.Message = &lkpb.WorkerMessage_UpdateJob{UpdateJob: m}
+	case *lkpb.MigrateJobRequest:
+		all.Message = &lkpb.WorkerMessage_MigrateJob{MigrateJob: m}
 	case *lkpb.WorkerPing:
 		all.Message = &lkpb.WorkerMessage_Ping{Ping: m}
 	}

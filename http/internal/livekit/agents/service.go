@@ -20,6 +20,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/project"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 )
 
 // callLimit bounds a request to another node.
@@ -46,14 +47,20 @@ type Service struct {
 	cluster  Cluster
 	workers  registry
 	owner    *owner
+	leases   *leases
 	jobs     prometheus.Counter
 	failures *prometheus.CounterVec
 }
 
-// New makes a Service that ends with the group. Only Notify and Handlers may be used before Start.
-func New(keys auth.Keys, group *run.Group, log *slog.Logger) *Service {
+// Open makes a Service that ends with the group. Only Notify, RoomEnded and Handlers may be used before Start.
+func Open(keys auth.Keys, group *run.Group, o sharedrecord.Options) (*Service, error) {
+	records, err := sharedrecord.Open[lease]("agent_lease", o)
+	if err != nil {
+		return nil, err
+	}
+
 	s := &Service{
-		keys: keys, group: group, log: log, warnings: logx.NewRepeats(log),
+		keys: keys, group: group, log: o.Logger, warnings: logx.NewRepeats(o.Logger),
 		workers:  registry{byID: map[string]*worker{}, reports: map[project.ID][]report{}, changed: make(signal, 1)},
 		jobs:     prometheus.NewCounter(prometheus.CounterOpts{Name: "fjord_livekit_agent_jobs_total", Help: "Jobs assigned to the agent workers of this node"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "fjord_livekit_agent_failures_total", Help: "Offers and jobs of agents that have failed"}, []string{"cause"}),
@@ -62,12 +69,13 @@ func New(keys auth.Keys, group *run.Group, log *slog.Logger) *Service {
 		s.failures.WithLabelValues(string(c))
 	}
 	s.owner = newOwner(s)
+	s.leases = &leases{s: s, records: records, wake: make(signal, 1), ended: map[room.ID]string{}}
 	s.Collectors = metrics.Collectors{
 		s.jobs, s.failures,
 		metrics.Gauge("fjord_livekit_agent_workers", "Agent workers registered at this node", func() float64 { return float64(len(s.workers.roster().Workers)) }),
 		metrics.Gauge("fjord_livekit_agent_dispatches_waiting", "Dispatches in this node's rooms that need a job", func() float64 { return float64(s.owner.waiting.Load()) }),
 	}
-	return s
+	return s, nil
 }
 
 // Start begins to dispatch.
@@ -75,6 +83,7 @@ func (s *Service) Start(c Cluster) {
 	s.cluster = c
 	s.group.GoCritical("agent dispatch", s.owner.run)
 	s.group.GoCritical("agent workers", s.announce)
+	s.group.GoRestarting("agent leases", s.leases.run)
 }
 
 // Notify takes the events of all rooms. It does not block.

@@ -147,6 +147,7 @@ func (x *session) receive(data []byte) error {
 	case m.GetUpdateJob() != nil:
 		x.report(m.GetUpdateJob())
 	case m.GetMigrateJob() != nil: // jobs do not depend on a websocket
+		x.leases.terminateEnded(x.worker, m.GetMigrateJob().JobIds)
 	default:
 		x.warnings.Log(slog.LevelWarn, "unsupported", "ignoring an unsupported message of an agent worker; to simulate a job, use CreateDispatch", "worker", x.worker.id)
 	}

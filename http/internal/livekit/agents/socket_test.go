@@ -22,7 +22,7 @@ func TestOnlyWorkersMayConnect(t *testing.T) {
 	for _, grant := range []auth.Grant{{RoomAdmin: true}, auth.JoinGrant("a", &lkpb.ParticipantPermission{Agent: true})} {
 		token, _ := testKeys.Sign(auth.Claims{Caller: project.Caller{Key: "key"}, Video: grant}, time.Minute)
 		response := httptest.NewRecorder()
-		New(testKeys, nil, quiet).Handler(nil, nil)(response, httptest.NewRequest(http.MethodGet, "/agent?access_token="+token, nil))
+		open(t, nil, nil).Handler(nil, nil)(response, httptest.NewRequest(http.MethodGet, "/agent?access_token="+token, nil))
 		if response.Code != http.StatusUnauthorized {
 			t.Errorf("%+v gives %d", grant, response.Code)
 		}
@@ -57,7 +57,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 
 func exchange(t *testing.T, messages ...[]byte) *pipe {
 	p := newPipe()
-	x := session{Service: New(testKeys, nil, quiet), socket: p, registered: func() {}}
+	x := session{Service: open(t, nil, nil), socket: p, registered: func() {}}
 	defer x.end()
 	for _, m := range messages {
 		if err := x.receive(m); err != nil && len(err.Error()) > 123 {

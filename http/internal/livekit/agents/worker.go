@@ -61,6 +61,13 @@ func send(c socket, m *lkpb.ServerMessage) {
 	c.Send(data)
 }
 
+// terminate does nothing for the job of another agent or project.
+func (w *worker) terminate(t termination) {
+	if w.agent == t.Agent && w.caller.Project == t.Project {
+		w.send(&lkpb.ServerMessage{Message: &lkpb.ServerMessage_Termination{Termination: &lkpb.JobTermination{JobId: t.Job}}})
+	}
+}
+
 func (w *worker) describe() dispatch.Worker {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/roomattr"
 	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/sharedrecord"
 	"github.com/fjord-media/fjord/internal/wire/livekit/lkpb"
 )
 
@@ -36,6 +37,7 @@ type world struct {
 	nodes  [3]*node
 	rooms  map[room.ID]room.Room
 	owners map[room.ID][]int
+	lives  map[room.ID]int64
 	jobs   []*fakeJob
 }
 
@@ -43,7 +45,7 @@ func simulate(t *testing.T, seed uint64, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{
 			t: t, actors: run.NewGroup(t.Context(), "actors", quiet), random: rand.New(rand.NewPCG(seed, 0)),
-			rooms: map[room.ID]room.Room{}, owners: map[room.ID][]int{},
+			rooms: map[room.ID]room.Room{}, owners: map[room.ID][]int{}, lives: map[room.ID]int64{},
 		}
 		for i := range w.nodes {
 			w.start(i)
@@ -63,8 +65,18 @@ func (w *world) locked(f func()) {
 // after calls f with the lock.
 func (w *world) after(d time.Duration, f func()) { time.AfterFunc(d, func() { w.locked(f) }) }
 
+func open(t *testing.T, group *run.Group, cluster nodes.Cluster) *Service {
+	t.Helper()
+	s, err := Open(testKeys, group, sharedrecord.Options{Nodes: cluster, Logger: quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 func (w *world) start(i int) {
-	n := &node{w: w, index: i, agents: New(testKeys, run.NewGroup(w.actors.Context(), "node", quiet), quiet)}
+	n := &node{w: w, index: i}
+	n.agents = open(w.t, run.NewGroup(w.actors.Context(), "node", quiet), n)
 	n.agents.Start(Cluster{Nodes: n, Rooms: remoteRooms{hostedRooms{n: n}}, Hosted: hostedRooms{n: n}, Owns: n.owns})
 	w.locked(func() { w.nodes[i] = n })
 }
@@ -133,11 +145,23 @@ func (n *node) Ask(ctx context.Context, name, request string, args []byte) ([]by
 	if n.dead() || n.w.travel() || to.dead() {
 		return nil, room.ErrUnreachable
 	}
-	body, err := to.agents.Handlers()[request](ctx, args)
+	handlers := to.agents.Handlers()
+	handlers[to.agents.leases.records.Request()] = to.agents.leases.records.Serve
+	body, err := handlers[request](ctx, args)
 	if n.w.travel() {
 		return nil, room.ErrUnreachable
 	}
 	return body, err
+}
+
+func (n *node) Silent() []string { return nil }
+
+func (n *node) AskAll(ctx context.Context, request string, args []byte) (replies []nodes.Reply) {
+	for _, other := range n.Others() {
+		body, err := n.Ask(ctx, other.Node, request, args)
+		replies = append(replies, nodes.Reply{Node: other.Node, Body: body, Err: err})
+	}
+	return replies
 }
 
 func (n *node) owns(id room.ID) (owns bool) {
@@ -154,6 +178,7 @@ func (h hostedRooms) Create(_ context.Context, cfg room.Config) (room.Created, e
 	w, id := h.n.w, cfg.RoomID
 	w.locked(func() {
 		w.rooms[id], w.owners[id] = room.Room{ID: id, Attributes: roomattr.Decode(cfg.Attributes)}, []int{0}
+		w.lives[id]++
 		w.notify(room.RoomCreated{ID: id})
 	})
 	return room.Created{}, nil
@@ -183,6 +208,13 @@ func (r remoteRooms) Get(ctx context.Context, id room.ID) (room.Room, error) {
 	}
 	defer r.n.w.travel()
 	return r.hostedRooms.Get(ctx, id)
+}
+
+func (r remoteRooms) Life(ctx context.Context, id room.ID) (life int64, err error) {
+	if _, err = r.Get(ctx, id); err == nil {
+		r.n.w.locked(func() { life = r.n.w.lives[id] })
+	}
+	return life, err
 }
 
 func (r remoteRooms) Moderate(_ context.Context, id room.ID, action room.Action) error {

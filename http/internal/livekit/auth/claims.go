@@ -70,7 +70,7 @@ func (c Claims) Details() (details []lkpb.ParticipantInfo_KindDetail) {
 	return details
 }
 
-// Refresh marks a token that Fjord has sent to a participant.
+// Refresh marks a token that Fjord has sent to a participant or a worker.
 type Refresh struct {
 	Signed
 
@@ -85,6 +85,14 @@ type Refresh struct {
 	MovedOut []Departure `json:"movedOut,omitempty"`
 	// Back is set only in the token of a move.
 	Back *WayBack `json:"back,omitempty"`
+	// Job is set in the tokens of an agent's job. The first of those has nothing else.
+	Job Job `json:"job,omitzero"`
+}
+
+// Job binds a token to the room for which a worker has got it.
+type Job struct {
+	ID   string `json:"id"`
+	Life int64  `json:"life,string"` // see room.Service
 }
 
 // Departure is a move out of a room.

@@ -50,12 +50,12 @@ func (v *visit) peerOf(j *Job) string {
 
 func (v *visit) reviewJobs() {
 	for i := range v.Jobs {
-		if j := &v.Jobs[i]; !j.State.final() {
+		if j := &v.Jobs[i]; !j.State.Final() {
 			v.review(j)
 		}
 	}
 	for i := range v.Jobs {
-		if j := &v.Jobs[i]; j.State.final() {
+		if j := &v.Jobs[i]; j.State.Final() {
 			v.cleanUp(j)
 		}
 	}

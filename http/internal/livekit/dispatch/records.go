@@ -46,7 +46,9 @@ const (
 
 // active also covers the states of later releases.
 func (s State) active() bool { return s != Lost && s != Failed && s != Canceled }
-func (s State) final() bool  { return s == Done || s == Failed || s == Canceled }
+
+// Final reports whether the state never changes again.
+func (s State) Final() bool { return s == Done || s == Failed || s == Canceled }
 
 // Job is the record of an assignment. The worker's node creates it, and the room's owner changes it.
 type Job struct {
@@ -162,7 +164,7 @@ func (r Records) Waits(dispatch, except string) bool {
 
 // Ended reports whether all jobs of a dispatch are over, and it gets no further one.
 func (r Records) Ended(dispatch string) bool {
-	return !r.Waits(dispatch, "") && !slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Dispatch == dispatch && !j.State.final() })
+	return !r.Waits(dispatch, "") && !slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Dispatch == dispatch && !j.State.Final() })
 }
 
 // Describe is the job as workers and backends see it.

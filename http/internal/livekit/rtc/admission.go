@@ -31,6 +31,8 @@ type Admission struct {
 	Deletions *admit.Deletions
 	Removed   func(id room.ID, peer string) bool
 	Limits    room.ProjectLimits
+	// CheckJob is that of package agents.
+	CheckJob func(ctx context.Context, id room.ID, job string) error
 }
 
 func (j *join) token() admit.Token {
@@ -94,8 +96,9 @@ func (a Admission) add(ctx context.Context, j *join) (peer room.Peer, err error)
 		return peer, err
 	}
 	badConfig := a.checkConfig(j)
-	if !a.mayCreate(j) || badConfig != nil || !ensure.CreateFirst(a.Rooms.Service, j.room) {
-		if peer, err = a.Rooms.Service.AddPeer(ctx, j.room, j.peer); !errors.Is(err, room.ErrNotFound) || !a.mayCreate(j) {
+	isReadyToCreate := a.mayCreate(j) && badConfig == nil && j.peer.Life == 0
+	if !isReadyToCreate || !ensure.CreateFirst(a.Rooms.Service, j.room) {
+		if peer, err = a.addPeer(ctx, j, j.peer); !errors.Is(err, room.ErrNotFound) || !a.mayCreate(j) {
 			return peer, err
 		}
 	}
@@ -139,7 +142,7 @@ func (a Admission) find(ctx context.Context, j *join) (room.Peer, error) {
 	}
 	cfg := j.peer
 	cfg.Step = admit.Find
-	return a.Rooms.Service.AddPeer(ctx, j.room, cfg)
+	return a.addPeer(ctx, j, cfg)
 }
 
 // resume returns the peer of a sid. The ticket of the join decides whether that sid is its latest.

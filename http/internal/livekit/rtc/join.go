@@ -119,6 +119,7 @@ func (j *join) readPeer() error {
 		Type: room.PeerWebRTC, EnableSimulcast: true, Identity: identity, Issued: issued(j.claims),
 		Invited: true, // no backend request would delete the peer
 		Step:    admit.Connect,
+		Life:    j.claims.Refresh.Job.Life,
 		Entry: admit.Entry{
 			Overrides: true, Exempt: kind == "agent", Name: j.claims.Name,
 			Grants: livekit.Further(j.claims.Video.Permission()), Signed: j.claims.Refresh.First, Undated: undated(j.claims),
