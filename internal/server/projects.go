@@ -12,7 +12,7 @@ import (
 
 // openProjects comes before everything that authenticates a backend.
 func (s *server) openProjects() (err error) {
-	s.audit = httpapi.NewAuditLog(s.log.Slog("audit"))
+	s.audit = httpapi.NewAuditLog(s.log.Audit())
 	s.projects, err = projects.Open(s.keys.RecordOptions(s.log.Slog("http")), s.nodes.explored)
 	return err
 }

@@ -118,7 +118,7 @@ func (c *walkedClinic) about(o walkedOperation, room string) apiRequest {
 
 // Only the listed routes take a project's key. Any other must refuse it.
 var (
-	projectRoutes = regexp.MustCompile(`^/(room|recording|stored-stream|hls|local-recording|report|events|usage|validate)\b`)
+	projectRoutes = regexp.MustCompile(`^/(room|recording|stored-stream|hls|local-recording|report|events|usage|validate|cluster/rooms|cluster/nodes/\{node\}/room)\b`)
 	secretRoutes  = regexp.MustCompile(`\{filename\}$|^/backup|^/telephony/(trunk|rule)|^/drain/end`)
 )
 
