@@ -26,7 +26,7 @@ func (s *server) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	}
 	opts.Region = s.cfg.Region
 	opts.Store, opts.NoStore = s.state, statestore.Refusal(s.stateless)
-	opts.Ephemeral = s.isEphemeral()
+	opts.Ephemeral = isEphemeral(s.cfg, s.state)
 	opts.Remembered, opts.Dismissed = s.nodes.roster.Load().Names, s.nodes.roster.Load().Forget
 	opts.OrphanWithoutWebhook = func(e room.Event) { s.delivery.SendLostRoom("", e) }
 	opts.Missed = s.frontend.sockets.ReportGap

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/cluster"
+	"github.com/fjord-media/fjord/internal/config"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/roster"
+	"github.com/fjord-media/fjord/internal/state/statestore"
 	"github.com/fjord-media/fjord/node"
 )
 
@@ -96,21 +98,23 @@ func unsupported(err error) error {
 	return err
 }
 
-// openRoster follows the start of the Erlang node, which has the name.
-func (s *server) openRoster() error {
-	if s.node == nil {
+// join takes the Erlang node, which is nil without distribution, and opens the roster under its name.
+func (o *otherNodes) join(n *node.Node, options roster.Options) error {
+	if n == nil {
 		return nil
 	}
 
-	r, err := roster.Open(roster.Options{
-		Store: s.state, Nodes: &s.nodes, CatchUp: &s.catchUp, Ephemeral: s.isEphemeral(), Absent: s.nodes.absent, Explored: s.nodes.explored,
-	})
-	s.nodes.roster.Store(r)
+	o.node.Store(n)
+	options.Nodes, options.Absent, options.Explored = o, o.absent, o.explored
+	r, err := roster.Open(options)
+	o.roster.Store(r)
 	return err
 }
 
-// isEphemeral reports whether the disk of this node ends with its process.
-func (s *server) isEphemeral() bool { return !s.cfg.RestartInPlace || s.state == nil }
+// isEphemeral reports whether the disk of a node ends with its process.
+func isEphemeral(cfg config.Config, state *statestore.Store) bool {
+	return !cfg.RestartInPlace || state == nil
+}
 
 // startCatchUp follows the start of the cluster, and the opening of all replicated kinds.
 func (s *server) startCatchUp() {

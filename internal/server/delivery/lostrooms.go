@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	httpapi "github.com/fjord-media/fjord/http"
+	"github.com/fjord-media/fjord/internal/base/durable"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 )
@@ -16,7 +17,7 @@ type lostRooms struct {
 	events *events
 	group  *run.Group
 
-	lostRoomMu sync.Mutex // lets one lost room at a time read the logs of all nodes
+	lostRoomMu durable.Mutex // lets one lost room at a time read the logs of all nodes
 	stoppingMu sync.RWMutex
 	stopping   bool // the node stops
 }

@@ -66,6 +66,8 @@ func TestRegistryNamesTheKindsThatNoKeeperHas(t *testing.T) {
 			table.Put(Row[string]{Key: "a", At: 1})
 		}
 	}
+	transient, _ := OpenTable[string]("transient", Options{Nodes: other, Registry: own, Transient: true})
+	transient.Put(Row[string]{Key: "a", At: 1})
 	if _, err := OpenTable[string]("kept", Options{Registry: theirs}); err != nil {
 		t.Fatal(err)
 	}

@@ -39,6 +39,8 @@ type Options struct {
 	Changed func()
 	// KeepsDeletions makes the tombstones of a Table last for good, for rows that must never come back.
 	KeepsDeletions bool
+	// Transient records expire within hours. Their loss is no problem of a node, and delays no removal.
+	Transient bool
 	// Bulky lets a node that is behind copy the other kinds first.
 	Bulky bool
 	// BeforeCopy, if set, precedes each copy of the whole set from another node. Its result follows one that succeeds.
@@ -85,19 +87,30 @@ func Open[T Record[T]](kind string, o Options) (*Set[T], error) {
 		kind: kind, options: o, changing: make(chan struct{}, 1),
 		records: map[string]entry[T]{}, index: index{}, unsent: map[string]bool{}, unreadable: map[string]bool{},
 	}
-	var stored []T
+	var (
+		stored  []T
+		dropped []string
+	)
 	err := o.Store.Group(statestore.Shared, kind, func(r statestore.Record) error {
 		_ = run.Item(kind, r.Name, func() {
 			var value T
-			if text, ok := o.Store.Unseal(r.Value); !ok || json.Unmarshal(text, &value) != nil {
+			text, ok := o.Store.Unseal(r.Value)
+			isReadable := ok && json.Unmarshal(text, &value) == nil
+			switch {
+			case isReadable:
+				stored = append(stored, value)
+			case o.Transient:
+				dropped = append(dropped, r.Name)
+			default:
 				o.Logger.Warn("Cannot read a stored record, because the key that sealed it is no longer accepted", "kind", kind, "id", r.Name)
 				s.unreadable[r.Name] = true
-			} else {
-				stored = append(stored, value)
 			}
 		})
 		return nil
 	})
+	for _, id := range dropped {
+		o.Store.Delete(statestore.Shared, kind, id)
+	}
 	s.receive(stored)
 	o.Registry.add(kind, s, o.Bulky)
 	return s, err

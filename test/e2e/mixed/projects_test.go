@@ -62,7 +62,7 @@ func TestDeletedProjectNeverReturns(t *testing.T) {
 		client.hangUp()
 
 		absent.Terminate()
-		l.send(l.node(0), clinicKey{}, "DELETE /project/clinic", http.StatusNoContent)
+		l.send(l.node(0), clinicKey{}, "DELETE /project/clinic", http.StatusServiceUnavailable, "is deleted", absent.Name)
 		l.send(l.node(0), clinicKey{}, "GET /room", http.StatusOK, "!"+old.ID)
 		l.node(0).Terminate()
 		testkit.Idle(90 * 24 * time.Hour)

@@ -4,7 +4,6 @@ package mixed
 
 import (
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/testkit/simlab"
+	"github.com/fjord-media/fjord/internal/testkit/spanlab"
 )
 
 // customer is the model of a project.
@@ -23,6 +23,11 @@ type customer struct {
 	recording           string
 	recordedFrom        time.Time
 	connected, recorded time.Duration
+	// recent are the calls and recordings that have ended, and mayLack their time that crashes may have lost.
+	recent  []period
+	mayLack time.Duration
+
+	mayLackRoom bool
 }
 
 type customerCall struct {
@@ -35,17 +40,25 @@ type customersLab struct {
 	*clinicLab
 	customers []*customer
 	visitors  int
+	backups   map[*spanlab.Node]spanlab.Disk
+	// lag is by how much a client and a distant node may differ about the length of a connection.
+	lag time.Duration
 }
 
 // Each client gets the probes of its own project and no other, a revoked key opens nothing, and the usage is the test's own count.
+// That holds while the members of a cluster change, see randomprojectmembers_test.go.
 func TestRandomProjects(t *testing.T) {
 	const steps = 60
 	for number := range simlab.Seeds(t, 4, 200) {
 		mode := []string{standalone, "spanning", "transparent", "spanning"}[number%4]
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			withClinics(t, map[bool]int{true: 1, false: 2}[mode == standalone], mode, func(t *testing.T, clinics *clinicLab) {
-				l := &customersLab{clinicLab: clinics}
+				l := &customersLab{clinicLab: clinics, backups: map[*spanlab.Node]spanlab.Disk{}}
 				l.random = rand.New(rand.NewPCG(number, 147))
+				if l.random.IntN(2) == 0 {
+					l.SetLinks(spanlab.SlowLink())
+					l.lag = 200 * time.Millisecond
+				}
 				t.Cleanup(func() {
 					if t.Failed() {
 						t.Logf("FJORD_SEED=%d, %s:\n%s", number, mode, strings.Join(l.history, "\n"))
@@ -55,7 +68,7 @@ func TestRandomProjects(t *testing.T) {
 				l.customers = []*customer{l.addCustomer("a"), l.addCustomer("b"), l.addCustomer("c")}
 				for range steps {
 					c := pickFrom(l.random, l.customers...)
-					pickFrom(l.random, l.join, l.join, l.join, l.join, l.leave, l.record, l.replaceKey, l.useRevokedKey, l.restart, l.replace)(c)
+					pickFrom(l.random, l.join, l.join, l.join, l.join, l.leave, l.record, l.replaceKey, l.useRevokedKey, l.changeMembers, l.replace)(c)
 					time.Sleep(2 * settleTime)
 					l.probe()
 				}
@@ -73,7 +86,7 @@ func TestRandomProjects(t *testing.T) {
 func (l *customersLab) addCustomer(name string) *customer {
 	c := &customer{clinic: l.addClinic(name, "")}
 	c.keys = []clinicKey{c.Key, l.addKey(c.path(), "")}
-	l.send(l.anyNode(), c.Key, `POST /room {"roomId":"talk","persistent":true}`, http.StatusCreated)
+	l.createRoom(c)
 	return c
 }
 
@@ -100,6 +113,7 @@ func (c *customer) end(ends func(*customerCall) bool) (ended []*customerCall) {
 	c.calls = slices.DeleteFunc(c.calls, func(call *customerCall) bool {
 		if ends(call) {
 			c.connected, ended = c.connected+time.Since(call.began), append(ended, call)
+			c.recent = append(c.recent, period{call.began, time.Now()})
 		}
 		return ends(call)
 	})
@@ -120,6 +134,7 @@ func (l *customersLab) record(c *customer) {
 	if c.recording != "" {
 		l.send(l.anyNode(), c.keys[0], "DELETE /room/talk/component/"+c.recording, http.StatusNoContent)
 		c.recording, c.recorded = "", c.recorded+time.Since(c.recordedFrom)
+		c.recent = append(c.recent, period{c.recordedFrom, time.Now()})
 		return
 	}
 
@@ -163,31 +178,6 @@ func (l *customersLab) endCalls() {
 		if c.recording != "" {
 			l.record(c)
 		}
-	}
-}
-
-// restart revokes a key while a node is down, if there is another.
-func (l *customersLab) restart(c *customer) {
-	l.restarts++
-	if l.restarts%3 != 0 {
-		return
-	}
-
-	n := l.Nodes[len(l.Nodes)-1]
-	l.note("%s restarts", n.Name)
-	l.endCalls()
-	time.Sleep(settleTime)
-	n.Terminate()
-	if len(l.Nodes) > 1 {
-		l.replaceKey(c)
-	}
-
-	l.launch(n)
-	for _, k := range c.revoked {
-		l.send(n, k, "GET /room", http.StatusUnauthorized)
-	}
-	if l.mode == "spanning" {
-		l.WaitTrunks(time.Minute)
 	}
 }
 
@@ -240,13 +230,23 @@ func (l *customersLab) probe() {
 }
 
 func (l *customersLab) checkUsage(c *customer) {
-	const rounding = 0.005
-	isNear := func(got float64, want time.Duration) bool {
-		return math.Abs(got-want.Minutes()) <= want.Minutes()/100+rounding
-	}
 	for _, n := range l.Nodes {
-		if got := l.usageOf(n, c.clinic); !isNear(got.ParticipantMinutes, c.connected) || !isNear(got.RecordedMinutes, c.recorded) {
-			l.t.Errorf("%s has the usage %+v at %s, want %.3f and %.3f", c.Name, got, n.Name, c.connected.Minutes(), c.recorded.Minutes())
+		got := l.usageOf(n, c.clinic)
+		if len(got.MissingNodes) > 0 {
+			l.t.Errorf("%s misses %q", n.Name, got.MissingNodes)
 		}
+		l.expectUsage(n, c, got)
+	}
+}
+
+func (l *customersLab) expectUsage(n *spanlab.Node, c *customer, got usedMinutes) {
+	l.t.Helper()
+	const rounding = 0.005
+	margin := (time.Duration(len(c.recent)) * l.lag).Minutes() + rounding
+	isNear := func(got float64, want time.Duration) bool {
+		return got-want.Minutes() <= want.Minutes()/100+margin && (want-c.mayLack).Minutes()-got <= want.Minutes()/100+margin
+	}
+	if !isNear(got.ParticipantMinutes, c.connected) || !isNear(got.RecordedMinutes, c.recorded) {
+		l.t.Errorf("%s has the usage %+v at %s, want %.3f and %.3f, less %s at most", c.Name, got, n.Name, c.connected.Minutes(), c.recorded.Minutes(), c.mayLack)
 	}
 }

@@ -54,6 +54,7 @@ type Service struct {
 
 // Open makes a Service that ends with the group. Only Notify, RoomEnded and Handlers may be used before Start.
 func Open(keys auth.Keys, group *run.Group, o sharedrecord.Options) (*Service, error) {
+	o.Transient = true
 	records, err := sharedrecord.Open[lease]("agent_lease", o)
 	if err != nil {
 		return nil, err
