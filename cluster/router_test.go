@@ -205,10 +205,10 @@ func TestFrozenWithCustomIDIsUnreachable(t *testing.T) {
 		ms[0].hook(nil)
 		ms[0].unfreeze()
 		time.Sleep(membership.LeftOutFor)
-		if ms[0].local.count() != 0 {
-			t.Error("the late room was left")
+		if ms[0].local.count() != 1 {
+			t.Error("the late room was deleted")
 		}
-		if _, err := ms[1].router.Create(t.Context(), room.Config{RoomID: "mine"}); err != nil {
+		if _, err := ms[1].router.Create(t.Context(), room.Config{RoomID: "mine"}); !errors.Is(err, room.ErrExists) {
 			t.Error("second try:", err)
 		}
 	})

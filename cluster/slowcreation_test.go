@@ -11,7 +11,7 @@ import (
 )
 
 func TestRoomWithADialectWaitsForASlowMember(t *testing.T) {
-	for dialect, want := range map[string]int{"": 0, "test": 1} {
+	for dialect, waits := range map[string]bool{"": false, "test": true} {
 		synctest.Test(t, func(t *testing.T) {
 			ms := meshOf(t, 2)
 			ms[0].local.drain(true) // so that the other member gets the room
@@ -24,7 +24,7 @@ func TestRoomWithADialectWaitsForASlowMember(t *testing.T) {
 			_, err := ms[0].router.Create(t.Context(), room.Config{RoomID: "r", Dialect: dialect})
 			ms[1].hook(nil)
 			time.Sleep(time.Minute)
-			if got := copies(ms, "r"); got != want || (err == nil) != (want == 1) {
+			if got := copies(ms, "r"); got != 1 || (err == nil) != waits {
 				t.Errorf("dialect %q: %d rooms, %v", dialect, got, err)
 			}
 		})

@@ -2,7 +2,7 @@
 // that a client chose, and tries one node after the other. Package placement ranks them.
 //
 // Invariant: a creation responds within its deadline whatever the members do, and leaves at most one room.
-// A room that a member creates after that deadline is deleted.
+// A room that a member creates after that deadline stays if the client chose its id, and is deleted otherwise.
 package creation
 
 import (
@@ -39,6 +39,8 @@ const (
 	minAttempt   = 50 * time.Millisecond
 	// createReserve is kept for creating the room after waiting for a slow member.
 	createReserve = 700 * time.Millisecond
+	// existencePoll is the interval at which a creation looks for the room that another is creating.
+	existencePoll = 50 * time.Millisecond
 )
 
 // Deadlines are the timeouts of a creation.
@@ -107,6 +109,34 @@ func New(o Options) *Creator {
 
 // Create places a room; cluster.Router.Create lists the errors.
 func (r *Creator) Create(ctx context.Context, cfg room.Config) (room.Created, error) {
+	deadline := time.Now().Add(r.Limits.total + 5*r.Members.MaxMargin())
+	created, err := r.createOrRecreate(ctx, cfg)
+	if errors.Is(err, room.ErrExists) && cfg.RoomID != "" && !r.awaitRoom(ctx, cfg.RoomID, deadline) {
+		return room.Created{}, fmt.Errorf("another creation of room %s has no result: %w", cfg.RoomID, room.ErrUnreachable)
+	}
+	return created, err
+}
+
+// awaitRoom reports whether a node has a room. A client that gets "already exists" uses the room, but
+// the creation that has reserved its id may yet fail.
+func (r *Creator) awaitRoom(ctx context.Context, id room.ID, deadline time.Time) bool {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for {
+		if _, known := r.Directory.Known(id); known {
+			return true
+		}
+		if ctx.Err() != nil {
+			return false
+		}
+		if _, err := r.Directory.Search(ctx, id); err == nil {
+			return true
+		}
+		run.Sleep(ctx, existencePoll)
+	}
+}
+
+func (r *Creator) createOrRecreate(ctx context.Context, cfg room.Config) (room.Created, error) {
 	created, err := r.createNew(ctx, cfg, nil)
 	if !errors.Is(err, room.ErrExists) || cfg.RoomID == "" {
 		return created, err
@@ -201,7 +231,8 @@ func (r *Creator) createCounted(ctx context.Context, cfg room.Config, custom boo
 		cfg.RoomID = r.newID(ctx, r.Self)
 	}
 	created, err := r.Local.Create(ctx, cfg)
-	if errors.Is(err, room.ErrUnconfirmed) && !custom { // no client learns its id
+	isUndecided := errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrNotStored)
+	if isUndecided && !custom { // no client learns its id
 		r.Locator.Discard(cfg.RoomID)
 	}
 	if err != nil {

@@ -5,11 +5,15 @@ import (
 	"fmt"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/node"
 	"github.com/fjord-media/fjord/node/etf"
 )
 
 // createTerm is the request {create_room, Config}.
-func createTerm(config etf.Term) etf.Term {
+func createTerm(config etf.Map) etf.Term {
+	if field(config, keyMeeting) != nil {
+		return etf.Tuple{etf.Atom(funCreateMeeting), config}
+	}
 	return etf.Tuple{etf.Atom(funCreate), config}
 }
 
@@ -36,7 +40,8 @@ const (
 	atomPeerDisabled      = etf.Atom("peer_disabled_globally")
 	atomPeerLimit         = etf.Atom("reached_peers_limit")
 	atomComponentDisabled = etf.Atom("component_disabled_globally")
-	atomNotStored         = etf.Atom("not_stored") // of Fjord nodes
+	atomNotStored         = etf.Atom("not_stored")   // of Fjord nodes
+	atomUnknownCall       = etf.Atom("unknown_call") // likewise
 )
 
 // createdTerm is the answer to a creation: {ok, State, Address} or {error, Reason}.
@@ -67,6 +72,8 @@ func parseCreated(t etf.Term) (room.Created, error) {
 		return room.Created{}, room.ErrExists
 	case tag == "error" && errors.Is(parseFailure(tuple[1]), room.ErrNotStored):
 		return room.Created{}, parseFailure(tuple[1])
+	case tag == "error" && isAtom(tuple[1], atomUnknownCall):
+		return room.Created{}, fmt.Errorf("the member does not know an option of the room: %w", node.ErrUndef)
 	case tag == "error":
 		return room.Created{}, fmt.Errorf("%w: %v", ErrRefused, tuple[1])
 	case tag != "ok" || len(tuple) != 3:

@@ -63,6 +63,10 @@ const (
 	funGet    = "get_room"
 	funList   = "list_rooms"
 
+	// funCreateMeeting is Fjord's funCreate for a room with the settings of its meeting. A node that would
+	// ignore them does not know this call, so no room exists without its lock.
+	funCreateMeeting = "fjord_create_meeting"
+
 	funAddPeer         = "add_peer"
 	funRemovePeer      = "remove_peer"
 	funPeerStatus      = "get_peer_connection_status"

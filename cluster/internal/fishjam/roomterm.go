@@ -16,7 +16,7 @@ import (
 // keyCustom marks, between Fjord nodes, a room whose id the client chose.
 const keyCustom = etf.Atom("fjord_custom")
 
-// keyMeeting has the JSON of room.Config.Meeting. A node that applies it also returns it.
+// keyMeeting has the JSON of room.Config.Meeting.
 const keyMeeting = etf.Atom("fjord_meeting")
 
 // configTerm is a Room.Config struct with all six keys, which the original

@@ -123,14 +123,14 @@ func (s *Server) Request(ctx context.Context, from string, request etf.Term, d D
 	name, args, err := parseRequest(request)
 	if err == nil && len(args) == 1 {
 		switch name {
-		case funCreate:
+		case funCreate, funCreateMeeting:
 			created, err := s.create(ctx, from, args[0], false)
 			return createdTerm(d.modules().product, created, err), true
 		case funDelete:
 			return s.delete(withCaller(ctx, from), args[0]), true
 		}
 	}
-	return etf.Tuple{atomError, etf.Atom("unknown_call")}, false
+	return etf.Tuple{atomError, atomUnknownCall}, false
 }
 
 func (s *Server) create(ctx context.Context, from string, config etf.Term, routed bool) (room.Created, error) {

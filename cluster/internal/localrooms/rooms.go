@@ -292,8 +292,10 @@ func Recreate(ctx context.Context, rooms Recreating, cfg room.Config) (room.Room
 	if err == nil {
 		return rooms.Get(ctx, cfg.RoomID)
 	}
-	if errors.Is(err, room.ErrNotStored) || errors.Is(err, room.ErrUnconfirmed) || errors.Is(err, room.ErrSuspended) {
-		return room.Room{}, err
+	for _, undecided := range []error{room.ErrNotStored, room.ErrUnconfirmed, room.ErrSuspended, room.ErrUnreachable} {
+		if errors.Is(err, undecided) {
+			return room.Room{}, err
+		}
 	}
 	return room.Room{}, fmt.Errorf("create room %s: %w", cfg.RoomID, room.ErrExists)
 }

@@ -2,13 +2,10 @@ package localrooms
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/admit"
@@ -17,9 +14,6 @@ import (
 
 // Requests of REST, of the Erlang API and of other nodes all delete through these methods, on the
 // room's owner. Timers and a shutdown do not, so they revoke no token.
-
-// DiscardRequest deletes a room whose creation has timed out. The token that was to create it stays valid.
-const DiscardRequest = "discard_room"
 
 // backendLag is how far the backend's clock may be behind without a fresh token being refused.
 const backendLag = 100 * time.Millisecond
@@ -98,21 +92,6 @@ type Deletion struct {
 	Member string // a peer or component; empty for the room itself
 	Began  time.Time
 	Result error
-}
-
-// Handlers serve DiscardRequest.
-func (c *Rooms) Handlers() members.Handlers {
-	return members.Handlers{DiscardRequest: func(ctx context.Context, request []byte) ([]byte, error) {
-		var id room.ID
-		err := json.Unmarshal(request, &id)
-		if err == nil {
-			err = c.Local.Delete(ctx, id)
-		}
-		if err != nil && !errors.Is(err, room.ErrNotFound) {
-			return nil, fmt.Errorf("discard a room: %w", err)
-		}
-		return []byte("true"), nil
-	}}
 }
 
 // A room may end at any time without a trace, so its owner passes each decision about an identity to

@@ -162,6 +162,8 @@ func (c *Client) ServerKind(ctx context.Context, name string) string {
 // Ping is called each second. It pings one Fjord node in turn, so that an idle node's traffic
 // does not grow with the cluster, and all of them while a response is outstanding.
 func (c *Client) Ping(turn int) {
+	c.members.tick(time.Now())
+
 	// Heartbeats prove a Fjord node, also if each probe has met its start or a network partition.
 	for _, x := range c.members.List(func(x *Node) bool { return x.Responsive && !x.Fjord }) {
 		c.group.GoOwned("probe", nil, func(ctx context.Context) error {
@@ -209,7 +211,7 @@ func (c *Client) ping(ctx context.Context, name string, conn *Connection) (wasSu
 		if overdue && !wasSuspect {
 			c.log.Warn("member does not respond; new rooms are created without it", "node", name)
 		}
-		c.members.Record(name, func(p *membership.Probe) { p.PingOverdue = overdue })
+		c.members.Record(name, func(p *membership.Probe) { p.Pinged(overdue, time.Now()) })
 		if err == nil {
 			return wasSuspect
 		}

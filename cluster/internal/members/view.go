@@ -34,6 +34,8 @@ type View struct {
 
 	mu          sync.Mutex
 	connections map[string]*Connection
+	tickedAt    time.Time // zero before the first tick
+	wokeAt      time.Time // when this process last continued after a pause
 }
 
 // Connection is one connection to a member. A node that reconnects gets a new one.
@@ -205,6 +207,8 @@ type MemberStatus struct {
 	Address  string // FJ_HOST of a Fjord node
 	Dialect  string // fishjam-0.6, fishjam-main or jellyfish-0.5
 	LeftOut  bool   // not asked at present, since it missed a deadline
+	// Identified says that a probe has found a media server, so that Fjord and Dialect are final.
+	Identified bool
 }
 
 // Status lists all connected visible nodes, sorted.
@@ -213,7 +217,7 @@ func (m *View) Status(now time.Time) []MemberStatus {
 	for _, x := range m.List(func(*Node) bool { return true }) {
 		list = append(list, MemberStatus{
 			Node: x.Node, Server: x.Server, NoServer: x.NotServer(), Fjord: x.Fjord, Version: x.Info.Version,
-			Address: x.Info.Address, Dialect: x.Dialect.String(), LeftOut: x.LeftOut(now),
+			Address: x.Info.Address, Dialect: x.Dialect.String(), LeftOut: x.LeftOut(now), Identified: x.Identified,
 		})
 	}
 	return list

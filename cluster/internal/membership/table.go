@@ -14,6 +14,8 @@ const (
 	EPMDWait = 5 * time.Second
 	// SuspectAfter is the time without heartbeats after which a node is suspect. It proves nothing.
 	SuspectAfter = 3 * time.Second
+	// BacklogPeriod is how long the messages take to arrive that waited in a stalled connection.
+	BacklogPeriod = 500 * time.Millisecond
 	// MaxNodes bounds the table. Beyond it, the node that died first is forgotten.
 	MaxNodes = 1024
 )

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/fishjam"
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/rules/project"
 )
 
 // claims are the client-given ids for which this node has a creation under way
@@ -165,6 +166,13 @@ func (c *Custom) List() []room.ID {
 
 // Chosen reports whether a client may have chosen the id of a room of this node.
 func (c *Custom) Chosen(id room.ID) bool { return !ServerMade(id) || c.contains(id) }
+
+// LooksGenerated is ServerMade that includes the ids of projects and of request routing.
+func LooksGenerated(id room.ID) bool {
+	local := room.ID(project.Local(id))
+	name, isRouted := fishjam.NodeOfID(local)
+	return ServerMade(local) || (isRouted && len(local) == len(fishjam.RoutedID(name)))
+}
 
 // ServerMade says whether an id looks like those that servers make (UUID v4 in
 // lower case): the requests of other generations do not tell whose choice it was.

@@ -46,7 +46,7 @@ type replicas interface {
 	whileResponsive(ctx context.Context, name string) (context.Context, context.CancelFunc)
 	// Confirm returns room.ErrUnconfirmed while the last change of a room exists on this node only.
 	Confirm(ctx context.Context, id room.ID) error
-	// Discard undoes a creation that failed with room.ErrUnconfirmed.
+	// Discard undoes a creation with a generated id that failed with room.ErrUnconfirmed or room.ErrNotStored.
 	Discard(id room.ID)
 	// complete adds the rooms that their owners have not listed.
 	complete(ctx context.Context, listed []room.Room) []room.Room

@@ -126,7 +126,7 @@ func (s *writer) leavesToOtherDisks(id room.ID) bool {
 	return s.unwritable() && locked(s.shared, func() bool { return !s.owns(id) && s.replica.StoredElsewhere() })
 }
 
-// Discard deletes a room whose creation has failed with room.ErrUnconfirmed.
+// Discard deletes a room with a generated id, whose creation has failed with room.ErrUnconfirmed or room.ErrNotStored.
 func (s *writer) Discard(id room.ID) {
 	_ = locked(s.shared, func() error { return s.replica.Delete(id, false) }) // if it exists
 }

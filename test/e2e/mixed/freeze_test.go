@@ -3,6 +3,7 @@
 package mixed
 
 import (
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -100,9 +101,11 @@ func TestFrozenWithAnIDOfTheClient(t *testing.T) {
 	}
 	testkit.Within(t, time.Second, "the double has stopped itself", func() bool { return testkit.Stopped(d.Pid) })
 	d.Signal(t, syscall.SIGCONT)
-	testkit.Within(t, 5*time.Second, "the late room is deleted", func() bool { return d.Count(t, "room_deleted", "hall") == 1 })
-	testkit.Within(t, 15*time.Second, "the id can be used", func() bool {
-		status, _, err := f.Do("POST", "/room", `{"roomId":"hall"}`)
-		return err == nil && status == 201
+	testkit.Within(t, 15*time.Second, "a retry finds the late room", func() bool {
+		_, body, _ := f.Do("POST", "/room", `{"roomId":"hall"}`)
+		return strings.Contains(body, "already exists")
 	})
+	if status, _, _ := d.REST.Do("GET", "/room/hall", ""); status != 200 || d.Count(t, "room_deleted", "hall") != 0 {
+		t.Errorf("the late room has not stayed: %d", status)
+	}
 }
