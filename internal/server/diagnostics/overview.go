@@ -101,7 +101,7 @@ func (v overviews) own(ctx context.Context, ask bool) overview.Report {
 		g.Go(func() error { wrong = v.s.reverseDials.check(ctx, nodes, v.s.in.Node.Reach); return nil })
 	}
 	_ = g.Wait() // never fails
-	r.Problems = slices.Concat(r.Problems, visibilityProblems(v.s.in.Config.Dist, nodes), v.s.conflicts.problems())
+	r.Problems = slices.Concat(r.Problems, visibilityProblems(v.s.in.Config.Dist, nodes), projectProblems(v.s.in.HasProjects, nodes), v.s.conflicts.problems())
 	for _, n := range nodes {
 		s := sighting(v.s.in.Config, n)
 		if err := wrong[s.Node]; err != nil {

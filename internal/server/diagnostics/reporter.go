@@ -53,6 +53,8 @@ type Inputs struct {
 	UnreadableRecords func() map[string]int
 	// HasInboundTrunks may be nil.
 	HasInboundTrunks func() bool
+	// HasProjects may be nil.
+	HasProjects func() bool
 	// EmptyQueries are the names in which discovery has last found no node. It may be nil.
 	EmptyQueries func() []string
 	// RegistrationProblems are those of the SIP accounts that this node registers. It may be nil.
