@@ -33,6 +33,7 @@ func (c *Cluster) UnplugForGood(n *Node) {
 
 // SetLinks shapes the links between all nodes of a simulated cluster, in both directions.
 func (c *Cluster) SetLinks(shape netem.Shape) {
+	c.links = &shape
 	for _, n := range c.Nodes {
 		for _, other := range c.Others(n) {
 			n.Host.Simulated.SetLink(other.Host.Simulated, shape)

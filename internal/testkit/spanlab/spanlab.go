@@ -19,6 +19,7 @@ import (
 
 	"github.com/fjord-media/fjord/internal/testkit"
 	"github.com/fjord-media/fjord/internal/testkit/call"
+	"github.com/fjord-media/fjord/internal/testkit/netem"
 	"github.com/fjord-media/fjord/internal/testkit/sfupeer"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
@@ -37,6 +38,8 @@ type Cluster struct {
 	lab      *testkit.Lab
 	t        testing.TB
 	rooms    atomic.Int64 // that Room has created
+	machines int          // that AddNode has added
+	links    *netem.Shape // of SetLinks
 }
 
 // Node is one of its nodes. Each is a region of its own, so peers sit where they connect.
@@ -87,7 +90,8 @@ func (c *Cluster) StartNodes(nodes int, env map[string]string) {
 
 // AddNode adds a machine, whose node is yet to be started.
 func (c *Cluster) AddNode(env map[string]string) *Node {
-	t, i := c.t, len(c.Nodes)+1
+	c.machines++
+	t, i := c.t, c.machines
 	t.Helper()
 	host := c.lab.AddHost(fmt.Sprintf("10.77.0.%d/24", i))
 	n := &Node{Host: host, Name: fmt.Sprintf("n%d@%s", i, host.Addr()), Address: host.Addr() + ":8080", cluster: c, t: t}

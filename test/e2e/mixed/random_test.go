@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,11 +26,13 @@ const (
 	// recoveryLimit covers the backoff of TCP and of reconnections after the longest outage.
 	recoveryLimit = 75 * time.Second
 	faultRounds   = 2
+	// steadyBackends send requests all the time. The other ledgers each create one room just before a fault.
+	steadyBackends = 2
 )
 
 // TestRandomFaults checks what users rely on, in every routing mode, while backends write and a call runs:
 // an id is one room, acknowledged changes, links and deletions last, survivors create rooms, every join has a
-// leave, and audio returns.
+// leave, and audio returns. The backends retry after a 503, and one of the rounds changes the members.
 // A seed fixes the cluster and its faults, but not the order of goroutines, so a failure prints the history.
 func TestRandomFaults(t *testing.T) {
 	modes := []string{"off", "transparent", "by id", "spanning"}
@@ -38,8 +41,9 @@ func TestRandomFaults(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d, %s, %d nodes", number, mode, nodes), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
 				s := startScenario(t, rand.New(rand.NewPCG(number, 0)), mode, nodes)
-				for range faultRounds {
-					s.round()
+				changing := s.random.IntN(faultRounds)
+				for i := range faultRounds {
+					s.round(i == changing)
 				}
 				s.loseMachine()
 				s.checkLeaves()
@@ -55,13 +59,19 @@ type scenario struct {
 	random  *rand.Rand
 	mode    string
 	hook    *hooks
-	apis    []*spanlab.Node // the nodes as the backends reach them, whichever process runs there
+	reached atomic.Pointer[[]*spanlab.Node] // see apis
+	rtt     time.Duration                   // between nodes
 	ledgers []*ledger
 	down    map[*spanlab.Node]bool
 	killed  bool
 
-	room     string   // of the call
-	entries  []string // where its clients connect
+	disks    map[*spanlab.Node][]spanlab.Disk
+	losses   []diskLoss      // of this round
+	replaced []*spanlab.Node // and not yet forgotten
+
+	room     string        // of the call
+	owner    *spanlab.Node // its first
+	entries  []string      // where its clients connect
 	talkers  []*spanlab.ResumingPeer
 	visitors []string // tokens
 	requests sync.WaitGroup
@@ -70,31 +80,45 @@ type scenario struct {
 
 func startScenario(t *testing.T, random *rand.Rand, mode string, nodes int) *scenario {
 	t.Helper()
-	s := &scenario{t: t, random: random, mode: mode, down: map[*spanlab.Node]bool{}}
+	s := &scenario{t: t, random: random, mode: mode, down: map[*spanlab.Node]bool{}, disks: map[*spanlab.Node][]spanlab.Disk{}}
 	s.Cluster = startSigningWith(t, nodes, mode, func(n *spanlab.Node) {
 		n.Env["FJ_RESOURCES_BASE_PATH"], n.Env["FJ_DIST_NET_TICKTIME"] = t.TempDir(), fmt.Sprint(scenarioTickTime.Seconds())
 		n.Env["FJ_DIST_NODES"] = strings.Join(strings.Fields(n.Env["FJ_DIST_NODES"])[:nodes], " ")
 		delete(n.Env, "FJ_PEER_HOST")
 	})
-	shape := []netem.Shape{{Delay: testkit.LANDelay}, {Delay: testkit.LANDelay}, {Delay: 10, Loss: 1}, {Delay: 125}}[random.IntN(4)]
-	s.note("links between nodes: %v ms each way, %v %% loss", shape.Delay, shape.Loss)
+	shape := []netem.Shape{{Delay: testkit.LANDelay}, {Delay: testkit.LANDelay}, {Delay: 10, Loss: 1}, {Delay: 125}, spanlab.SlowLink()}[random.IntN(5)]
+	s.note("links between nodes: %v ms each way, %v %% loss, %v kbit/s", shape.Delay, shape.Loss, shape.Kbps)
 	s.SetLinks(shape)
-	for _, n := range s.Nodes {
-		s.apis = append(s.apis, &spanlab.Node{Name: n.Name, Address: n.Address, Fjord: testkit.ReachFrom(s.Clients, "http://"+n.Address, nil)})
-	}
+	s.rtt = time.Duration(2 * shape.Delay * float64(time.Millisecond))
+	s.listAPIs()
 	l, err := s.Clients.Listen("tcp", s.Clients.Addr()+":0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.hook = webhooksAt(t, l)
-	for i := range 2 {
-		s.ledgers = append(s.ledgers, &ledger{
-			name: fmt.Sprint("backend", i), webhook: s.hook.url, random: rand.New(rand.NewPCG(random.Uint64(), 0)),
-			rooms: map[string]*ledgerRoom{}, statuses: map[int]int{}, persistent: true, invites: true, reusesIDs: mode != "by id", serves: s.serves,
-		})
+	for range steadyBackends {
+		s.addLedger()
 	}
 	s.startCall()
 	return s
+}
+
+func (s *scenario) addLedger() *ledger {
+	l := &ledger{
+		name: fmt.Sprint("backend", len(s.ledgers)), webhook: s.hook.url, random: rand.New(rand.NewPCG(s.random.Uint64(), 0)),
+		rooms: map[string]*ledgerRoom{}, statuses: map[int]int{}, persistent: true, invites: true, retries: true,
+		reusesIDs: s.mode != "by id", ownRoomsOnly: s.mode == "off", serves: s.serves,
+	}
+	if s.mode == "spanning" { // each node is a region, and would keep the rooms that it is asked for
+		l.region = func() string { return s.anyAPI(l).Name }
+	}
+	s.ledgers = append(s.ledgers, l)
+	return l
+}
+
+func (s *scenario) anyAPI(l *ledger) *spanlab.Node {
+	apis := s.apis()
+	return apis[l.random.IntN(len(apis))]
 }
 
 // serves is the node to which a backend sends a request about a room that was created at an address.
@@ -102,13 +126,18 @@ func (s *scenario) serves(asked *spanlab.Node, address string) *spanlab.Node {
 	if s.mode != "off" || address == "" {
 		return asked
 	}
-	return s.apis[slices.IndexFunc(s.apis, func(n *spanlab.Node) bool { return n.Address == address })]
+	for _, n := range s.apis() {
+		if n.Address == address {
+			return n
+		}
+	}
+	return asked // that node has been replaced
 }
 
 func (s *scenario) startCall() {
 	room := s.Nodes[0].MustPostRoom(s.t, fmt.Sprintf(`{"roomId":"call","persistent":true,"webhookUrl":%q}`, s.hook.url))
 	owner := s.Nodes[slices.IndexFunc(s.Nodes, func(n *spanlab.Node) bool { return n.Address == room.Address })]
-	s.room, s.entries = room.ID, []string{owner.Address}
+	s.room, s.owner, s.entries = room.ID, owner, []string{owner.Address}
 	for i, track := range []string{"a", "b"} {
 		if s.mode == "spanning" {
 			s.entries = s.Addresses(s.Nodes[i])
@@ -120,16 +149,19 @@ func (s *scenario) startCall() {
 		s.visitors = append(s.visitors, owner.AddPeer(s.room).Token)
 	}
 	s.checkAudio()
+	for _, n := range s.Nodes {
+		s.saveDisk(n)
+	}
 }
 
-func (s *scenario) round() {
+func (s *scenario) round(changesMembers bool) {
 	ctx, stop := context.WithCancel(s.t.Context())
 	defer s.requests.Wait()
 	defer stop()
-	for _, l := range s.ledgers {
+	for _, l := range s.ledgers[:steadyBackends] {
 		s.requests.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(upTo(l.random, 600*time.Millisecond)) {
-				l.step(s.apis[l.random.IntN(len(s.apis))])
+				l.step(s.anyAPI(l))
 			}
 		})
 	}
@@ -137,15 +169,57 @@ func (s *scenario) round() {
 		s.visit(upTo(s.random, 5*time.Second), upTo(s.random, 8*time.Second))
 	}
 	s.requests.Go(s.backUp)
-	contested := len(s.contests)
-	brief := s.injectFaults()
+	began := time.Now()
+	brief := s.injectFaults(ctx, s.chooseFaults(changesMembers))
 	time.Sleep(upTo(s.random, 3*time.Second))
 	stop()
 	s.requests.Wait()
+
+	s.forgetReplaced()
 	s.eventually("the cluster has formed again", s.unformed)
+	s.eventually("all retries have a result", s.unfinishedRetries)
+	s.excuseLosses()
 	s.checkAudio()
 	s.checkLedgers()
-	s.checkContests(s.contests[contested:], brief)
+	s.checkContests(slices.DeleteFunc(slices.Clone(s.contests), func(c *contest) bool { return c.began.Before(began) }), brief)
+}
+
+// rushLength is the number of creations in a rush, each one round trip after the last.
+const rushLength = 4
+
+// rush has creations in every stage when a fault of their node begins. Each has its own backend, which retries
+// at any node, and then uses its room.
+func (s *scenario) rush(ctx context.Context, at, owner *spanlab.Node) {
+	entry := s.apis()[slices.IndexFunc(s.apis(), func(n *spanlab.Node) bool { return n.Name == at.Name })]
+	for i := range rushLength {
+		l := s.addLedger()
+		anyRegion := l.region
+		if anyRegion != nil {
+			l.region = func() string { return owner.Name }
+		}
+		s.requests.Go(func() {
+			time.Sleep(time.Duration(i) * s.rtt)
+			l.create(entry)
+			for l.region = anyRegion; len(l.pending) > 0 && ctx.Err() == nil; time.Sleep(retryAfter) {
+				l.retry(s.anyAPI(l))
+			}
+			if len(l.pending) == 0 {
+				l.step(s.anyAPI(l))
+			}
+		})
+	}
+}
+
+func (s *scenario) unfinishedRetries() (problem string) {
+	for _, l := range s.ledgers {
+		for range len(l.pending) {
+			l.retry(s.anyAPI(l))
+		}
+		if len(l.pending) > 0 {
+			problem = l.history[len(l.history)-1]
+		}
+	}
+	return problem
 }
 
 // loseMachine unplugs the node of a room with links, until a survivor has created the room again.
@@ -191,19 +265,29 @@ func (s *scenario) visit(after, lasts time.Duration) {
 
 // contest is the creation of one id at all nodes at once.
 type contest struct {
-	id       string
-	statuses []int
+	id        string
+	began     time.Time
+	statuses  []int
+	addresses []string // of the rooms that were created
 }
 
 func (s *scenario) contestID() {
 	if s.mode == "by id" { // the server chooses the ids
 		return
 	}
-	c := &contest{id: fmt.Sprint("contested-", s.random.Uint32()), statuses: make([]int, len(s.apis))}
+	apis := s.apis()
+	c := &contest{id: fmt.Sprint("contested-", s.random.Uint32()), began: time.Now(), statuses: make([]int, len(apis)), addresses: make([]string, len(apis))}
 	s.contests = append(s.contests, c)
-	for i, n := range s.apis {
+	for i, n := range apis {
 		s.requests.Go(func() {
-			c.statuses[i] = n.Status(http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"persistent":true}`, c.id))
+			var created struct {
+				Data struct {
+					Address string `json:"fishjam_address"`
+				}
+			}
+			status, text, _ := n.Do(http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"persistent":true}`, c.id))
+			_ = json.Unmarshal([]byte(text), &created) // a failure has no address
+			c.statuses[i], c.addresses[i] = status, created.Data.Address
 		})
 	}
 }
@@ -222,11 +306,11 @@ func (s *scenario) eventually(what string, problem func() string) {
 }
 
 func (s *scenario) unformed() string {
-	for i, n := range s.apis {
+	for i, n := range s.apis() {
 		if s.Nodes[i].Exited() {
 			s.t.Fatalf("%s has exited", n.Name)
 		}
-		if members := clusterOf(n.Fjord).Members; members != len(s.apis) || !n.Ready() {
+		if members := clusterOf(n.Fjord).Members; members != len(s.apis()) || !n.Ready() {
 			return fmt.Sprintf("%s has %d members, or is not ready", n.Name, members)
 		}
 	}
@@ -250,7 +334,7 @@ func (s *scenario) checkLedgers() {
 	s.t.Helper()
 	s.eventually("the cluster has what it has acknowledged", func() string {
 		for _, l := range s.ledgers {
-			for _, n := range s.apis {
+			for _, n := range s.apis() {
 				if room, what := l.contradiction(n); what != "" {
 					return what + "\n" + l.historyOf(room)
 				}
@@ -307,8 +391,8 @@ func (s *scenario) owners() (map[string][]string, error) {
 			Rooms []struct{ ID string }
 		}
 	}
-	_, body, _ := s.apis[0].Do(http.MethodGet, "/cluster/room", "")
-	if json.Unmarshal([]byte(body), &answer) != nil || strings.Count(body, `"rooms":[`) != len(s.apis) {
+	_, body, _ := s.apis()[0].Do(http.MethodGet, "/cluster/room", "")
+	if json.Unmarshal([]byte(body), &answer) != nil || strings.Count(body, `"rooms":[`) != len(s.apis()) {
 		return nil, fmt.Errorf("GET /cluster/room: %s", body)
 	}
 	owners := map[string][]string{}

@@ -4,6 +4,7 @@ package mixed
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -23,6 +24,8 @@ type clusterFault struct {
 	begin func(s *scenario, n, other *spanlab.Node, lasts time.Duration) (end func())
 	stall bool // it lasts 0.3 to 6 s, and loses nothing
 	kills bool // the events of the last 50 ms may be lost
+
+	losesDisk bool
 }
 
 func clusterFaults() []clusterFault {
@@ -31,6 +34,7 @@ func clusterFaults() []clusterFault {
 		{name: "restart", begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, n) }},
 		{name: "drain", begin: (*scenario).drain},
 		{name: "kill", kills: true, begin: func(s *scenario, n, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, n) }},
+		{name: "hang and kill", kills: true, begin: (*scenario).hangAndKill},
 		{name: "restart of all nodes", begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGTERM, s.Nodes...) }},
 		{name: "kill of all nodes", kills: true, begin: func(s *scenario, _, _ node, _ time.Duration) func() { return s.signal(syscall.SIGKILL, s.Nodes...) }},
 		{name: "partition", begin: func(s *scenario, n, _ node, _ time.Duration) func() { s.Split(n); return n.Host.Mend }},
@@ -61,11 +65,19 @@ func (s *scenario) signal(sig syscall.Signal, nodes ...*spanlab.Node) (restart f
 	return func() {
 		for _, n := range nodes {
 			n.WaitExit(s.t, time.Minute)
+			s.saveDisk(n)
 			s.note("start of %s", n.Name)
 			n.Launch()
 			s.down[n] = false
 		}
 	}
+}
+
+// hangAndKill is a node that stops responding until it is killed, so that requests to it time out first.
+func (s *scenario) hangAndKill(n, _ *spanlab.Node, _ time.Duration) (restart func()) {
+	s.Unplug(n)
+	start := s.signal(syscall.SIGKILL, n)
+	return func() { n.Host.Mend(); start() }
 }
 
 // drain moves or suspends the node's rooms, and is undone at its end.
@@ -83,7 +95,7 @@ func (s *scenario) drain(n, _ *spanlab.Node, _ time.Duration) (undo func()) {
 
 // backUp verifies a copy of each node that responds, during the requests and faults of a round.
 func (s *scenario) backUp() {
-	for _, n := range s.apis {
+	for _, n := range s.apis() {
 		time.Sleep(time.Second)
 		status, file, err := n.Do(http.MethodGet, "/backup", "")
 		if err != nil {
@@ -96,25 +108,59 @@ func (s *scenario) backUp() {
 	}
 }
 
-// injectFaults runs one fault, or two that overlap. It reports whether no node can have missed the heartbeats of another.
-func (s *scenario) injectFaults() (brief bool) {
+// plannedFault is a fault with its nodes and times.
+type plannedFault struct {
+	clusterFault
+	n, other  *spanlab.Node
+	at, lasts time.Duration
+}
+
+// isBrief reports whether no node can miss the heartbeats of another.
+func (f plannedFault) isBrief() bool { return f.stall && f.lasts < 2*time.Second }
+
+// chooseFaults chooses one fault, or two that overlap.
+func (s *scenario) chooseFaults(changesMembers bool) []plannedFault {
+	first := clusterFaults()
+	if changesMembers {
+		first = memberChanges()
+	}
+	faults := []plannedFault{s.plan(first)}
+	if s.random.IntN(3) > 0 && !changesMembers {
+		return faults
+	}
+
+	// The guarantees cover the loss of one node, so no other may be cut off while a disk is lost.
+	if second := s.plan(clusterFaults()); !faults[0].losesDisk || second.isBrief() {
+		faults = append(faults, second)
+	}
+	return faults
+}
+
+func (s *scenario) plan(choices []clusterFault) plannedFault {
+	f, order := choices[s.random.IntN(len(choices))], s.random.Perm(len(s.Nodes))
+	n, other := s.Nodes[order[0]], s.Nodes[order[1]]
+	if f.losesDisk && n == s.owner && s.mode != "spanning" { // the call would end with its only copy
+		n, other = other, n
+	}
+	return plannedFault{f, n, other, upTo(s.random, 3*time.Second), s.duration(f)}
+}
+
+// injectFaults reports whether no node can have missed the heartbeats of another.
+func (s *scenario) injectFaults(ctx context.Context, faults []plannedFault) (brief bool) {
 	type step struct {
 		at time.Duration
 		do func()
 	}
-	var steps []step
-	count := 1 + s.random.IntN(3)/2
-	for range count {
-		f, order := clusterFaults()[s.random.IntN(len(clusterFaults()))], s.random.Perm(len(s.Nodes))
-		n, other, at, lasts := s.Nodes[order[0]], s.Nodes[order[1]], upTo(s.random, 3*time.Second), s.duration(f)
-		brief = count == 1 && f.stall && lasts < 2*time.Second
+	steps := []step{{faults[0].at, func() { s.rush(ctx, faults[0].other, faults[0].n) }}}
+	for _, f := range faults {
+		at := f.at + rushLength*s.rtt
 		var end func()
 		steps = append(steps, step{at, func() {
-			s.note("%s: %s (other: %s) for %s", f.name, n.Name, other.Name, lasts)
+			s.note("%s: %s (other: %s) for %s", f.name, f.n.Name, f.other.Name, f.lasts)
 			s.killed = s.killed || f.kills
-			end = f.begin(s, n, other, lasts)
+			end = f.begin(s, f.n, f.other, f.lasts)
 			s.contestID()
-		}}, step{at + lasts, func() {
+		}}, step{at + f.lasts, func() {
 			end()
 			s.note("end of %s", f.name)
 		}})
@@ -125,7 +171,7 @@ func (s *scenario) injectFaults() (brief bool) {
 		time.Sleep(time.Until(began.Add(step.at)))
 		step.do()
 	}
-	return brief
+	return len(faults) == 1 && faults[0].isBrief()
 }
 
 // duration is mostly short. Some outages last until the nodes have declared each other dead.

@@ -24,8 +24,13 @@ type ledger struct {
 	history       []string
 	notFound      []string // requests for an existing room that got 404
 	statuses      map[int]int
+	response      string // the last one
+	pending       []ledgerRetry
 
-	persistent, reusesIDs, invites bool
+	persistent, reusesIDs, invites, retries bool
+	ownRoomsOnly                            bool // no node passes requests on
+	// region chooses that of a new room; nil: none.
+	region func() string
 	// serves chooses the node for a request about a room that was created at an address; nil: any node does.
 	serves func(asked *spanlab.Node, address string) *spanlab.Node
 }
@@ -42,7 +47,10 @@ const (
 type ledgerRoom struct {
 	fate    fate
 	created time.Time
-	address string // of the first owner
+	// confirmed is when the response to its creation arrived, and changed when that to any later write did.
+	confirmed, changed time.Time
+	address            string // of the first owner
+	found              bool   // a retry got "already exists", so the address may be another node's
 	// reused is set until the nodes agree again: the other side of a partition may still serve the deleted room.
 	reused bool
 	// invitation is the body of a request with one of the room's invitations, or empty.
@@ -69,6 +77,7 @@ func (l *ledger) request(n *spanlab.Node, method, path, body string, into any) (
 	began := time.Now()
 	status, text, err := n.Do(method, path, body)
 	l.statuses[status]++
+	l.response = text
 	line := fmt.Sprintf("%s to %s: %s %s %.40s at %s: %d %.200s %v", began.Format("15:04:05.000"), time.Now().Format("05.000"), method, path, body, n.Name, status, text, err)
 	l.history = append(l.history[max(0, len(l.history)-5000):], line)
 	if status == http.StatusNotFound && strings.Contains(text, "Room ") {
@@ -78,16 +87,19 @@ func (l *ledger) request(n *spanlab.Node, method, path, body string, into any) (
 	return acknowledged, err == nil && status >= 400 && status < 500
 }
 
-func (l *ledger) delete(n *spanlab.Node, path string, f *fate, event string) bool {
-	acknowledged, refused := l.request(n, http.MethodDelete, path, "", nil)
-	if acknowledged {
-		*f, l.owed = deleted, append(l.owed, event)
-	} else if refused { // a backend takes 404 for a deletion, so the other side of a partition must not keep it
-		*f = deleted
-	} else {
-		*f = uncertain
-	}
-	return acknowledged
+// delete deletes a room or its peer. acknowledged runs after a success.
+func (l *ledger) delete(n *spanlab.Node, r *ledgerRoom, path string, f *fate, acknowledged func()) {
+	l.try(n, func(n *spanlab.Node) bool {
+		ok, refused := l.request(l.nodeFor(n, r), http.MethodDelete, path, "", nil)
+		*f, r.changed = uncertain, time.Now()
+		if ok || refused { // a backend takes 404 for a deletion, so the other side of a partition must not keep it
+			*f = deleted
+		}
+		if ok {
+			acknowledged()
+		}
+		return ok || refused
+	})
 }
 
 // create takes a new id, or sometimes that of a deleted room, whose peers must not return.
@@ -100,18 +112,38 @@ func (l *ledger) create(n *spanlab.Node) {
 			r.peers[peer] = &ledgerPeer{fate: deleted}
 		}
 	}
+
+	isRetry := false
+	l.try(n, func(n *spanlab.Node) bool {
+		ok, refused := l.postRoom(n, id, r)
+		if refused && isRetry {
+			return l.findExisting(n, id, r)
+		}
+		isRetry = true
+		return ok || refused
+	})
+}
+
+func (l *ledger) postRoom(n *spanlab.Node, id string, r *ledgerRoom) (acknowledged, refused bool) {
+	body := fmt.Sprintf(`{"roomId":%q,"webhookUrl":%q,"persistent":%t`, id, l.webhook, l.persistent)
+	if l.region != nil {
+		body += fmt.Sprintf(`,"region":%q`, l.region())
+	}
 	var answer struct {
 		Address string `json:"fishjam_address"`
 		Room    struct{ ID string }
 	}
-	ok, refused := l.request(n, http.MethodPost, "/room", fmt.Sprintf(`{"roomId":%q,"webhookUrl":%q,"persistent":%t}`, id, l.webhook, l.persistent), &answer)
-	if ok {
-		id, r.fate, r.address = answer.Room.ID, exists, answer.Address
+
+	acknowledged, refused = l.request(n, http.MethodPost, "/room", body+"}", &answer)
+	if acknowledged {
+		delete(l.rooms, id) // an earlier attempt has noted it under an id that the server may have replaced
+		id, r.fate, r.address, r.confirmed = answer.Room.ID, exists, answer.Address, time.Now()
 		l.owed = append(l.owed, "room_created "+id)
 	}
 	if !refused {
 		l.rooms[id] = r
 	}
+	return acknowledged, refused
 }
 
 func (l *ledger) nodeFor(asked *spanlab.Node, r *ledgerRoom) *spanlab.Node {
@@ -122,6 +154,10 @@ func (l *ledger) nodeFor(asked *spanlab.Node, r *ledgerRoom) *spanlab.Node {
 }
 
 func (l *ledger) step(n *spanlab.Node) {
+	if len(l.pending) >= maxPending || (len(l.pending) > 0 && l.random.IntN(2) == 0) {
+		l.retry(n)
+		return
+	}
 	id, rooms := pickKey(l.random, l.rooms, func(r *ledgerRoom) bool { return r.fate == exists })
 	dice := l.random.IntN(10)
 	if rooms == 0 || dice < 2 && rooms < 10 {
@@ -130,6 +166,7 @@ func (l *ledger) step(n *spanlab.Node) {
 	}
 	r, path := l.rooms[id], "/room/"+id
 	n = l.nodeFor(n, r)
+	defer func() { r.changed = time.Now() }()
 	peer, peers := pickKey(l.random, r.peers, func(p *ledgerPeer) bool { return p.fate == exists })
 	switch p := r.peers[peer]; {
 	case dice < 3 && l.invites && r.invitation == "" && !r.reused:
@@ -141,7 +178,7 @@ func (l *ledger) step(n *spanlab.Node) {
 	case dice < 3:
 		l.request(n, http.MethodGet, path, "", nil)
 	case dice == 3:
-		l.delete(n, path, &r.fate, "room_deleted "+id)
+		l.delete(n, r, path, &r.fate, func() { l.owed = append(l.owed, "room_deleted "+id) })
 	case peers == 0 || dice < 7:
 		p = new(ledgerPeer)
 		if ok, _ := l.request(n, http.MethodPost, path+"/peer", `{"type":"webrtc"}`, &p.Account); ok {
@@ -151,14 +188,18 @@ func (l *ledger) step(n *spanlab.Node) {
 			}
 		}
 	case dice == 7:
-		if l.delete(n, path+"/peer/"+peer, &p.fate, "peer_deleted "+id+" "+peer) {
-			l.removed = append(l.removed, p.Account)
-		}
+		l.delete(n, r, path+"/peer/"+peer, &p.fate, func() {
+			l.owed, l.removed = append(l.owed, "peer_deleted "+id+" "+peer), append(l.removed, p.Account)
+		})
 	default:
 		name := []string{"publishAudio", "publishVideo", "subscribe"}[l.random.IntN(3)]
-		if ok, _ := l.request(n, http.MethodPatch, path+"/peer/"+peer, fmt.Sprintf(`{"permissions":{%q:false}}`, name), nil); ok {
-			p.revoked = append(p.revoked, name)
-		}
+		l.try(n, func(n *spanlab.Node) bool {
+			ok, refused := l.request(l.nodeFor(n, r), http.MethodPatch, path+"/peer/"+peer, fmt.Sprintf(`{"permissions":{%q:false}}`, name), nil)
+			if r.changed = time.Now(); ok {
+				p.revoked = append(p.revoked, name)
+			}
+			return ok || refused
+		})
 	}
 }
 
