@@ -97,8 +97,8 @@ func (c Creation) create(ctx context.Context, rooms room.Service) error {
 	return err
 }
 
-// isFinal includes room.ErrUnreachable, because a room whose creation has timed out may appear, but is
-// deleted again.
+// isFinal includes room.ErrUnreachable, because a lookup would wait for the same node, or report a room
+// as missing that may yet appear.
 func (c Creation) isFinal(failure error) bool {
 	return errors.Is(failure, room.ErrUnreachable) || slices.ContainsFunc(c.Final, func(final error) bool { return errors.Is(failure, final) })
 }

@@ -63,10 +63,20 @@ func (r Rooms) WithoutStoppedEgress(id room.ID, req *lkpb.CreateRoomRequest) *lk
 }
 
 // ensureWithEgress starts the egress once, because only one request creates the room. No later request
-// would start it, so this one continues when its client has left.
+// would start it, so this one continues when its client has left, or when the room appears after a timeout.
 // If this node is killed between the creation and the start, the room has no egress.
 func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkpb.CreateRoomRequest, get func(context.Context) (room.Room, error)) (room.Room, error) {
-	ctx, created := context.WithoutCancel(ctx), false
+	sid := livekit.Room(string(c.Config.RoomID), roomattr.Decode(c.Config.Attributes)).Sid
+	start := func(ctx context.Context) error {
+		return r.Egress.StartWithRoom(ctx, project.Of(c.Config.RoomID), sid, req)
+	}
+	ctx = room.WithLateCreation(context.WithoutCancel(ctx), func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, egressLimit)
+		defer cancel()
+		_ = start(ctx) // it reports a failed egress itself
+	})
+
+	created := false
 	c.Created = func() { created = true }
 	found, err := ensure.Room(ctx, r.Service, c, get)
 	if !created {
@@ -74,8 +84,7 @@ func (r Rooms) ensureWithEgress(ctx context.Context, c ensure.Creation, req *lkp
 	}
 	ctx, cancel := context.WithTimeout(ctx, egressLimit)
 	defer cancel()
-	sid := livekit.Room(string(c.Config.RoomID), roomattr.Decode(c.Config.Attributes)).Sid
-	if err := r.Egress.StartWithRoom(ctx, project.Of(c.Config.RoomID), sid, req); err != nil {
+	if err := start(ctx); err != nil {
 		return found, &EgressError{err}
 	}
 	return get(ctx) // with the egress's components

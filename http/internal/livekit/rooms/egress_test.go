@@ -45,3 +45,28 @@ func TestEgressStartsAfterTheCreatorOfItsRoomHasLeft(t *testing.T) {
 		t.Errorf("started: %t; %v", c.started, err)
 	}
 }
+
+// lateNode reports its room only after the creation has timed out.
+type lateNode struct {
+	leavingClient
+	complete func(context.Context)
+}
+
+func (n *lateNode) Create(ctx context.Context, _ room.Config) (room.Created, error) {
+	n.complete = room.LateCreation(ctx)
+	return room.Created{}, room.ErrUnreachable
+}
+
+// The room stays, so the client's retry finds it and starts no egress.
+func TestEgressStartsInARoomThatAppearsAfterATimeout(t *testing.T) {
+	n := &lateNode{}
+	_, err := Rooms{Service: n, Egress: n}.Ensure(t.Context(), room.IDOfName("", "talk"), &lkpb.CreateRoomRequest{Name: "talk", Egress: &lkpb.RoomEgress{}})
+	if err == nil || n.started {
+		t.Fatalf("before the room exists, started: %t; %v", n.started, err)
+	}
+
+	n.complete(t.Context())
+	if !n.started {
+		t.Error("the room has no egress")
+	}
+}
