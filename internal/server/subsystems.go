@@ -124,7 +124,7 @@ func (s *server) newReporter() *diagnostics.Reporter {
 		CookieSigns: s.keys.CookieSigns, UnreadableRecords: s.keys.UnreadableRecords, HasInboundTrunks: f.telephony.HasInboundTrunks,
 		RegistrationProblems: f.telephony.Problems, NodeAddress: s.domain.nodeAddress, Measured: f.delivery.Calls.Measured,
 		EmptyQueries: func() []string { return emptyQueries(s.strategies) },
-		HasProjects:  func() bool { return len(s.projects.All()) > 0 },
+		HasProjects:  s.projects.AnyLeft,
 	})
 }
 

@@ -2,6 +2,7 @@ package project
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -71,6 +72,26 @@ func TestKeyIsReadOnlyOnRequestOrWithoutAProject(t *testing.T) {
 		caller := NewKey(c.of, c.asked, "").Caller()
 		if caller.ReadOnly != c.want || caller.SeesAll != (c.of == "") {
 			t.Errorf("%+v: %+v", c, caller)
+		}
+	}
+}
+
+func TestFilterHidesOtherProjectsAndKnowsShortNames(t *testing.T) {
+	const clinic = ID("clinic_paaaaaaaaaa")
+	own, all, talk := FilterIn(Only(t.Context(), clinic)), FilterIn(t.Context()), clinic.Room("talk")
+	got := []bool{
+		own.Hides("talk"), own.Names("Talk", talk), all.Names(strings.ToUpper(talk), talk),
+		!own.Hides(talk), !all.Hides(talk), !own.Names("tal", talk), !all.Names("talk", talk),
+	}
+	if slices.Contains(got, false) {
+		t.Error(got)
+	}
+}
+
+func TestKeyIDHasOnlyBase32Letters(t *testing.T) {
+	for _, c := range "az27`{18A" {
+		if id := "fjk_aaaaaaaaaaa" + string(c); IsKeyID(id) != strings.ContainsRune("az27", c) {
+			t.Errorf("%s: %t", id, IsKeyID(id))
 		}
 	}
 }

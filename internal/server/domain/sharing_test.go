@@ -148,6 +148,8 @@ func (n *member) issue(ctx context.Context, o order) ([]byte, error) {
 func (n *member) Self() nodes.Run     { return n.run }
 func (n *member) Lost(nodes.Run) bool { return false }
 
+func (*member) Expected() []nodes.Member { return nil }
+
 func (n *member) Silent() (names []string) {
 	n.set(func() { names = append(names, n.silent...) })
 	return names

@@ -1,8 +1,10 @@
 package projects
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -10,6 +12,8 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/rules/project"
+	"github.com/fjord-media/fjord/internal/state/nodes"
+	"github.com/fjord-media/fjord/internal/state/roster"
 )
 
 func (n *testNode) expectSecret(t *testing.T, what, secret string, want error) {
@@ -286,4 +290,43 @@ func TestKeysOfAProjectAreLimited(t *testing.T) {
 			t.Errorf("the server has %d keys, without %v", len(keys), missing)
 		}
 	})
+}
+
+func TestFirstCopyNeedsBothTables(t *testing.T) {
+	for _, failing := range []string{"shared_project", "shared_project_key"} {
+		withNewNode(t, func(t *testing.T, old, fresh *testNode, _ project.Key) {
+			fresh.failing = failing
+			fresh.start(t)
+			fresh.expectReady(t, 10*time.Second, ErrCopying)
+			old.becomes(silent)
+			fresh.expectReady(t, time.Second, ErrCopying)
+		})
+	}
+}
+
+func TestFirstCopyIncludesTheExpectedNodes(t *testing.T) {
+	withNewNode(t, func(t *testing.T, _, fresh *testNode, _ project.Key) {
+		fresh.catchUp.Register(roster.Request, func(context.Context, nodes.Run) error {
+			time.Sleep(10 * time.Second)
+			return nil
+		})
+		fresh.start(t)
+		fresh.expectReady(t, 9*time.Second, ErrCopying)
+		fresh.expectReady(t, 2*time.Second, nil)
+	})
+}
+
+func TestNilRegistryHasNothing(t *testing.T) {
+	var r *Registry
+	key := project.NewKey("clinic_paaaaaaaaaa", false, "")
+	_, err := r.Authenticate(t.Context(), key.Secret)
+	_, hasKey := r.LocalKey(key.ID)
+	_, hasProject := r.Get(key.Project)
+	r.AfterRevocation(key.ID, nil)()
+	r.Changes()
+
+	found := []bool{hasKey, hasProject, r.Deleted(key.Project), r.HasEnded(t.Context(), key.Project), r.Revoked(key.ID), r.Any(), r.Used()}
+	if !errors.Is(err, ErrKeyNotFound) || slices.Contains(found, true) || r.KeysOf(key.Project) != nil {
+		t.Error(found, err)
+	}
 }

@@ -36,6 +36,7 @@ type testNode struct {
 	condition atomic.Int32
 	exploring atomic.Bool
 	copyTime  atomic.Int64 // that each request of its copies takes
+	failing   string       // a request that its copies cannot make
 	asked     atomic.Int32 // its requests to all nodes
 }
 
@@ -47,6 +48,7 @@ func addNode(tb testing.TB, all *[]*testNode, name string) *testNode {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	records.Handle(nodes.RequestCatchUp, n.catchUp.Serve)
 	n.Registry, n.handlers, *all = r, records.Handlers(), append(*all, n)
 	return n
 }
@@ -111,7 +113,7 @@ func (n *testNode) Ask(ctx context.Context, node, request string, args []byte) (
 	}
 
 	for _, o := range n.othersThatAre(responding) {
-		if o.name == node && o.handlers[request] != nil {
+		if o.name == node && request != n.failing {
 			return o.handlers[request](ctx, args)
 		}
 	}

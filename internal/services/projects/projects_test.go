@@ -109,7 +109,7 @@ func TestDeletionErasesKeysAndLogo(t *testing.T) {
 		if !a.Revoked(key.ID) || !a.logos.Deleted(string(p.ID)) || a.Brand(p.ID).Title != "" {
 			t.Error("its key or its brand is left")
 		}
-		if wasUsed || !a.Any() || !a.AwaitUse(t.Context()) {
+		if wasUsed || a.AnyLeft() == a.Any() || !a.AwaitUse(t.Context()) {
 			t.Error("it is wrong about having had a project")
 		}
 	})

@@ -79,7 +79,7 @@ func (q *Quota) occupancy(key string) occupancy {
 func (q *Quota) Reserve(ctx context.Context, key string) (release func(), _ error) {
 	id := project.Of(key)
 	p, found := q.registry.Get(id)
-	if !found && id != "" && q.needsProject {
+	if !found && q.needsProject {
 		p, found, _ = q.registry.projects.Find(ctx, string(id))
 	}
 

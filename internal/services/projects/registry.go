@@ -102,7 +102,7 @@ func (r *Registry) Get(id project.ID) (Project, bool) {
 
 // Deleted is false for a project of which this node has not heard.
 func (r *Registry) Deleted(id project.ID) bool {
-	return r != nil && id != "" && r.projects.Deleted(string(id))
+	return r != nil && r.projects.Deleted(string(id))
 }
 
 // HasEnded is Deleted, but first copies a deletion that this node has missed while it was away.
@@ -118,6 +118,9 @@ func (r *Registry) HasEnded(ctx context.Context, id project.ID) bool {
 
 // Any reports whether this node knows of a project, also of a deleted one.
 func (r *Registry) Any() bool { return r != nil && !r.projects.Empty() }
+
+// AnyLeft is Any without the deleted ones.
+func (r *Registry) AnyLeft() bool { return r.projects.Len() > 0 }
 
 // LocalKey finds a valid key in this node's copy. The keys of a deleted project are not valid.
 func (r *Registry) LocalKey(id string) (project.Key, bool) {

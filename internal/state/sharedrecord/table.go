@@ -110,7 +110,7 @@ func (t Table[V]) write(ctx context.Context, key string, value V) (Row[V], error
 	row := Row[V]{Key: key, At: time.Now().UnixNano(), Value: value}
 	if old := t.Local(Selection{ID: key}); len(old) > 0 {
 		row.At = max(row.At, old[0].At+1)
-	} else if t.size()-t.tombstones() >= MaxRows {
+	} else if t.Len() >= MaxRows {
 		return row, ErrFull
 	}
 	return row, t.commit(ctx, row)
@@ -157,12 +157,17 @@ func (t Table[V]) row(key string) Row[V] {
 func (t Table[V]) Empty() bool { return t.size() == 0 }
 
 // HasDeleted reports whether this node has any tombstone.
-func (t Table[V]) HasDeleted() bool { return t.tombstones() > 0 }
-
-func (t Table[V]) tombstones() int {
+func (t Table[V]) HasDeleted() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.index[termDeleted])
+	return len(t.index[termDeleted]) > 0
+}
+
+// Len counts the rows of this node's copy, without the tombstones.
+func (t Table[V]) Len() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.records) - len(t.index[termDeleted])
 }
 
 // Find is Get, but asks the other nodes for a key that this one lacks. If it is not found, silent

@@ -154,6 +154,8 @@ func (n *node) Ask(ctx context.Context, name, request string, args []byte) ([]by
 	return body, err
 }
 
+func (*node) Expected() []nodes.Member { return nil }
+
 func (n *node) Silent() []string { return nil }
 
 func (n *node) AskAll(ctx context.Context, request string, args []byte) (replies []nodes.Reply) {
