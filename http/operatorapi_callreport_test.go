@@ -12,6 +12,7 @@ import (
 	"github.com/fjord-media/fjord/internal/events/eventlog"
 	"github.com/fjord-media/fjord/internal/events/notification"
 	"github.com/fjord-media/fjord/internal/room"
+	cluster "github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/wire/overview"
 )
 
@@ -32,7 +33,7 @@ func measuredConnection() room.PeerReport {
 type withSilentNode struct{ callreport.Cluster }
 
 func (withSilentNode) Self() callreport.Run                                      { return callreport.Run{Node: "own"} }
-func (withSilentNode) Expected() []nodes.Member                                  { return nil }
+func (withSilentNode) Expected() []cluster.Member                                { return nil }
 func (withSilentNode) Silent() []string                                          { return []string{"other"} }
 func (withSilentNode) AskAll(context.Context, string, []byte) []callreport.Reply { return nil }
 

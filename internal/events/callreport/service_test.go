@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/fjord-media/fjord/internal/room"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 )
 
 const retention = 7 * 24 * time.Hour

@@ -113,7 +113,7 @@ func (r *Registry) send(ctx context.Context, b *batch) {
 		silent = append(silent, r.projects.Refresh(ctx, sharedrecord.WithKeys(projects...))...)
 	}
 
-	if len(silent) == 0 {
+	if len(silent) == 0 && r.start.explored() { // a node that has just connected was not asked
 		b.err = nil
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/fjord-media/fjord/internal/state/statestore"
 )
 
-// coverageRequest has a node store what it has counted. The response is its covered.
+// coverageRequest has a coverageQuery, and its response is a coverageOf.
 const coverageRequest = "usage_coverage"
 
 const (
@@ -29,7 +29,7 @@ const (
 	maxGap = writePeriod
 	// maxLag is the age of a copy up to which the records that a node sends keep it current.
 	maxLag = 2 * writePeriod
-	// maxSpans bounds the gaps that are told apart. Beyond it, the oldest ones grow together.
+	// maxSpans bounds the gaps of one node. Beyond it, the oldest ones grow together.
 	maxSpans = 64
 	// strangerLife is how long the spans of a node are kept that is not expected, because it may be entered later.
 	strangerLife = 24 * time.Hour
@@ -156,8 +156,21 @@ type coverageOf struct {
 	Covered covered `json:"covered"`
 }
 
-func (m *Meter) serveCoverage(context.Context, []byte) ([]byte, error) {
-	m.store()
+type coverageQuery struct {
+	// Fresh has the node first put its last minute into its records.
+	Fresh bool `json:"fresh,omitzero"`
+}
+
+func (m *Meter) serveCoverage(_ context.Context, args []byte) ([]byte, error) {
+	var q coverageQuery
+	if err := json.Unmarshal(args, &q); err != nil {
+		return nil, err
+	}
+
+	if q.Fresh {
+		m.recounts.Do(m.count)
+		m.putChanged()
+	}
 	return json.Marshal(coverageOf{m.nodes.Self().Node, m.coverage.read()})
 }
 

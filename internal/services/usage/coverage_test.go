@@ -176,6 +176,21 @@ func TestCoverageIsBounded(t *testing.T) {
 	})
 }
 
+func TestReportHasTheLastMinuteOfTheOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		registry := &sharedrecord.Registry{CatchUp: &nodes.CatchUp{}}
+		other := openMeter(t, sharedrecord.Options{Nodes: &neighbour{}, Registry: registry})
+		m := openMeter(t, sharedrecord.Options{Nodes: &neighbour{responds: true, handlers: registry.Handlers()}})
+		end := other.Record("talk")
+
+		time.Sleep(20 * time.Second)
+		expectDays(t.Context(), t, m, "", "9999", "[{2000-01-01  {0s 20s}}]")
+		time.Sleep(time.Second / 2)
+		end()
+		expectDays(t.Context(), t, m, "", "9999", "[{2000-01-01  {0s 20.5s}}]")
+	})
+}
+
 // The sample lacks the third day. See docs/develop/formats.md.
 func TestStoredCoverageOpens(t *testing.T) {
 	sample, err := os.ReadFile("../../../testdata/formats/usage-coverage-1/nodes.json")

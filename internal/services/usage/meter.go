@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/fjord-media/fjord/internal/base/run"
 	"github.com/fjord-media/fjord/internal/room"
 	"github.com/fjord-media/fjord/internal/rules/project"
@@ -31,7 +33,8 @@ type Meter struct {
 	nodes       nodes.Cluster
 	coverage    *coverage
 
-	counting sync.Mutex // keeps an old list of connections from being counted after a newer one
+	recounts rate.Sometimes // for other nodes, so that a backend which polls does not keep all disks busy
+	counting sync.Mutex     // keeps an old list of connections from being counted after a newer one
 
 	mu sync.Mutex
 	// counted has the time up to which each connection is in own. One that has ended stays until
@@ -62,6 +65,7 @@ func Open(o sharedrecord.Options, connections func() []room.Presence) (_ *Meter,
 		connections: connections, run: rand.Text()[:12], nodes: o.Nodes, counted: map[string]time.Time{},
 		recordings: map[*recording]bool{}, own: map[month]*record{}, changed: map[month]bool{}, totals: map[project.ID]Total{},
 	}
+	m.recounts.Interval = time.Second
 	m.coverage, err = openCoverage(o.Store)
 	if err != nil {
 		return nil, err
@@ -169,6 +173,10 @@ func (m *Meter) Write(ctx context.Context) {
 
 func (m *Meter) store() {
 	m.count()
+	m.putChanged()
+}
+
+func (m *Meter) putChanged() {
 	for _, r := range m.takeChanged() {
 		m.records.Put(r)
 	}

@@ -3,6 +3,7 @@ package usage
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -47,7 +48,8 @@ func (m *Meter) Report(ctx context.Context, from, to string) Report {
 	m.store()
 	m.coverage.observe(m.nodes)
 	known := m.coverage.read()
-	theirs, _ := nodes.Gather[coverageOf](ctx, m.nodes, coverageRequest, []byte("{}"), "") // the next request names the same nodes
+	args, _ := json.Marshal(coverageQuery{Fresh: true})                            // it has only a boolean
+	theirs, _ := nodes.Gather[coverageOf](ctx, m.nodes, coverageRequest, args, "") // the next request names the same nodes
 	missing := nodes.Unreachable(m.records.Gather(ctx, wanted))
 	for _, other := range theirs {
 		if !slices.Contains(missing, other.Node) {

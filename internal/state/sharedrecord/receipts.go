@@ -123,7 +123,7 @@ func (s *Set[T]) acknowledgeAll(ctx context.Context) {
 
 	awaiting := s.Local(Selection{Among: []string{termAwaiting(s.options.Nodes.Self().Node)}})
 	if s.acknowledge(ctx, awaiting) != nil {
-		return // the next copy tries again
+		return // the next copy retries
 	}
 
 	var signed []T
