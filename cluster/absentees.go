@@ -6,6 +6,7 @@ import (
 
 	"github.com/fjord-media/fjord/cluster/internal/members"
 	"github.com/fjord-media/fjord/cluster/internal/membership"
+	"github.com/fjord-media/fjord/cluster/internal/mesh"
 	"github.com/fjord-media/fjord/internal/state/roster"
 )
 
@@ -45,7 +46,8 @@ func (c *Cluster) Absentees() (list []roster.Absentee) {
 		x, _ := c.members.Find(p.Node)
 		a := roster.Absentee{
 			Node: p.Node, Since: p.Since, Awaited: p.Awaited, Met: x.Probed, Fjord: x.Fjord,
-			Ended: p.Left || p.Reason.Refused(), Left: p.Left, Delisted: p.Delisted, Removed: c.IsRemoved(p.Node),
+			Ended: p.Left || p.Reason.Refused(), Left: p.Left, Stopped: p.Stopped,
+			Delisted: p.Delisted, Removed: c.IsRemoved(p.Node),
 		}
 
 		isFjord := x.Connected && x.MaybeFjord()
@@ -60,6 +62,11 @@ func (c *Cluster) Absentees() (list []roster.Absentee) {
 		list = append(list, a)
 	}
 	return list
+}
+
+// Excuse implements roster.Options.Excuse.
+func (c *Cluster) Excuse(name string) {
+	_ = c.system.SendName(membershipName, mesh.Forget{Node: name}) // a successor of the actor knows no stopped node
 }
 
 // Explored reports whether this node knows which others it can copy from. A silent machine delays that only briefly.

@@ -95,20 +95,24 @@ func (a *projectAPI) serve(c *gin.Context, status int, handle projectHandler) {
 	}
 }
 
-// named finds the project of the path. The deletion of a project can be repeated by its id, until it is complete.
+// named finds the project of the path. The deletion of a project can be repeated, until it is complete.
 func (a *projectAPI) named(ctx context.Context, c *gin.Context) (projects.Project, error) {
 	text, isNamed := c.Params.Get("project")
 	if !isNamed {
 		return projects.Project{}, nil
 	}
-	if id := project.ID(project.Typed(text)); c.Request.Method == http.MethodDelete && a.registry.Deleted(id) {
+	if c.Request.Method != http.MethodDelete {
+		return a.registry.Find(ctx, text)
+	}
+
+	if id, isRepeated := a.registry.DeletedAs(text); isRepeated {
 		return projects.Project{ID: id}, nil
 	}
 	return a.registry.Find(ctx, text)
 }
 
 // errIncomplete says that a deletion is in force here, but not yet everywhere.
-var errIncomplete = errors.New("it is in force on the nodes that respond; repeat the request to learn when it is complete")
+var errIncomplete = errors.New("it is in force on the nodes that respond; repeat the request with that id to learn when it is complete")
 
 func (a *projectAPI) failed(c *gin.Context, err error) {
 	is := func(targets ...error) bool {

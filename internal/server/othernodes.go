@@ -106,6 +106,7 @@ func (o *otherNodes) join(n *node.Node, options roster.Options) error {
 
 	o.node.Store(n)
 	options.Nodes, options.Absent, options.Explored = o, o.absent, o.explored
+	options.Excuse = func(name string) { o.cluster.Load().Excuse(name) } // only an absentee of the cluster is excused
 	r, err := roster.Open(options)
 	o.roster.Store(r)
 	return err

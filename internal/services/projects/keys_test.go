@@ -330,3 +330,19 @@ func TestNilRegistryHasNothing(t *testing.T) {
 		t.Error(found, err)
 	}
 }
+
+func TestNewNodeRefusesNoKeyWhileMostMachinesAreSilent(t *testing.T) {
+	withNewNode(t, func(t *testing.T, old, fresh *testNode, key project.Key) {
+		second := addNode(t, old.all, "second")
+		old.becomes(unplugged)
+		second.becomes(down)
+		fresh.start(t)
+		fresh.expectSecret(t, "a key beside one silent machine of three", key.Secret, ErrKeyNotFound)
+
+		second.becomes(unplugged)
+		time.Sleep(startLimit - time.Second)
+		fresh.expectSecret(t, "a key beside two", key.Secret, ErrUnverified)
+		time.Sleep(time.Second)
+		fresh.expectSecret(t, "a key after the limit", key.Secret, ErrKeyNotFound)
+	})
+}

@@ -22,6 +22,7 @@ const (
 	responding condition = iota
 	silent
 	down
+	unplugged
 	fishjam
 )
 
@@ -101,6 +102,9 @@ func (n *testNode) Silent() (names []string) {
 
 func (n *testNode) Expected() (members []nodes.Member) {
 	for _, o := range n.othersThatAre(down) {
+		members = append(members, nodes.Member{Node: o.name, Ended: true})
+	}
+	for _, o := range n.othersThatAre(unplugged) {
 		members = append(members, nodes.Member{Node: o.name})
 	}
 	return members

@@ -230,3 +230,19 @@ func (r *Registry) RevokeKey(ctx context.Context, of project.ID, id string) (lac
 func (r *Registry) Unaware(ctx context.Context, id project.ID) []string {
 	return r.projects.Confirm(ctx, string(id))
 }
+
+// DeletedAs finds the project whose deletion a request repeats. An id names one for good. A name does so only while a node
+// lacks the deletion, and no later project has taken it.
+func (r *Registry) DeletedAs(text string) (project.ID, bool) {
+	text = project.Typed(text)
+	if r.Deleted(project.ID(text)) {
+		return project.ID(text), true
+	}
+
+	for _, key := range r.projects.Unconfirmed() {
+		if id := project.ID(key); id.Name() == text {
+			return id, len(r.projects.Having(text)) == 0
+		}
+	}
+	return "", false
+}

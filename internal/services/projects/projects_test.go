@@ -106,11 +106,21 @@ func TestDeletionErasesKeysAndLogo(t *testing.T) {
 		if unaware := a.Unaware(t.Context(), p.ID); err != nil || fmt.Sprint(unaware) != "[b]" {
 			t.Errorf("%q lack the deletion: %v", unaware, err)
 		}
+		for text, want := range map[string]bool{string(p.ID): true, "Clinic": true, "other": false} {
+			if id, found := a.DeletedAs(text); found != want || (id == p.ID) != want {
+				t.Errorf("%s repeats the deletion of %q: %t", text, id, found)
+			}
+		}
 		if !a.Revoked(key.ID) || !a.logos.Deleted(string(p.ID)) || a.Brand(p.ID).Title != "" {
 			t.Error("its key or its brand is left")
 		}
 		if wasUsed || a.AnyLeft() == a.Any() || !a.AwaitUse(t.Context()) {
 			t.Error("it is wrong about having had a project")
+		}
+
+		a.mustCreate(t, "clinic", Settings{})
+		if _, found := a.DeletedAs("clinic"); found {
+			t.Error("the name does not belong to the later project")
 		}
 	})
 }

@@ -67,7 +67,8 @@ type Registry struct {
 // Open reads the stored projects and keys. explored reports whether this node knows which others it can copy from.
 func Open(o sharedrecord.Options, explored func() bool) (_ *Registry, err error) {
 	r := &Registry{nodes: o.Nodes, watchers: newWatchers()}
-	r.searcher.limit, r.start.explored = rate.NewLimiter(searchRate, searchRate), explored
+	r.searcher.limit = rate.NewLimiter(searchRate, searchRate)
+	r.start.began, r.start.explored = time.Now(), explored
 	if o.Registry != nil {
 		r.catchUp = o.Registry.CatchUp
 	}
@@ -154,7 +155,8 @@ func (r *Registry) Key(ctx context.Context, id string) (project.Key, error) {
 
 	stored, _ := r.keys.Get(id)
 	isVoid := r.keys.Deleted(id) || r.Deleted(stored.Project)
-	if !isVoid && (failure != nil || !r.hasFirstCopy()) {
+	mayExist := failure != nil || !r.hasFirstCopy() || r.mayGetSource()
+	if mayExist && !isVoid {
 		return project.Key{}, ErrUnverified
 	}
 	return project.Key{}, ErrKeyNotFound

@@ -3,10 +3,12 @@ package projects
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/fjord-media/fjord/internal/base/run"
+	"github.com/fjord-media/fjord/internal/state/nodes"
 	"github.com/fjord-media/fjord/internal/state/roster"
 )
 
@@ -23,6 +25,7 @@ var ErrCopying = errors.New("the node is still copying the projects and keys of 
 
 // start is the progress of the first copy.
 type start struct {
+	began           time.Time
 	explored        func() bool
 	copied, overdue atomic.Bool
 }
@@ -48,6 +51,19 @@ func (r *Registry) hasFirstCopy() bool {
 	}
 	r.start.copied.Store(true)
 	return true
+}
+
+// mayGetSource is for a node that has no copy, while the machines of most others are silent. They may be paused or cut
+// off. That keeps no node from being ready, because its cluster may have no projects.
+func (r *Registry) mayGetSource() bool {
+	if r.keys.Copied() || time.Since(r.start.began) >= startLimit {
+		return false
+	}
+
+	expected := r.nodes.Expected()
+	members := len(expected) + 1
+	silent := slices.DeleteFunc(expected, func(m nodes.Member) bool { return m.Ended })
+	return 2*len(silent) > members
 }
 
 // lacksRoster reports whether this node may not know all nodes that a revocation must reach.

@@ -40,6 +40,7 @@ type Absentee struct {
 	Fjord    bool // that was a Fjord node
 	Ended    bool // it is known not to run
 	Left     bool // it has shut down gracefully
+	Stopped  bool // it has Left, and is reported as one that will return
 	Delisted bool // DNS no longer lists it
 	Removed  bool // it has left for good, or another kind of node has its name
 }
@@ -52,6 +53,8 @@ type Options struct {
 	Ephemeral bool // the disk of this node will not return
 	// Absent includes the Names that are not connected.
 	Absent func() []Absentee
+	// Excuse ends the reports about a node that another has replaced.
+	Excuse func(name string)
 	// Explored reports whether discovery has tried all its nodes.
 	Explored func() bool
 }
@@ -248,5 +251,14 @@ func (r *Roster) review() bool {
 		}
 		s.Informed = s.Informed || hasMetAll && len(running) == 1
 	})
-	return !maps.Equal(r.read().Entries, before.Entries)
+
+	after := r.read()
+	for _, a := range absent {
+		e := after.Entries[a.Node]
+		isReplaced := e.Successor != "" && e.At >= a.Since.UnixMilli()
+		if isReplaced && (a.Awaited || a.Stopped) {
+			r.options.Excuse(a.Node)
+		}
+	}
+	return !maps.Equal(after.Entries, before.Entries)
 }

@@ -168,3 +168,15 @@ func (t Table[V]) takeReceipts(key string, replies []nodes.Reply) (_ Row[V], bef
 	}
 	return t.row(key), before
 }
+
+// Unconfirmed are the keys of the tombstones that an expected node lacks, as far as this one knows.
+func (t Table[V]) Unconfirmed() []string {
+	var terms []string
+	for _, m := range t.options.Nodes.Expected() {
+		terms = append(terms, termAwaiting(m.Node))
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.index.having(terms...)
+}

@@ -85,6 +85,28 @@ func TestNodeStaysExpectedThroughRestartsOfTheOthers(t *testing.T) {
 	}
 }
 
+func TestDiskUnderAnotherNameIsNotMissed(t *testing.T) {
+	withClinics(t, 2, "off", func(t *testing.T, l *clinicLab) {
+		c, kept, former := l.addClinic("clinic", ""), l.node(0), l.node(1)
+		former.Terminate()
+		for range 2 {
+			l.send(kept, clinicKey{}, "DELETE /project/Clinic", http.StatusServiceUnavailable, c.ID+" is deleted", former.Name)
+		}
+
+		disk, err := former.SaveDisk()
+		l.must(err)
+		renamed := l.Replace(former)
+		renamed.Env["FJ_SIP_IP"] = renamed.Host.Addr()
+		renamed.RestoreDisk(disk)
+		l.launch(renamed)
+
+		l.send(kept, clinicKey{}, "DELETE "+c.path(), http.StatusNoContent)
+		testkit.Within(t, 10*time.Second, "no problem names the former node", func() bool {
+			return !strings.Contains(l.send(kept, clinicKey{}, "GET /cluster/view", http.StatusOK), "fjord forget")
+		})
+	})
+}
+
 func TestEmptyNodeDoesNotTakeItselfForTheCluster(t *testing.T) {
 	withClinics(t, 2, "off", func(t *testing.T, l *clinicLab) {
 		c, kept, replaced := l.addClinic("clinic", ""), l.node(0), l.node(1)
