@@ -18,7 +18,7 @@ func TestRecordsAreCopiedFromAndToTheRelease(t *testing.T) {
 	const projects, logos = 300, 30
 	c, release, random := spanlab.New(t), testkit.ReleaseBinary(t), rand.New(rand.NewPCG(1, 157))
 	add := func(binary string) *spanlab.Node {
-		n := c.AddNode(map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_ROOM_ROUTING": "off"})
+		n := c.AddNode(map[string]string{"FJ_RESOURCES_BASE_PATH": t.TempDir(), "FJ_ROOM_ROUTING": "off", "FJ_PEER_HOST": ""})
 		n.Binary = binary
 		n.Start()
 		testkit.Within(t, spanlab.Limit, n.Name+" is ready", n.Ready)
@@ -55,6 +55,8 @@ func TestRecordsAreCopiedFromAndToTheRelease(t *testing.T) {
 				t.Fatalf("the key of %s at %s: %d %s", p.Name, n.Name, status, text)
 			}
 		}
+
+		testkit.Within(t, spanlab.Limit, source.Name+" is forgotten", func() bool { return n.Forget(source) == nil })
 		source = n
 	}
 }
