@@ -46,12 +46,24 @@ type UndecidedError struct {
 func (e UndecidedError) Error() string { return "no response from " + strings.Join(e.Nodes, ", ") }
 func (UndecidedError) Unwrap() error   { return room.ErrUnreachable }
 
-// Known returns the connected node that has announced a room. The room may have ended since.
+// Known returns the connected node that has announced a room. The room may have ended since. Of several nodes it
+// prefers one that responds, because the others may have yet to announce that end.
 func (d *Directory) Known(id room.ID) (string, bool) {
 	if d.Has(id) {
 		return d.Self, true
 	}
-	return d.Others.Owner(id)
+
+	name, known := d.Others.Owner(id)
+	responds := func(node string) bool { return d.Members.Get(node).Responds(time.Now()) }
+	if !known || responds(name) {
+		return name, known
+	}
+
+	holders := d.Others.Holders(id)
+	if i := slices.IndexFunc(holders, responds); i >= 0 {
+		return holders[i], true
+	}
+	return name, true
 }
 
 // Holders lists the nodes that have announced a room and are not dead, connected or not.

@@ -36,7 +36,7 @@ const (
 // A seed fixes the cluster and its faults, but not the order of goroutines, so a failure prints the history.
 func TestRandomFaults(t *testing.T) {
 	modes := []string{"off", "transparent", "by id", "spanning"}
-	for number := range simlab.Seeds(t, 16, 1000) {
+	for number := range simlab.Seeds(t, 16, 1000, 8500428) {
 		mode, nodes := modes[number%4], 2+int(number/4%2)
 		t.Run(fmt.Sprintf("seed %d, %s, %d nodes", number, mode, nodes), func(t *testing.T) {
 			simlab.Simulate(t, func(t *testing.T) {
