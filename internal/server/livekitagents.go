@@ -20,7 +20,7 @@ func (s *server) openAgents() (err error) {
 		// A drain also ends rooms with this event, but their clients create them again elsewhere. Unless rooms span
 		// nodes, only the room's own node can tell the two apart.
 		_, isDeleted := n.Event.(room.RoomDeleted)
-		endsJobs := isDeleted && (s.spans() || n.Own && !s.rooms.Stopped())
+		endsJobs := isDeleted && (s.spans() || (n.Own && !s.rooms.Stopped()))
 		if endsJobs {
 			s.agents.RoomEnded(n.Event.Room(), n.Origin)
 		}

@@ -105,7 +105,9 @@ func (o *otherNodes) join(n *node.Node, options roster.Options) error {
 	}
 
 	o.node.Store(n)
-	options.Nodes, options.Absent, options.Explored = o, o.absent, o.explored
+	options.Nodes = o
+	options.Absent = o.absent
+	options.Explored = o.explored
 	options.Excuse = func(name string) { o.cluster.Load().Excuse(name) } // only an absentee of the cluster is excused
 	r, err := roster.Open(options)
 	o.roster.Store(r)

@@ -14,7 +14,10 @@ func (s *Reporter) missingNodes(ctx context.Context, answered []string, fjordOnl
 	// What a node measures ends with its process, and spanning rooms move. Other rooms return with their node.
 	_, spans := s.in.Cluster().Spanning()
 	isStored := !fjordOnly && !spans
-	mayHaveShare := func(n cluster.NodeReport) bool { return n.Remembered && (isStored || !n.Left && !n.Reason.Refused()) }
+	mayHaveShare := func(n cluster.NodeReport) bool {
+		hasEnded := n.Left || n.Reason.Refused()
+		return n.Remembered && (isStored || !hasEnded)
+	}
 
 	missing := []nodes.Missing{}
 	for _, n := range s.in.Cluster().Report(ctx, false) {

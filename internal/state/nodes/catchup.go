@@ -90,7 +90,7 @@ func (c *CatchUp) Behind(others []Run, kind string) bool {
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(others, func(r Run) bool {
 		p := c.tasks[task{node: r.Node, kind: kind}]
-		return !slices.Contains(c.responding, r) || p != nil && p.owed
+		return !slices.Contains(c.responding, r) || (p != nil && p.owed)
 	})
 }
 
@@ -267,7 +267,9 @@ func (c *CatchUp) attempt(ctx context.Context, t task, other Run, log *slog.Logg
 		}
 		if succeeded(err) || ctx.Err() != nil {
 			p.failures, p.owed = 0, p.owed && p.due
-			c.copied[t.kind] = c.copied[t.kind] || err == nil && !t.notify
+			if err == nil && !t.notify {
+				c.copied[t.kind] = true
+			}
 			return
 		}
 		p.due, p.retryAt = true, time.Now().Add(min(probePeriod<<min(p.failures, 10), maxBackoff))

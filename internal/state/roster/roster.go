@@ -90,7 +90,7 @@ func Open(o Options) (*Roster, error) {
 
 	o.CatchUp.Register(Request, r.exchange)
 	former := r.state.Self
-	r.change(func(s *state) { s.Self = self })
+	r.change(func(s *state) { s.Self = self }) // it enters first, or it could later succeed a second node
 	r.change(func(s *state) {
 		if former != self && s.Entries.has(former) {
 			s.Entries.end(former, self)
@@ -249,7 +249,9 @@ func (r *Roster) review() bool {
 		for _, a := range absent {
 			s.Entries.review(a, running)
 		}
-		s.Informed = s.Informed || hasMetAll && len(running) == 1
+		if hasMetAll && len(running) == 1 { // beside another Fjord node, only an exchange informs it
+			s.Informed = true
+		}
 	})
 
 	after := r.read()

@@ -120,7 +120,7 @@ func (l *customersLab) createRoom(c *customer) {
 	isRetry := false
 	testkit.Within(l.t, time.Minute, "the room of "+c.Name+" exists", func() bool {
 		status, text, err := l.anyNode().As(c.keys[0].Secret).Do(http.MethodPost, "/room", `{"roomId":"talk","persistent":true}`)
-		exists := status == http.StatusCreated || isRetry && strings.Contains(text, "already exists")
+		exists := status == http.StatusCreated || (isRetry && strings.Contains(text, "already exists"))
 		if !exists && status != http.StatusServiceUnavailable {
 			l.t.Fatalf("the creation of the room of %s: %d %s %v", c.Name, status, text, err)
 		}
@@ -139,7 +139,7 @@ func (l *customersLab) loseRoomsOf(n *spanlab.Node) {
 		n.Request(http.MethodGet, "/cluster/room", "", &all)
 		for _, host := range all {
 			for _, c := range l.customers {
-				c.mayLackRoom = c.mayLackRoom || host.Node == n.Name && strings.Contains(string(host.Rooms), c.ID)
+				c.mayLackRoom = c.mayLackRoom || (host.Node == n.Name && strings.Contains(string(host.Rooms), c.ID))
 			}
 		}
 	}

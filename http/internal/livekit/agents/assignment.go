@@ -179,7 +179,9 @@ func (s *Service) token(w *worker, r room.Room, l lease, a *lkpb.AvailabilityRes
 	}
 	info := livekit.Room(string(r.ID), r.Attributes)
 	c := auth.Claims{Kind: "agent", Name: p.Name, Metadata: p.Metadata, Attributes: p.Attributes, Video: auth.JoinGrant(info.Name, w.permission)}
-	c.Caller, c.Subject, c.Video.Agent = w.caller, l.Identity, true
+	c.Caller = w.caller
+	c.Subject = l.Identity
+	c.Video.Agent = true
 	c.Refresh.Job = auth.Job{ID: l.Job, Life: l.Life}
 	// If the room is lost with its node, the agent may be the first to reconnect, and then creates it.
 	config := &lkpb.RoomConfiguration{EmptyTimeout: info.EmptyTimeout, DepartureTimeout: info.DepartureTimeout, MaxParticipants: info.MaxParticipants, Agents: dispatch.Requested(r)}
